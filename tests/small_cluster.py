@@ -1,9 +1,9 @@
-"""Three storage pods, a gateway and a supervisor in one event loop, over real sockets on loopback.
+"""Three storage pods, a gateway and a supervisor in one event loop: run it by `virtual_hosts`.
 
 The pods are what `node.build` makes, over memory stores; the gateway is a `ClusterRouter`.
-Elections are ten times faster than in production, so a test takes a second; all share a clock that
-does not count what a busy machine keeps from them. For faults of disks, clocks and networks there
-is the simulator; this is for what the modules promise when nothing is broken but a pod at a time.
+Elections are faster than in production, and all share the loop's clock. For faults of disks, clocks
+and networks there is the simulator; this is for what the modules promise when nothing is broken but
+a pod at a time.
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ from typing import Any
 
 import orjson
 
-from patient_clock import PatientClock
 from stator_core.placement_types import Configuration
 from stator_core.raft.settings import Settings
 from stator_node.catalog import Catalog
@@ -37,6 +36,7 @@ from stator_node.supervisor import Supervisor
 from stator_node.table_life import TableLife
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Answer, Links
+from told_links import LoopClock
 
 FAST = Settings(election_timeout=200, heartbeat_interval=40, clock_drift_max=20, quiesce_after=0)
 CONFIGURATION = Configuration(dead_node_seconds=1.0, settled_seconds=0.1, merges=False)
@@ -53,7 +53,7 @@ class Pod:
 
     node_id: str
     zone: str
-    clock: PatientClock
+    clock: LoopClock
     store: MemoryItemStore = field(default_factory=MemoryItemStore)
     node: Node | None = None
     port: int = 0
@@ -95,7 +95,7 @@ class SmallCluster:
     """Use as an asynchronous context manager."""
 
     def __init__(self, nodes: int = 3, settings: Settings = FAST) -> None:
-        self.clock = PatientClock()
+        self.clock = LoopClock()
         self.pods = [
             Pod(f"n{number}", f"z{number % 3}", self.clock, settings=settings)
             for number in range(nodes)
@@ -105,7 +105,6 @@ class SmallCluster:
 
     async def __aenter__(self) -> SmallCluster:
         clock = self.clock
-        self._watching = asyncio.get_running_loop().create_task(clock.watch())
         for pod in self.pods:
             await pod.start()
         hello = Hello(CLUSTER, "gateway", "gateway", "z0")
@@ -119,7 +118,7 @@ class SmallCluster:
         self.supervising = asyncio.get_running_loop().create_task(self.supervisor.run())
         return self
 
-    def _put_together(self, clock: PatientClock) -> None:
+    def _put_together(self, clock: LoopClock) -> None:
         """The supervisor, and what a gateway has of it."""
         self.supervisor = Supervisor(self.store, self.catalog, self.view, clock, CONFIGURATION)
         self.tables = TableLife(
@@ -181,7 +180,6 @@ class SmallCluster:
         for pod in self.pods:
             if pod.node is not None:
                 await pod.kill()
-        self._watching.cancel()
 
     async def until(self, is_so: Callable[[], object]) -> None:
         """Wait for what happens in its own time."""

@@ -7,6 +7,7 @@ import contextlib
 
 import pytest
 
+import virtual_hosts
 from small_cluster import Pod, SmallCluster
 from stator_core import catch_up
 from stator_node.catching_up import leaders_of
@@ -33,7 +34,7 @@ def test_a_pod_that_holds_nothing_is_ready_at_once() -> None:
             async with asyncio.timeout(0.05):
                 await asyncio.gather(*(caught_up(pod) for pod in cluster.pods))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_that_was_away_has_all_that_was_written_without_it() -> None:
@@ -52,7 +53,7 @@ def test_a_pod_that_was_away_has_all_that_was_written_without_it() -> None:
 
             assert content(away) == content(cluster.leader())
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_pods_that_all_begin_at_once_are_ready_when_they_have_elected() -> None:
@@ -69,7 +70,7 @@ def test_pods_that_all_begin_at_once_are_ready_when_they_have_elected() -> None:
 
             assert cluster.has_leader()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_whose_peers_are_away_waits_a_while_and_no_longer(
@@ -92,7 +93,7 @@ def test_a_pod_whose_peers_are_away_waits_a_while_and_no_longer(
             for pod in cluster.pods[1:]:
                 await pod.start()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_report_of_another_version_tells_nothing_and_harms_nobody() -> None:

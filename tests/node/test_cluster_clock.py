@@ -7,6 +7,7 @@ import asyncio
 import orjson
 import pytest
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_node.cluster_clock import TELL_SECONDS, ClusterClock
 from stator_node.cluster_view import ClusterView
@@ -84,4 +85,4 @@ def test_a_pod_follows_if_it_was_started_for_tests_and_refuses_else() -> None:
             assert refused.status is Status.UNAVAILABLE
             assert "--test-clock" in orjson.loads(refused.body)["reason"]
 
-    asyncio.run(body())
+    virtual_hosts.run(body())

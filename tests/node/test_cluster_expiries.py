@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from typing import Any
 
 import orjson
 import pytest
 
+import virtual_hosts
 from small_cluster import Pod, SmallCluster
 from stator_core import expiry
 from stator_core.errors import InternalServerError
@@ -21,12 +21,13 @@ from stator_node.expiry_filling import SLICE_ENTRIES
 from stator_node.hosted_partition import HostedPartition
 from stator_node.operation_codes import OperationCode
 from table_bodies import attributes, index
+from told_links import LoopClock
 
 HOUR = 3600
 
 
 def now() -> int:
-    return int(time.time())
+    return int(LoopClock().now())
 
 
 async def put(cluster: SmallCluster, name: str, ends: int | None, **more: Any) -> None:
@@ -93,9 +94,9 @@ async def names(cluster: SmallCluster, **options: Any) -> set[str]:
 
 
 async def await_names(cluster: SmallCluster, expected: set[str], **options: Any) -> None:
-    deadline = time.monotonic() + 20
+    deadline = cluster.clock.monotonic() + 20
     while (found := await names(cluster, **options)) != expected:
-        assert time.monotonic() < deadline, found
+        assert cluster.clock.monotonic() < deadline, found
         await asyncio.sleep(0.02)
 
 
@@ -172,7 +173,7 @@ def test_what_has_ended_goes_with_its_index_entries_on_every_replica() -> None:
             report = leader.node.requests.report()["partitions"][0]["time_to_live"]
             assert (report["deleted"], report["filled"]) == (1, True)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_items_that_were_there_are_taken_in_also_by_the_next_leader() -> None:
@@ -194,7 +195,7 @@ def test_items_that_were_there_are_taken_in_also_by_the_next_leader() -> None:
             await cluster.until(lambda: agree(cluster))
             assert missing(cluster) == set()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_the_halves_of_a_split_delete_each_its_own() -> None:
@@ -218,7 +219,7 @@ def test_the_halves_of_a_split_delete_each_its_own() -> None:
             due = expiry.due_bounds(1, now())
             await cluster.until(lambda: not list(pod.store.cursor("expiries", *due)))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_an_index_that_ends_is_emptied_on_every_replica_alike() -> None:
@@ -238,7 +239,7 @@ def test_an_index_that_ends_is_emptied_on_every_replica_alike() -> None:
             assert missing(cluster, "until") == set()
             assert len(list(pod.store.cursor("expiries", *partition_bounds(1)))) == 1
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_nothing_is_swept_while_an_index_is_too_far_behind() -> None:
@@ -262,7 +263,7 @@ def test_nothing_is_swept_while_an_index_is_too_far_behind() -> None:
                 pod.node.feeder.late = lambda *_: None  # type: ignore[method-assign]
             assert place.table() == table
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_damaged_item_has_its_replica_rebuilt_and_goes_by_the_next_leader(
@@ -283,4 +284,4 @@ def test_a_damaged_item_has_its_replica_rebuilt_and_goes_by_the_next_leader(
             await await_names(cluster, set(), ConsistentRead=True)
             await cluster.until(lambda: agree(cluster))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

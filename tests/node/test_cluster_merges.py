@@ -9,6 +9,7 @@ from typing import Any
 
 import orjson
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.entry_format import EntryKind
 from stator_core.errors import InternalServerError
@@ -119,7 +120,7 @@ def test_two_halves_become_one_and_every_item_is_there_and_can_be_written() -> N
                 assert (held.start, held.end) == (0, 2 * MIDDLE)
                 assert hosted.state.absorbed == {2}
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_scan_by_an_old_map_sees_every_item_once() -> None:
@@ -144,7 +145,7 @@ def test_a_scan_by_an_old_map_sees_every_item_once() -> None:
             assert await numbers_of(cluster) == list(range(ITEMS))
             assert asked == [0, MIDDLE]
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def partitions_known(cluster: SmallCluster) -> Any:
@@ -188,7 +189,7 @@ def test_clients_notice_nothing_but_a_wait() -> None:
             found = {int(each["n"]["N"]): int(each["c"]["N"]) for each in page["Items"]}
             assert found == written
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_no_pod_remembers_more_of_the_right_one_than_that_it_is_gone() -> None:
@@ -216,7 +217,7 @@ def test_no_pod_remembers_more_of_the_right_one_than_that_it_is_gone() -> None:
             assert set(stored_partitions(pod.store)) == {1, 2}
             assert set(pod.partitions) == {1}, "the tombstone holds"
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_that_was_away_takes_part_when_it_is_back() -> None:
@@ -251,7 +252,7 @@ def test_a_pod_that_was_away_takes_part_when_it_is_back() -> None:
             whole = [list(pod.store.cursor("items", b"", b"\xff")) for pod in (away, leader)]
             assert whole[0] == whole[1]
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_frozen_partition_answers_nobody_but_who_reads_eventually() -> None:
@@ -297,7 +298,7 @@ def test_a_frozen_partition_answers_nobody_but_who_reads_eventually() -> None:
             await put(cluster, range(ITEMS))
             assert await numbers_of(cluster) == list(range(ITEMS))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_what_nobody_takes_over_in_time_serves_again() -> None:
@@ -318,7 +319,7 @@ def test_what_nobody_takes_over_in_time_serves_again() -> None:
             assert await numbers_of(cluster) == list(range(ITEMS))
             await away.start()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_table_with_a_stream_keeps_its_partitions() -> None:
@@ -332,7 +333,7 @@ def test_a_table_with_a_stream_keeps_its_partitions() -> None:
             )
             assert orjson.loads(answer.body)["reason"] == "a partition with a stream does not merge"
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_write_that_comes_while_a_freeze_is_under_way_is_not_in_the_log_behind_it() -> None:
@@ -360,7 +361,7 @@ def test_a_write_that_comes_while_a_freeze_is_under_way_is_not_in_the_log_behind
             assert later.error is not None
             assert pod.store.get(key) is None
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 INDEXED: dict[str, Any] = {
@@ -396,7 +397,7 @@ def test_an_index_has_all_changes_of_both_sides() -> None:
 
             await until(is_indexed)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_partitions_of_an_index_merge_as_well() -> None:
@@ -415,7 +416,7 @@ def test_partitions_of_an_index_merge_as_well() -> None:
 
             await until(is_indexed)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_items_of_the_right_side_end_on_time() -> None:
@@ -441,4 +442,4 @@ def test_items_of_the_right_side_end_on_time() -> None:
 
             await until(are_gone)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any
 
 import pytest
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.errors import (
     ConditionalCheckFailedException,
@@ -56,7 +56,7 @@ def test_items_are_written_and_read_through_the_leader() -> None:
                     ConditionExpression="attribute_not_exists(pk)",
                 )
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_mistakes_are_answered_by_the_gateway_in_dynamodbs_words() -> None:
@@ -70,7 +70,7 @@ def test_mistakes_are_answered_by_the_gateway_in_dynamodbs_words() -> None:
             with pytest.raises(UnknownOperationException):
                 await cluster.execute("MakeTea")
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_scan_and_batches_over_two_partitions_see_every_item_once() -> None:
@@ -110,7 +110,7 @@ def test_a_scan_and_batches_over_two_partitions_see_every_item_once() -> None:
             assert len(found["Responses"]["Music"]) == 40
             assert found["UnprocessedKeys"] == {}
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_what_a_partition_is_throttled_for_goes_back_unless_it_is_all(
@@ -146,7 +146,7 @@ def test_what_a_partition_is_throttled_for_goes_back_unless_it_is_all(
             scanned = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert scanned["Count"] == len(puts)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_parts_of_a_batch_become_one_answer() -> None:

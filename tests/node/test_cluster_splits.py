@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 from typing import Any
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.entry_format import EntryKind
 from stator_core.errors import InternalServerError
@@ -62,7 +63,7 @@ def test_a_scan_by_an_old_map_sees_every_item_once() -> None:
             assert numbers == list(range(ITEMS))
             assert page["Count"] == ITEMS
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_batch_that_was_sorted_by_an_old_map_is_sorted_anew() -> None:
@@ -85,7 +86,7 @@ def test_a_batch_that_was_sorted_by_an_old_map_is_sorted_anew() -> None:
             rest = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert rest["Count"] == ITEMS - 20
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_late_follower_answers_an_eventual_scan_for_no_more_than_it_was_asked() -> None:
@@ -108,7 +109,7 @@ def test_a_late_follower_answers_an_eventual_scan_for_no_more_than_it_was_asked(
             page = await cluster.execute("Scan", TableName="Music")
             assert len({each["pk"]["S"] for each in page["Items"]}) == page["Count"]
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_write_that_comes_while_a_split_is_under_way_is_not_in_the_log_behind_it() -> None:
@@ -129,4 +130,4 @@ def test_a_write_that_comes_while_a_split_is_under_way_is_not_in_the_log_behind_
             for number in range(10):
                 await cluster.execute("PutItem", TableName="Music", Item=item(number))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

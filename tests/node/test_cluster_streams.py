@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.entry_format import EntryKind
 from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
@@ -143,7 +144,7 @@ def test_a_consumer_sees_every_change_once_and_in_order_across_splits_and_rolls(
                     await asyncio.sleep(0.02)
             assert consumer.seen == {pk: list(range(1, 61)) for pk in keys}
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_consumer_goes_on_when_a_leader_is_lost() -> None:
@@ -160,7 +161,7 @@ def test_a_consumer_goes_on_when_a_leader_is_lost() -> None:
             await old.start()
             assert consumer.seen == {"a": list(range(1, 21))}
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_disabling_under_writes_cuts_the_stream_without_a_gap() -> None:
@@ -184,7 +185,7 @@ def test_disabling_under_writes_cuts_the_stream_without_a_gap() -> None:
             found = await cluster.execute("DescribeStream", StreamArn=arn)
             assert found["StreamDescription"]["StreamStatus"] == "DISABLED"
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_what_was_evaluated_before_a_cut_stands_before_it_in_the_log() -> None:
@@ -210,7 +211,7 @@ def test_what_was_evaluated_before_a_cut_stands_before_it_in_the_log() -> None:
             await asyncio.gather(*tasks)
             await cluster.until(lambda: hosted.state is not None and len(hosted.state.shards) == 2)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_latest_begins_behind_everything_that_was_answered() -> None:
@@ -236,7 +237,7 @@ def test_latest_begins_behind_everything_that_was_answered() -> None:
                     position = page["NextShardIterator"]
             assert numbers == ["4"]
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_gateway_that_has_not_heard_of_a_partition_shows_no_shards() -> None:
@@ -257,7 +258,7 @@ def test_a_gateway_that_has_not_heard_of_a_partition_shows_no_shards() -> None:
             described = await cluster.execute("DescribeStream", StreamArn=arn)
             assert len(described["StreamDescription"]["Shards"]) == 3
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_table_without_stream_has_none() -> None:
@@ -268,7 +269,7 @@ def test_a_table_without_stream_has_none() -> None:
             with pytest.raises(ResourceNotFoundException):
                 await cluster.execute("ListStreams", TableName="Nothing")
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_deleted_tables_stream_is_read_until_it_is_trimmed_and_then_nothing_is_left() -> None:
@@ -295,7 +296,7 @@ def test_a_deleted_tables_stream_is_read_until_it_is_trimmed_and_then_nothing_is
             with pytest.raises(ResourceNotFoundException):
                 await cluster.execute("DescribeStream", StreamArn=arn)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_deleted_tables_stream_survives_its_pods() -> None:
@@ -313,7 +314,7 @@ def test_a_deleted_tables_stream_survives_its_pods() -> None:
             assert stored(cluster, "items") == [0, 0, 0]
             assert await Consumer(cluster, arn).all() == {"a": list(range(1, 6))}
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 async def delete(cluster: SmallCluster) -> None:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any
 
+import virtual_hosts
 from small_cluster import SmallCluster
 
 INDEX = {
@@ -72,7 +72,7 @@ def test_an_index_made_later_is_filled_while_writes_go_on_and_can_be_taken_away(
                 entries = pod.store.cursor("items", b"\0\0\0\2", b"\xff")
                 await cluster.until(lambda entries=entries: not list(entries))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_settings_and_tags_reach_every_partition() -> None:
@@ -96,4 +96,4 @@ def test_settings_and_tags_reach_every_partition() -> None:
             described = await cluster.execute("DescribeTable", TableName="Music")
             assert described["Table"]["TableStatus"] == "ACTIVE"
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

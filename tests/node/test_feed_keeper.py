@@ -5,18 +5,19 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.partition_state import PartitionState
-from stator_node.clock import SystemClock
 from stator_node.feed_keeper import FeedKeeper
 from stator_node.hosted_partition import HostedPartition
 from table_bodies import attributes, index
+from told_links import LoopClock
 
 HOUR = 3600.0
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
 
 
-class LaterClock(SystemClock):
+class LaterClock(LoopClock):
     """The same clock, so many seconds later."""
 
     def __init__(self, seconds: float) -> None:
@@ -62,7 +63,7 @@ def test_a_shard_is_rolled_once_however_often_somebody_looks() -> None:
             assert len(one.shards) == 2
             assert all(each.shards == one.shards for each in others)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_stream_is_trimmed_after_a_day_on_every_replica() -> None:
@@ -77,7 +78,7 @@ def test_a_stream_is_trimmed_after_a_day_on_every_replica() -> None:
             look(cluster, 25 * HOUR)
             await cluster.until(lambda: records(cluster) == [0, 0, 0])
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_feed_that_indexes_alone_follow_is_trimmed_as_soon_as_they_have_it() -> None:
@@ -96,4 +97,4 @@ def test_a_feed_that_indexes_alone_follow_is_trimmed_as_soon_as_they_have_it() -
 
             await cluster.until(is_trimmed)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

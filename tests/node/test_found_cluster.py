@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 import random
 
 import pytest
 
+import virtual_hosts
 from small_cluster import CLUSTER, CONFIGURATION, SmallCluster
 from stator_core.catalog_rebuilding import NUMBERS_MARGIN
 from stator_core.table import Table
@@ -69,7 +69,7 @@ def test_tables_are_found_again_as_they_were_and_go_on_changing() -> None:
             await cluster.active()
             assert await counted(cluster) == 20
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_new_tables_and_partitions_have_numbers_that_nothing_has_or_had() -> None:
@@ -87,7 +87,7 @@ def test_new_tables_and_partitions_have_numbers_that_nothing_has_or_had() -> Non
             assert cluster.catalog.tables == {"Music": before, "New": new}
             assert next(cluster.catalog.identifiers()) > new.identifier + NUMBERS_MARGIN - 1
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_table_that_was_being_deleted_goes_on_being_deleted() -> None:
@@ -109,7 +109,7 @@ def test_a_table_that_was_being_deleted_goes_on_being_deleted() -> None:
             for pod in cluster.pods:
                 await cluster.until(lambda pod=pod: pod.partitions == {})
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_of_a_deleted_table_the_stream_is_still_read() -> None:
@@ -133,7 +133,7 @@ def test_of_a_deleted_table_the_stream_is_still_read() -> None:
             shown = await cluster.execute("DescribeStream", StreamArn=arn)
             assert shown["StreamDescription"]["Shards"]
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_that_is_away_is_awaited_and_what_it_alone_holds_is_left_alone() -> None:
@@ -163,7 +163,7 @@ def test_a_pod_that_is_away_is_awaited_and_what_it_alone_holds_is_left_alone() -
             assert 1 in away.partitions
             assert await counted(cluster) == 20
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_in_a_new_cluster_numbers_begin_at_one() -> None:
@@ -188,7 +188,7 @@ def test_in_a_new_cluster_numbers_begin_at_one() -> None:
             await cluster.create_table()
             assert cluster.catalog.tables["Music"].identifier == 1
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_who_hears_nobody_writes_nothing_and_says_why(caplog: pytest.LogCaptureFixture) -> None:

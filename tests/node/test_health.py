@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.exposition import Family, one
 from stator_node.health import REQUEST_BYTES_MAX, Health, HealthDoor, Phase, _is_own
@@ -228,7 +229,7 @@ def test_a_drained_pod_leads_nothing_and_goes_on_to_follow() -> None:
             assert cluster.leader() is not pod
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_figures_are_told_once_there_are_any() -> None:

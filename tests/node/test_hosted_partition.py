@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+import virtual_hosts
 from small_cluster import Pod, SmallCluster
 from stator_core.errors import InternalServerError
 from stator_core.raft.messages import AppendEntries, Message, TimeoutNow
@@ -43,7 +44,7 @@ def test_every_acknowledged_write_is_there_after_all_pods_lost_power() -> None:
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert {item["n"]["N"] for item in read["Items"]} == {str(n) for n in range(25)}
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_that_starts_again_stamps_above_all_that_it_has_applied() -> None:
@@ -67,7 +68,7 @@ def test_a_pod_that_starts_again_stamps_above_all_that_it_has_applied() -> None:
             others = [links for links in met if links is not pod.node.links]
             await cluster.until(lambda: all(links.is_up(pod.node_id) for links in others))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_writes_go_on_when_the_leader_is_gone_and_it_catches_up_when_it_is_back() -> None:
@@ -83,7 +84,7 @@ def test_writes_go_on_when_the_leader_is_gone_and_it_catches_up_when_it_is_back(
             new = cluster.leader()
             await cluster.until(lambda: content(old) == content(new))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_replica_whose_state_is_damaged_is_rebuilt_from_its_peers() -> None:
@@ -104,7 +105,7 @@ def test_a_replica_whose_state_is_damaged_is_rebuilt_from_its_peers() -> None:
             await cluster.until(lambda: not damaged.partitions[1].rebuilding)
             await cluster.until(lambda: content(damaged) == content(leader))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_no_write_is_taken_without_a_majority() -> None:
@@ -125,7 +126,7 @@ def test_no_write_is_taken_without_a_majority() -> None:
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert read["Count"] == 2
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_write_of_a_leader_that_is_deposed_is_done_once_and_not_in_doubt(
@@ -165,7 +166,7 @@ def test_a_write_of_a_leader_that_is_deposed_is_done_once_and_not_in_doubt(
             assert (await writing)["Attributes"] == {"n": {"N": "1"}}
             assert hosted.commit.uncertain == 0
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_follower_that_hears_its_leader_gives_up_in_time_what_is_in_doubt() -> None:
@@ -188,4 +189,4 @@ def test_a_follower_that_hears_its_leader_gives_up_in_time_what_is_in_doubt() ->
             await cluster.until(lambda: waiting.done)
             assert isinstance(waiting.error, OutcomeUnknown)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

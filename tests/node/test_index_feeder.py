@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.errors import InternalServerError, ThrottlingException
 from stator_core.key_format import HASH_SPACE
@@ -106,7 +107,7 @@ def test_an_index_follows_puts_changes_and_deletes() -> None:
 
             await cluster.until(has_noted)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_table_and_index_split_under_writes_and_nothing_is_missed() -> None:
@@ -136,7 +137,7 @@ def test_table_and_index_split_under_writes_and_nothing_is_missed() -> None:
             await follows(cluster, written)
             assert len(leading(cluster, table.global_indexes[0].identifier)) == 2
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_leader_that_dies_amid_a_fill_is_followed_by_one_that_goes_on() -> None:
@@ -154,7 +155,7 @@ def test_a_leader_that_dies_amid_a_fill_is_followed_by_one_that_goes_on() -> Non
             await cluster.active()
             await follows(cluster, {f"song-{n}": f"genre-{7 if n == 7 else 0}" for n in range(200)})
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_items_that_contradict_a_new_index_are_left_out_and_hold_up_nothing() -> None:
@@ -177,7 +178,7 @@ def test_items_that_contradict_a_new_index_are_left_out_and_hold_up_nothing() ->
             await put(cluster, {"pk": {"S": "wrong type"}, "genre": {"S": "jazz"}})
             await follows(cluster, {"song-1": "genre-0", "wrong type": "jazz"})
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_an_index_goes_in_the_middle_of_its_fill() -> None:
@@ -201,7 +202,7 @@ def test_an_index_goes_in_the_middle_of_its_fill() -> None:
             (base,) = leading(cluster, cluster.catalog.tables["Music"].identifier)
             await cluster.until(lambda: base.state is not None and base.state.followers == ())
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_writes_are_throttled_while_an_index_takes_nothing_and_go_on_afterwards(
@@ -243,7 +244,7 @@ def test_writes_are_throttled_while_an_index_takes_nothing_and_go_on_afterwards(
             await put(cluster, song(2))
             await follows(cluster, {"song-1": "genre-0", "song-2": "genre-0"})
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_wall_clock_that_jumps_makes_no_index_late(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -276,4 +277,4 @@ def test_a_wall_clock_that_jumps_makes_no_index_late(monkeypatch: pytest.MonkeyP
                 monkeypatch.setattr(feeder, "deliver", deliver)
             await follows(cluster, {f"song-{number}": "genre-0" for number in (1, 2, 3)})
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

@@ -8,14 +8,15 @@ from pathlib import Path
 
 import pytest
 
+import virtual_hosts
 from small_cluster import CLUSTER, FAST, SmallCluster
 from stator_core.raft.settings import Settings
-from stator_node.clock import SystemClock
 from stator_node.doors import StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.node import LEADERS_GONE_SECONDS, build
 from stator_node.partition_load import FREE_BYTES_UNKNOWN
 from stator_node.transport.frame_format import Hello
+from told_links import LoopClock
 
 
 def test_a_pod_that_stops_hands_its_leaders_over_and_no_write_fails_meanwhile() -> None:
@@ -36,7 +37,7 @@ def test_a_pod_that_stops_hands_its_leaders_over_and_no_write_fails_meanwhile() 
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert read["Count"] == writes
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 PATIENT = Settings(election_timeout=60_000, heartbeat_interval=40, quiesce_after=0)
@@ -68,7 +69,7 @@ def test_a_leader_whose_disk_refuses_hands_over_before_its_pod_ends(
             await cluster.until(cluster.has_leader)
             await cluster.execute("PutItem", TableName="Music", Item=item)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_leader_that_has_found_damage_hands_over_before_it_stands_still() -> None:
@@ -81,7 +82,7 @@ def test_a_leader_that_has_found_damage_hands_over_before_it_stands_still() -> N
             await cluster.until(cluster.has_leader)
             assert cluster.leader() is not pod
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_that_nobody_can_take_over_from_stops_all_the_same() -> None:
@@ -99,7 +100,7 @@ def test_a_pod_that_nobody_can_take_over_from_stops_all_the_same() -> None:
             await node.stop()
             assert asyncio.get_running_loop().time() - began < LEADERS_GONE_SECONDS
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_whose_disk_refuses_ends_and_its_peers_go_on() -> None:
@@ -123,13 +124,13 @@ def test_a_pod_whose_disk_refuses_ends_and_its_peers_go_on() -> None:
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "b"}})
             put.exception()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_reports_what_its_disk_has_left(tmp_path: Path) -> None:
     async def run() -> None:
         hello = Hello(CLUSTER, "n", "node", "z")
-        node = build(MemoryItemStore(), hello, SystemClock(), FAST, random.Random(1), tmp_path)
+        node = build(MemoryItemStore(), hello, LoopClock(), FAST, random.Random(1), tmp_path)
         report = node.requests.report()
         assert 0 < report["free_bytes"] != FREE_BYTES_UNKNOWN
         assert (report["node_id"], report["zone"]) == ("n", "z")
@@ -137,4 +138,4 @@ def test_a_pod_reports_what_its_disk_has_left(tmp_path: Path) -> None:
         await node.server.start("127.0.0.1", 0)
         await node.stop()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

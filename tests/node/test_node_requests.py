@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 from dataclasses import astuple
 
 import orjson
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_node.operation_codes import OperationCode
 from stator_node.transport.frame_format import Status
@@ -26,7 +26,7 @@ def test_a_report_tells_of_every_replica_and_of_followers_where_it_leads() -> No
             assert replica["leader"] == leader.node_id
             assert len(replica["peers"]) == 2
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_leadership_moves_to_the_node_that_is_named() -> None:
@@ -42,7 +42,7 @@ def test_leadership_moves_to_the_node_that_is_named() -> None:
             assert answer.status is Status.RESULT
             await cluster.until(lambda: cluster.has_leader() and cluster.leader().node_id == target)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_split_moves_no_data_and_both_halves_serve() -> None:
@@ -65,7 +65,7 @@ def test_a_split_moves_no_data_and_both_halves_serve() -> None:
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert read["Count"] == 40
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_replica_that_has_no_state_yet_sends_nobody_on() -> None:
@@ -77,7 +77,7 @@ def test_a_replica_that_has_no_state_yet_sends_nobody_on() -> None:
             answer = await cluster.ask(pod.node_id, 90, OperationCode.SEND_STATE, {"replica_id": 6})
             assert answer.status is Status.UNAVAILABLE
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_what_makes_no_sense_is_refused_with_a_reason() -> None:
@@ -103,7 +103,7 @@ def test_what_makes_no_sense_is_refused_with_a_reason() -> None:
             answer = await cluster.ask(follower, 1, OperationCode.SPLIT, body)
             assert answer.status is Status.REDIRECT
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_no_voter_goes_whose_loss_would_leave_the_others_without_a_majority() -> None:
@@ -132,4 +132,4 @@ def test_no_voter_goes_whose_loss_would_leave_the_others_without_a_majority() ->
             assert answer.status is Status.RESULT
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "after"}})
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

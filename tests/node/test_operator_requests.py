@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
 import pytest
 
+import virtual_hosts
 from small_cluster import CLUSTER, SmallCluster
 from stator_node.operator_http import OperatorRequest, Refused
 from stator_node.operator_requests import OperatorRequests
@@ -37,7 +37,7 @@ def with_cluster(story: Callable[[SmallCluster, Asked], Awaitable[None]], nodes:
             await cluster.until(lambda: len(cluster.view.fresh()) == nodes)
             await story(cluster, Asked(cluster))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pool_is_whole_when_every_partition_has_its_replicas() -> None:

@@ -10,6 +10,7 @@ from typing import Any
 import orjson
 import pytest
 
+import virtual_hosts
 from small_cluster import CALLER, CLUSTER, SmallCluster
 from stator_core.desired_table import body_of
 from stator_core.errors import ResourceInUseException
@@ -78,7 +79,7 @@ def with_operator(story: Callable[[Operator], Awaitable[None]]) -> None:
             finally:
                 stepping.cancel()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def wish(generation: int = 1, **body: Any) -> dict[str, Any]:
@@ -240,7 +241,7 @@ def test_wishes_are_carried_out_by_whichever_supervisor_there_is(seed: int) -> N
             stepping.cancel()
             assert cluster.catalog.tables == {}
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 async def stepping_for(operator: Operator, seconds: float) -> None:

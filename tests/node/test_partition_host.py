@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import pytest
 
+import virtual_hosts
 from small_cluster import FAST, Pod, SmallCluster
 from stator_core import raft_message_format
 from stator_core.entry_format import EntryKind, EntryRefused, encode_change
@@ -80,7 +81,7 @@ def test_to_be_asked_twice_to_create_a_partition_is_nothing() -> None:
             assert asked == ["again", "not here"]
             assert 9 not in pod.partitions
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_destroyed_replica_is_gone_with_its_data_and_no_late_message_brings_it_back() -> None:
@@ -107,7 +108,7 @@ def test_a_destroyed_replica_is_gone_with_its_data_and_no_late_message_brings_it
             await asyncio.sleep(0.2)
             assert 1 not in pod.partitions
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_message_for_a_later_replica_waits_until_the_earlier_one_is_gone_from_the_disk() -> None:
@@ -125,7 +126,7 @@ def test_a_message_for_a_later_replica_waits_until_the_earlier_one_is_gone_from_
             host.raft_received(PEER, 1, message)
             assert pod.partitions[1].replica_id == old + 10
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_replica_that_is_asked_for_its_vote_before_it_is_made_votes_and_stands_by_it() -> None:
@@ -149,7 +150,7 @@ def test_a_replica_that_is_asked_for_its_vote_before_it_is_made_votes_and_stands
             assert host.partitions[2].state == state
             assert host.partitions[2].log.hard_state() == HardState(9, candidate, BOOTSTRAP_INDEX)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_only_a_replica_up_to_the_named_one_is_destroyed() -> None:
@@ -162,7 +163,7 @@ def test_only_a_replica_up_to_the_named_one_is_destroyed() -> None:
             assert asked == [None]
             assert 1 in pod.partitions
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_replica_that_is_rebuilt_keeps_nothing_of_its_old_state() -> None:
@@ -177,7 +178,7 @@ def test_a_replica_that_is_rebuilt_keeps_nothing_of_its_old_state() -> None:
             await cluster.until(lambda: not pod.partitions[1].rebuilding)
             await cluster.until(lambda: content(pod) == content(cluster.leader()))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def chunk_of(state: PartitionState, sequence: int, *, until: int = 10_000) -> Chunk:
@@ -198,7 +199,7 @@ def test_chunks_are_refused_where_another_partition_here_owns_a_part() -> None:
             assert not pod.partitions[1].rebuilding
             assert content(pod) == before
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 @pytest.mark.parametrize(
@@ -222,7 +223,7 @@ def test_chunks_that_do_not_fit_change_nothing(
             assert content(pod) == before
             assert pod is cluster.leader()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_state_that_stands_already_counts_as_delivered() -> None:
@@ -236,7 +237,7 @@ def test_a_state_that_stands_already_counts_as_delivered() -> None:
             assert content(pod) == before
             assert not pod.partitions[1].rebuilding
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_hands_over_all_that_it_leads() -> None:
@@ -252,7 +253,7 @@ def test_a_pod_hands_over_all_that_it_leads() -> None:
             host_of(pod).stop()
             assert not host_of(pod).transfer_all()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def of_the_future(pod: Pod) -> bytes:
@@ -295,7 +296,7 @@ def test_a_replica_stops_at_an_entry_that_it_cannot_apply_and_says_so_once(
                 host_of(pod).chunk_received(music, chunk_of(state_of(pod, music), 0, until=99))
             await cluster.execute("PutItem", TableName="Films", Item={"pk": {"S": "a"}})
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_stopped_replica_changes_nothing_for_its_peers_and_goes_on_after_a_start() -> None:
@@ -318,7 +319,7 @@ def test_a_stopped_replica_changes_nothing_for_its_peers_and_goes_on_after_a_sta
             await pod.start()
             await cluster.until(lambda: pod.partitions[1].log.applied >= last)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_stopped_replica_can_be_destroyed() -> None:
@@ -338,7 +339,7 @@ def test_a_stopped_replica_can_be_destroyed() -> None:
             assert 1 not in pod.partitions
             assert content(pod) == []
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_garbled_messages_are_dropped() -> None:
@@ -348,7 +349,7 @@ def test_garbled_messages_are_dropped() -> None:
             host_of(cluster.leader()).raft_received(PEER, 1, b"what nobody sent")
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_replica_that_is_asked_for_its_vote_while_it_is_made_has_its_state() -> None:
@@ -374,7 +375,7 @@ def test_a_replica_that_is_asked_for_its_vote_while_it_is_made_has_its_state() -
 
             assert pod.partitions[7].state == PartitionState(descriptor, state_of(pod).table)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_quiet_partitions_are_not_looked_at_and_wake_when_their_leader_is_gone() -> None:
@@ -392,4 +393,4 @@ def test_quiet_partitions_are_not_looked_at_and_wake_when_their_leader_is_gone()
             await leader.start()
             await cluster.until(lambda: all(node.host.timed == 0 for node in left))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

@@ -7,6 +7,7 @@ import asyncio
 import orjson
 import pytest
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.errors import ConditionalCheckFailedException, ServiceUnavailable
 from stator_node import raft_commit
@@ -41,7 +42,7 @@ def test_a_follower_redirects_writes_and_strong_reads_and_serves_eventual_ones()
             assert read.status is Status.RESULT
             assert orjson.loads(read.body) == {"Item": PUT["Item"]}
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_key_outside_the_range_is_redirected_and_not_written() -> None:
@@ -61,7 +62,7 @@ def test_a_key_outside_the_range_is_redirected_and_not_written() -> None:
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert 0 < read["Count"] < 20
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_writes_are_refused_and_not_piled_up_while_a_disk_hangs(
@@ -95,7 +96,7 @@ def test_writes_are_refused_and_not_piled_up_while_a_disk_hangs(
             assert {answer.status for answer in answers} == {Status.REFUSED, Status.RESULT}
             await cluster.execute("PutItem", **PUT)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_an_unknown_partition_is_unavailable() -> None:
@@ -104,7 +105,7 @@ def test_an_unknown_partition_is_unavailable() -> None:
             answer = await cluster.ask("n0", 99, OperationCode.PUT_ITEM, PUT)
             assert answer.status is Status.UNAVAILABLE
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_refusal_is_the_same_error_at_the_gateway() -> None:

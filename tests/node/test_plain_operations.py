@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import orjson
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core import keys
 from stator_core.requests import get_item, put_item
@@ -40,7 +39,7 @@ def test_a_plain_put_stores_what_the_usual_way_stores() -> None:
             assert plain[len(plain) - len(orjson.dumps(STORED)) :] == orjson.dumps(STORED)
             assert len(plain) == len(usual)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_an_absent_item_is_an_empty_answer() -> None:
@@ -49,7 +48,7 @@ def test_an_absent_item_is_an_empty_answer() -> None:
             await cluster.create_table()
             assert await cluster.execute("GetItem", **GET) == {}
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_only_what_has_nothing_to_report_is_plain() -> None:
@@ -70,7 +69,7 @@ def test_only_what_has_nothing_to_report_is_plain() -> None:
             for more in (CAPACITY, {"ProjectionExpression": "n"}):
                 assert not is_plain_get(get_item.parse({**GET, **more}))
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_keys_outside_the_range_are_redirected_and_those_of_other_tables_refused() -> None:
@@ -99,7 +98,7 @@ def test_keys_outside_the_range_are_redirected_and_those_of_other_tables_refused
                 assert answer.status is Status.REFUSED
                 assert refused_error(answer.body).name() == "ResourceNotFoundException"
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def put_of(table: Table, number: int) -> bytes:

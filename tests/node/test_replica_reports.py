@@ -9,6 +9,7 @@ from typing import Any
 import orjson
 import pytest
 
+import virtual_hosts
 from small_cluster import FAST, SmallCluster
 from stator_node.operation_codes import OperationCode
 from stator_node.replica_reports import ReplicaReports, known_book
@@ -74,7 +75,7 @@ def test_what_rests_is_told_once_and_what_changes_again() -> None:
             assert await another.ask() == [1, 2]
             assert another.replicas == reader.replicas
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_replica_that_rests_is_not_described_again(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -100,7 +101,7 @@ def test_a_replica_that_rests_is_not_described_again(monkeypatch: pytest.MonkeyP
             assert await reader.ask() == []  # Traffic counts by windows; this was a look at it.
             assert described != []
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_what_has_gone_is_told_and_a_new_life_of_the_pod_begins_a_new_book() -> None:
@@ -118,6 +119,7 @@ def test_what_has_gone_is_told_and_a_new_life_of_the_pod_begins_a_new_book() -> 
 
             pod = pod_of(cluster, node_id)
             await pod.kill()
+            await cluster.until(lambda: not cluster.links.is_up(node_id))
             await pod.start()
             await cluster.until(lambda: cluster.links.is_up(node_id))
             before = reader.book
@@ -125,7 +127,7 @@ def test_what_has_gone_is_told_and_a_new_life_of_the_pod_begins_a_new_book() -> 
             assert reader.book is not None and before is not None
             assert reader.book[0] != before[0]
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_followers_of_a_partition_that_rests_are_looked_at_now_and_then() -> None:
@@ -142,7 +144,7 @@ def test_followers_of_a_partition_that_rests_are_looked_at_now_and_then() -> Non
             assert reader.replicas == whole(cluster, node_id)
             assert reader.replicas[1]["oldest_change"] is not None
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 @pytest.mark.parametrize("asked", [b"{}", b"[]", b'{"book": 1}', b'{"book": ["a"]}', b"{"])
@@ -158,4 +160,4 @@ def test_a_request_that_cannot_be_read_is_answered_with_why() -> None:
             assert answer.status is Status.UNAVAILABLE
             assert b"since" in answer.body
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

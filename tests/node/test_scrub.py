@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any
 
 import pytest
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_node.scrub import outvoted
 
@@ -49,4 +49,4 @@ def test_a_replica_with_other_bytes_is_rebuilt() -> None:
             await cluster.until(lambda: list(wrong.store.cursor("items", b"", b"\xff")) == wanted)
             await cluster.until(lambda: not wrong.partitions[1].rebuilding)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

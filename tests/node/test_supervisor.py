@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 from socket import gethostname
 
+import virtual_hosts
 from small_cluster import CONFIGURATION, Pod, SmallCluster
 from stator_core.placement_types import Configuration, NodeState
 from stator_core.placement_view import ClusterView as PlannedView
@@ -35,7 +35,7 @@ def test_a_new_table_has_a_replica_in_every_zone_and_a_leader_before_it_is_activ
             assert cluster.has_leader()
             assert cluster.view.tables["Music"] == cluster.catalog.tables["Music"]
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_node_that_is_gone_for_good_is_replaced_and_its_data_is_whole_again() -> None:
@@ -64,7 +64,7 @@ def test_a_node_that_is_gone_for_good_is_replaced_and_its_data_is_whole_again() 
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert read["Count"] == 30
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_drained_node_ends_with_nothing() -> None:
@@ -80,7 +80,7 @@ def test_a_drained_node_ends_with_nothing() -> None:
             await cluster.until(lambda: not pod.partitions)
             assert list(pod.store.cursor("items", b"", b"\xff")) == []
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_deleted_table_leaves_nothing_on_any_node() -> None:
@@ -97,7 +97,7 @@ def test_a_deleted_table_leaves_nothing_on_any_node() -> None:
             read = await cluster.execute("Scan", TableName="Music", ConsistentRead=True)
             assert read["Count"] == 0
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_what_the_supervisor_has_on_record_is_there_after_a_restart() -> None:
@@ -113,7 +113,7 @@ def test_what_the_supervisor_has_on_record_is_there_after_a_restart() -> None:
             (table,) = again.specification().tables
             assert [each.partition_id for each in table.recorded] == [1]
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_table_is_changed_by_a_supervisor_that_did_not_make_it() -> None:
@@ -133,7 +133,7 @@ def test_a_table_is_changed_by_a_supervisor_that_did_not_make_it() -> None:
             await cluster.execute("UpdateTable", TableName="Music", StreamSpecification=stream)
             await cluster.active()
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_description_compares_as_a_report_carries_it() -> None:
@@ -172,7 +172,7 @@ def test_a_node_that_is_away_is_awaited_by_a_supervisor_that_begins_anew() -> No
             seen = PlannedView(again.specification(), again.observation(), now)
             assert not any(seen.is_lost(node_id) for node_id in view.nodes)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def members_on_record(cluster: SmallCluster) -> dict[str, dict[str, object]]:
@@ -207,7 +207,7 @@ def test_a_drained_node_that_has_gone_is_no_member_and_still_drained_when_it_ret
             await pod.start()
             await cluster.until(lambda: cluster.supervisor.states()["n3"] is NodeState.DRAINING)
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
 
 
 def test_a_pod_that_ends_is_given_no_leaders_and_keeps_none() -> None:
@@ -235,4 +235,4 @@ def test_a_pod_that_ends_is_given_no_leaders_and_keeps_none() -> None:
                 lambda: cluster.has_leader() and cluster.leader().node_id != pod.node_id
             )
 
-    asyncio.run(run())
+    virtual_hosts.run(run())

@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any
 
+import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.index_entries import TOMBSTONE_SECONDS
-from stator_node.clock import SystemClock
 from stator_node.hosted_partition import HostedPartition
 from stator_node.tombstone_sweep import SLICE_TOMBSTONES, sweep
 from table_bodies import attributes, index
+from told_links import LoopClock
 
 SONGS = SLICE_TOMBSTONES + 20
 
 
-class LaterClock(SystemClock):
+class LaterClock(LoopClock):
     """The same clock, so many seconds later."""
 
     def __init__(self, seconds: float) -> None:
@@ -59,11 +59,11 @@ def test_what_has_stood_long_enough_goes_from_every_replica() -> None:
             )
             (leader,) = [hosted for hosted in of_index(cluster) if hosted.may_write]
 
-            assert await sweep(leader, SystemClock()) == 0
+            assert await sweep(leader, LoopClock()) == 0
             assert await sweep(leader, LaterClock(TOMBSTONE_SECONDS - 60)) == 0
             assert await sweep(leader, LaterClock(TOMBSTONE_SECONDS + 60)) == SONGS
             await cluster.until(lambda: not any(map(tombstones, of_index(cluster))))
             (base,) = [h for h in cluster.leader().partitions.values() if not h.state.is_of_index]
             assert await sweep(base, LaterClock(10 * TOMBSTONE_SECONDS)) == 0, "it has none"
 
-    asyncio.run(run())
+    virtual_hosts.run(run())
