@@ -26,7 +26,7 @@ from stator_node.errand import refused_error
 from stator_node.operation_codes import OperationCode
 from stator_node.pending import Pending, wait
 from stator_node.stream_operations import StreamOperation
-from stator_node.table_life import OPERATIONS
+from stator_node.table_life import OPERATIONS, SETTLING_SECONDS_AFTER
 from stator_node.table_reading import READS, TableReading
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.links import Address, Answer, Links
@@ -99,6 +99,8 @@ class RemoteTables:
             }
         )
         seconds = READ_SECONDS_MAX if name in READS else REQUEST_SECONDS_MAX
+        if name == "DescribeTable":
+            seconds += SETTLING_SECONDS_AFTER  # The supervisor may wait for the next state.
         return await wait(
             self._links.request(
                 self._supervisor, 0, OperationCode.TABLE_OPERATION, 0, asked, seconds

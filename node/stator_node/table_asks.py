@@ -119,7 +119,7 @@ class TableAsks:
         if ask is None:
             return
         try:
-            ask.answer.resolve(self._operations[ask.operation](ask.body, ask.caller))
+            ask.answer.resolve(self._tables.carry_out(ask.operation, ask.body, ask.caller))
         except DynamoDBError as error:
             ask.answer.fail(error)
         except StorageFailed as error:
@@ -144,7 +144,7 @@ class TableAsks:
             )
         before, after = _said(operation, change)
         if before == after:
-            return self._operations[operation](body, caller)
+            return self._tables.carry_out(operation, body, caller)
         ask = Ask(str(uuid.uuid4()), operation, name, before, after, body, caller)
         self._asks[ask.ask_id] = ask
         self._more.set()

@@ -5,6 +5,9 @@ each change durable in the catalog, answers, and does the work behind the states
 knows how to do: a new table becomes ACTIVE, a new index is filled from the table while writes go
 on, a deleted one is emptied. Work that a crash interrupted is found by its state at the next start
 (`resume`). Invariant: a state is shown only after it is durable.
+
+The waiters of AWS's SDKs sleep for 20 seconds when their first DescribeTable finds a passing state.
+So a DescribeTable that the next state is about to overtake waits for it.
 """
 
 from __future__ import annotations
@@ -25,6 +28,7 @@ from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
 from stator_core.requests import (
     create_table,
     delete_table,
+    describe_table,
     tags,
     time_to_live,
     update_table,
@@ -33,10 +37,17 @@ from stator_core.table import Index, Table
 from stator_core.table_description import TableStatistics
 from stator_node.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.doors import Caller, Clock, StorageFailed
-from stator_node.table_reading import READS, TableOperation, TableReading
+from stator_node.pending import Pending
+from stator_node.stream_operations import StreamOperation
+from stator_node.table_reading import READS, TableReading
 
 logger = logging.getLogger(__name__)
 RETRY_SECONDS = 1.0
+# DescribeTable waits from this long before a table's delay is over until this long after. Who has
+# set a longer delay wants to see the states, and a table that is stuck is described at once.
+SETTLING_SECONDS_BEFORE = 0.1
+SETTLING_SECONDS_AFTER = 4.0
+LOOK_SECONDS = 0.01
 
 CHANGES = (
     "CreateTable",
@@ -103,16 +114,18 @@ class TableLife:
         self._account = account
         self._reading = TableReading(lambda: catalog.tables, work.statistics, clock, account)
         self._tasks: dict[str, asyncio.Task[None]] = {}
+        self._due: dict[str, float] = {}  # when the delay of a table's change ends: loop time
 
-    def operations(self) -> dict[str, TableOperation]:
+    def operations(self) -> dict[str, StreamOperation]:
         """The operations by DynamoDB's names."""
 
-        def change(operation: str) -> TableOperation:
-            return lambda body, caller: self._carry_out(operation, body, caller)
+        def change(operation: str) -> StreamOperation:
+            return lambda body, caller: self.carry_out(operation, body, caller)
 
         return {
             **{operation: change(operation) for operation in CHANGES},
             **self._reading.operations(),
+            "DescribeTable": self._describe,
         }
 
     def prepare(self, operation: str, body: dict[str, Any], caller: Caller) -> Change:
@@ -121,6 +134,12 @@ class TableLife:
         Raises DynamoDBError where it would be refused.
         """
         return self._prepared(operation)(body, caller, itertools.count(FIRST_IDENTIFIER))
+
+    def carry_out(self, operation: str, body: dict[str, Any], caller: Caller) -> bytes:
+        """Do one of `CHANGES`, and give its answer. Raises DynamoDBError, StorageFailed."""
+        change = self._prepared(operation)(body, caller, self._catalog.identifiers())
+        self._save(change.after)
+        return change.answer
 
     def resume(self) -> None:
         """Take up the work that the states found at start ask for."""
@@ -147,10 +166,34 @@ class TableLife:
         }
         return preparing[operation]
 
-    def _carry_out(self, operation: str, body: dict[str, Any], caller: Caller) -> bytes:
-        change = self._prepared(operation)(body, caller, self._catalog.identifiers())
-        self._save(change.after)
-        return change.answer
+    def _describe(self, body: dict[str, Any], caller: Caller) -> bytes | Pending[bytes]:
+        table = self._reading.table(describe_table.parse(body).table_name)
+        due = self._due.get(table.name)
+        if due is None or not self._is_settling(table, due):
+            return self._reading.describe_table(body, caller)
+        answer: Pending[bytes] = Pending()
+
+        def look() -> None:
+            if self._is_settling(table, due):
+                asyncio.get_running_loop().call_later(LOOK_SECONDS, look)
+                return
+            try:
+                described = self._reading.describe_table(body, caller)
+            except Exception as error:  # The door answers it, as if it had been raised at once.
+                answer.fail(error)
+            else:
+                answer.resolve(described)
+
+        look()
+        return answer
+
+    def _is_settling(self, table: Table, due: float) -> bool:
+        """Whether a table is still in this passing state, whose end is near."""
+        present = self._catalog.tables.get(table.name)
+        if table.status == "ACTIVE" or present is None or present.status != table.status:
+            return False
+        late = asyncio.get_running_loop().time() - due
+        return -SETTLING_SECONDS_BEFORE <= late < SETTLING_SECONDS_AFTER
 
     def _creation(self, body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
         request = create_table.parse(body)
@@ -220,8 +263,12 @@ class TableLife:
 
     def _work_on(self, name: str) -> None:
         """See to it that somebody works on this table, if there is work."""
-        if name not in self._tasks and _has_work(self._catalog.tables[name]):
-            self._tasks[name] = asyncio.get_running_loop().create_task(self._settle(name))
+        if not _has_work(self._catalog.tables[name]):
+            return
+        loop = asyncio.get_running_loop()
+        self._due[name] = loop.time() + self._delay_seconds
+        if name not in self._tasks:
+            self._tasks[name] = loop.create_task(self._settle(name))
 
     async def _settle(self, name: str) -> None:
         """Take one step after the other until the table rests."""
@@ -240,7 +287,7 @@ class TableLife:
                     return
         finally:
             # In the same turn as the last look at the state: work that comes now gets a new task.
-            del self._tasks[name]
+            del self._tasks[name], self._due[name]
 
     def _step(self, table: Table) -> Coroutine[Any, Any, None]:
         """The next piece of work of a table."""

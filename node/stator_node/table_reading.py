@@ -55,7 +55,7 @@ class TableReading:
     def operations(self) -> dict[str, TableOperation]:
         """The operations of `READS` by DynamoDB's names."""
         return {
-            "DescribeTable": self._describe_table,
+            "DescribeTable": self.describe_table,
             "ListTables": self._list_tables,
             "ListTagsOfResource": self._list_tags_of_resource,
             "DescribeTimeToLive": self._describe_time_to_live,
@@ -86,7 +86,8 @@ class TableReading:
             raise tags.resource_not_found(resource)
         return found
 
-    def _describe_table(self, body: dict[str, Any], _caller: Caller) -> bytes:
+    def describe_table(self, body: dict[str, Any], _caller: Caller) -> bytes:
+        """DescribeTable, of the table as it is at this moment."""
         request = describe_table.parse(body)
         table = self.table(request.table_name)
         return orjson.dumps(request.answer(table, self._statistics(table), self._clock.now()))

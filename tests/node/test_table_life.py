@@ -20,6 +20,7 @@ from stator_core.errors import (
 from stator_core.indexes import index_change
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
 from stator_node.replica import SLICE_ENTRIES
+from stator_node.table_life import SETTLING_SECONDS_AFTER
 from table_bodies import attributes, index
 from virtual_time import run
 
@@ -116,10 +117,43 @@ def test_a_state_lasts_as_long_as_it_should_be_seen() -> None:
     async def story() -> None:
         node = Node()
         await node.call("CreateTable", **table_body())
-        await asyncio.sleep(DELAY_SECONDS * 0.9)
+        await asyncio.sleep(DELAY_SECONDS * 0.85)
         assert await node.status() == "CREATING"
         await asyncio.sleep(DELAY_SECONDS * 0.2)
         assert await node.status() == "ACTIVE"
+
+    run(story())
+
+
+def test_a_description_that_the_next_state_is_about_to_overtake_waits_for_it() -> None:
+    async def story() -> None:
+        node = Node()
+        await node.call("CreateTable", **table_body())
+        await asyncio.sleep(DELAY_SECONDS - 0.02)
+        assert await node.status() == "ACTIVE"
+        await node.call("UpdateTable", TableName="Music", TableClass="STANDARD_INFREQUENT_ACCESS")
+        assert await node.status() == "UPDATING"
+        await asyncio.sleep(DELAY_SECONDS - 0.02)
+        assert await node.status() == "ACTIVE"
+        await node.call("DeleteTable", TableName="Music")
+        await asyncio.sleep(DELAY_SECONDS - 0.02)
+        with pytest.raises(ResourceNotFoundException):
+            await node.status()
+
+    run(story())
+
+
+def test_a_table_that_is_stuck_holds_descriptions_up_for_some_seconds_and_then_no_more() -> None:
+    async def story() -> None:
+        node, loop = Node(), asyncio.get_running_loop()
+        await node.call("CreateTable", **table_body())
+        node.store.fail_with = "No space left on device"
+        await asyncio.sleep(DELAY_SECONDS)
+        began = loop.time()
+        assert await node.status() == "CREATING"
+        assert loop.time() - began == pytest.approx(SETTLING_SECONDS_AFTER, abs=0.05)
+        assert isinstance(node.send("DescribeTable", {"TableName": "Music"}), bytes)
+        await node.crash()
 
     run(story())
 
