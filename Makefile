@@ -21,7 +21,7 @@ PARALLEL := -n 2 --dist loadfile
 
 .DEFAULT_GOAL := help
 .PHONY: help run setup test test-kubernetes kubernetes-packages check conformance guides faults \
-	simulate differential fuzz bench \
+	kubernetes-programs simulate differential fuzz bench \
 	bench-quick bench-cluster bench-kubernetes bench-cluster-quick etcd format profile proto crds peers clean
 
 help: ## list what can be made
@@ -37,6 +37,9 @@ test: setup ## run every test that needs nothing from outside this tree
 
 test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones
 	$(PYTEST) tests/kubernetes
+
+kubernetes-programs: setup kubernetes-packages ## fetch and build ahead what test-kubernetes runs
+	PYTHONPATH=tests:tests/kubernetes $(BIN)/python -m testbed.supplies
 
 kubernetes-packages: # what a cluster of one's own needs of the machine's packages
 	@tests/kubernetes/packages.sh

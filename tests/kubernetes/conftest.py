@@ -8,12 +8,12 @@
     running_cluster the same for fixtures of a module or session, which say themselves when they
                     enter (`with running_cluster.entered():`).
     stator_image    the project's image, built from its Dockerfile and on every node. Its name.
-    helm, kind, promtool, cert_manager_program   the programs' paths.
+    helm (4), helm3, kind, promtool, cert_manager_program   the programs' paths.
     definition_of   the definition of a kind of cert-manager's or the Prometheus operator's.
 
 A `KUBECONFIG` in the environment is the cluster that all tests then use (with `STATOR_IMAGE`, and
 `STATOR_BUSYBOX` where its nodes cannot get `busybox:1`), and `KUBEBUILDER_ASSETS` a
-folder of etcd and kube-apiserver that is used instead of what is built here. Where a machine cannot
+folder of etcd and kube-apiserver that is used instead of what is fetched. Where a machine cannot
 have what a fixture needs, its tests are skipped with the reason; with `STATOR_KUBERNETES=required`,
 as CI sets it, they fail instead.
 """
@@ -125,6 +125,11 @@ def stator_image(
 @pytest.fixture(scope="session")
 def helm() -> Path:
     return _program("helm")
+
+
+@pytest.fixture(scope="session")
+def helm3() -> Path:
+    return _program("helm3")
 
 
 @pytest.fixture(scope="session")

@@ -254,7 +254,7 @@ time.sleep(1000)
 def test_a_killed_test_run_leaves_no_process_and_its_cgroups_go_with_the_next(
     own_cluster: Cluster, tmp_path: Path
 ) -> None:
-    environment = os.environ | {"PYTHONPATH": str(Path(__file__).parent)}
+    environment = os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)}
     command = [sys.executable, "-c", KILLED_RUN, str(tmp_path / "killed")]
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=environment, text=True) as started:
         assert started.stdout is not None

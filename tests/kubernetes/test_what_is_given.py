@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -17,16 +16,14 @@ ASSETS = ("etcd", "kube-apiserver", "kubectl")
 
 
 @pytest.fixture
-def assets(api_server: object, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+def assets(api_server: object, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A folder as envtest's: API server, etcd and kubectl, and nothing else."""
     folder = tmp_path / "assets"
     folder.mkdir()
     for name in ASSETS:
         (folder / name).symlink_to(program(name))
     monkeypatch.setenv("KUBEBUILDER_ASSETS", str(folder))
-    program.cache_clear()
-    yield folder
-    program.cache_clear()
+    return folder
 
 
 def test_a_control_plane_is_made_of_the_programs_that_are_given(

@@ -45,6 +45,7 @@ from testbed.nodes import (
 )
 from testbed.processes import NotReady, Processes
 from testbed.programs import Missing, found, program
+from testbed.supplies import fetch_all
 
 NODES = 3
 READY_SECONDS = 120.0
@@ -96,6 +97,7 @@ class Cluster:
 
     def __init__(self, folder: Path) -> None:
         require()
+        fetch_all()
         remove_what_was_left()
         self.folder = folder
         self.id = f"{PREFIX}{os.getpid()}-{secrets.token_hex(3)}"

@@ -6,17 +6,17 @@ Of the Prometheus operator nothing runs; cert-manager's controller does (`cert_m
 from __future__ import annotations
 
 import json
-import subprocess
+import shutil
 from pathlib import Path
 from typing import Any
 
 import yaml
 
-from testbed.programs import CACHE, MODULES, Missing, go
+from testbed.cache import kept
+from testbed.programs import GO, go
 
 Object = dict[str, Any]
 
-DOWNLOAD_SECONDS = 300.0
 CERT_MANAGER = "github.com/cert-manager/cert-manager"  # of the version that is run
 PROMETHEUS_OPERATOR = "github.com/prometheus-operator/prometheus-operator@v0.79.2"
 CERTIFICATES = "deploy/crds/cert-manager.io_"
@@ -34,19 +34,18 @@ FILES = {
 
 def foreign_definition(kind: str) -> Object:
     """The CustomResourceDefinition of a kind. Raises Missing."""
-    module, file = FILES[kind]
-    definition: Object = yaml.safe_load((_folder(module) / file).read_text())
+    definition: Object = yaml.safe_load((definitions_folder() / f"{kind}.yaml").read_text())
     return definition
 
 
-def _folder(module: str) -> Path:
-    CACHE.mkdir(parents=True, exist_ok=True)
-    command = [go(), "mod", "download", "-json", module]
-    # Where what is asked for has no version, it is the one that the program here is built of.
-    place = CACHE if "@" in module else MODULES / "cert-manager"
-    done = subprocess.run(
-        command, cwd=place, capture_output=True, text=True, timeout=DOWNLOAD_SECONDS, check=False
-    )
-    if done.returncode:
-        raise Missing(f"`{' '.join(command)}` failed:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
-    return Path(json.loads(done.stdout)["Dir"])
+def definitions_folder() -> Path:
+    """A file for each kind, fetched if nobody has yet. Raises Missing."""
+    return kept("definitions", f"{FILES}{(GO['cert-manager'] / 'go.mod').read_text()}", _fetch)
+
+
+def _fetch(folder: Path) -> None:
+    for kind, (module, file) in FILES.items():
+        # Where what is asked for has no version, it is the one that the program here is built of.
+        place = folder if "@" in module else GO["cert-manager"]
+        source = json.loads(go(place, "mod", "download", "-json", module))["Dir"]
+        shutil.copyfile(Path(source, file), folder / f"{kind}.yaml")

@@ -11,9 +11,7 @@ of the project's image, so that its packages are installed again only when they 
 from __future__ import annotations
 
 import functools
-import hashlib
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -21,16 +19,16 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from testbed.programs import CACHE, Missing, found, program
+from testbed.cache import CACHE, digest, kept, locked
+from testbed.programs import Missing, found, program
 
 ROOT = Path(__file__).resolve().parents[3]
-STORAGE = CACHE / "kubernetes-images"
+STORAGE = CACHE / "layers"
 BUSYBOX = "localhost/busybox:1"
 PAUSE = "localhost/pause:1"
 PYTHON = "localhost/python:{digest}"
 BUILDER = "localhost/python-with-pip:{digest}"
 STATOR = "localhost/stator:test"
-STATOR_BUILD = "localhost/stator-build:test"
 COMMAND_SECONDS = 900.0
 # What the base has besides the smallest Debian, and what it can do without.
 BASE_PACKAGES = "python3,ca-certificates"
@@ -49,7 +47,7 @@ CMD ["sh"]
 PAUSE_FILE = """\
 FROM scratch
 COPY . /
-ENTRYPOINT ["/pause"]
+ENTRYPOINT ["/catatonit", "-P"]
 """
 BASE_FILE = """\
 FROM scratch
@@ -60,31 +58,30 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 def basic_images() -> Path:
     """The folder of the archives of pause and busybox. Raises Missing."""
-    made_how = hashlib.sha256(f"{BUSYBOX_FILE}{PAUSE_FILE}{program('pause')}".encode())
-    folder = CACHE / f"kubernetes-images-{made_how.hexdigest()[:16]}"
-    if not folder.exists():
-        with tempfile.TemporaryDirectory() as made:
-            context = Path(made)
-            (context / "pause").mkdir()
-            shutil.copy(program("pause"), context / "pause" / "pause")
-            _lay_out_busybox(context / "busybox")
-            own = folder.with_name(f"{folder.name}.{os.getpid()}")
-            own.mkdir(parents=True)
-            for name, image, text in (
-                ("pause", PAUSE, PAUSE_FILE),
-                ("busybox", BUSYBOX, BUSYBOX_FILE),
-            ):
-                _build_from(text, context / name, image)
-                _write_archive(image, own / f"{name}.tar")
-            own.rename(folder)
-    return folder
+    return kept("basic-images", f"{BUSYBOX_FILE}{PAUSE_FILE}", _build_basic_images)
 
 
-def stator_archive(archive: Path, image: str = STATOR) -> None:
-    """Build the project's image and write it as an archive that `Cluster.load` takes.
+def stator_archive(archive: Path, image: str = STATOR, source: Path = ROOT) -> None:
+    """Build the image of a tree of the project and write it as an archive for `Cluster.load`.
 
     Raises Missing where a base cannot be made, and BuildFailed where the Dockerfile fails.
     """
+    with locked("layers"):
+        _build_stator(archive, image, source)
+
+
+def _build_basic_images(folder: Path) -> None:
+    with tempfile.TemporaryDirectory() as made, locked("layers"):
+        context = Path(made)
+        (context / "pause").mkdir()
+        shutil.copy(program("catatonit"), context / "pause")
+        _lay_out_busybox(context / "busybox")
+        for name, image, text in (("pause", PAUSE, PAUSE_FILE), ("busybox", BUSYBOX, BUSYBOX_FILE)):
+            _build_from(text, context / name, image)
+            _write_archive(image, folder / f"{name}.tar")
+
+
+def _build_stator(archive: Path, image: str, source: Path) -> None:
     base = _base()
     builder = _builder(base)
     with tempfile.TemporaryDirectory() as made:
@@ -97,8 +94,8 @@ def stator_archive(archive: Path, image: str = STATOR) -> None:
             *(f"--build-arg=BASE={base}", f"--build-arg=BUILD_BASE={builder}"),
         ]
         # The first stage has a name too, or its layers would go with what nothing uses.
-        _buildah("build", *options, "--target=build", f"--tag={STATOR_BUILD}", str(ROOT))
-        _buildah("build", *options, f"--tag={image}", str(ROOT))
+        _buildah("build", *options, "--target=build", f"--tag={image}-build", str(source))
+        _buildah("build", *options, f"--tag={image}", str(source))
     _write_archive(image, archive)
     # What older builds have left.
     _buildah("rmi", "--prune", check=False)
@@ -127,7 +124,7 @@ def _base() -> str:
     """The smallest Debian with Python, of the machine's own version and mirror. Raises Missing."""
     suite, mirror = _distribution()
     made_how = f"{BASE_FILE}{suite}{BASE_PACKAGES}{NOT_NEEDED}"
-    image = PYTHON.format(digest=hashlib.sha256(made_how.encode()).hexdigest()[:16])
+    image = PYTHON.format(digest=digest(made_how))
     if _exists(image):
         return image
     with tempfile.TemporaryDirectory() as made:

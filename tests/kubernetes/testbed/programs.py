@@ -1,64 +1,67 @@
-"""The programs of a cluster, built from Go modules once and kept in the cache folder.
+"""The programs of a cluster, fetched once and kept in the cache folder.
 
-Asked by everything beside this file. Kubernetes' own six and etcd are one program, `kube`, that
-looks at the name it is called by: one link instead of seven. A built program lies under the hash of
-what it was built from, so that it is built again only when that changes. Cold, `kube` takes about
-six minutes on two cores, the rest two; after that nothing.
+They come ready-made from conda-forge (by `micromamba`) and from Debian. Neither has cert-manager,
+which is built with Go.
 
-`KUBEBUILDER_ASSETS`, a folder with etcd, kube-apiserver, kubectl and perhaps more, is taken instead
-of `kube` where it is set.
+`KUBEBUILDER_ASSETS`, a folder with etcd, kube-apiserver, kubectl and perhaps more, is taken for
+etcd and Kubernetes' own programs where it is set.
 """
 
 from __future__ import annotations
 
 import functools
-import hashlib
 import os
-import re
 import shutil
 import subprocess
+import tempfile
 from pathlib import Path
 
-MODULES = Path(__file__).resolve().parent / "modules"
-CACHE = Path(os.environ.get("STATOR_CACHE", str(Path.home() / ".cache" / "stator")))
-BUILD_SECONDS = 2400.0
-CALLED_AS = (
-    "etcd",
-    "kube-apiserver",
-    "kube-controller-manager",
-    "kube-scheduler",
-    "kubelet",
-    "kube-proxy",
-    "kubectl",
-)
-# Programs that a registry has whole, by module and version.
-INSTALLED = {
-    "helm": "helm.sh/helm/v3/cmd/helm@v3.22.0",
-    "kind": "sigs.k8s.io/kind@v0.33.0",
+from testbed.cache import kept, locked
+
+COMMAND_SECONDS = 1800.0
+KUBERNETES = "1.34.3"
+# By our name for a program: its package, and its path in that.
+ASSETS = {
+    "etcd": ("etcd=3.4.16", "bin/etcd"),
+    "kube-apiserver": (f"kubernetes-server={KUBERNETES}", "bin/kube-apiserver"),
+    "kube-controller-manager": (f"kubernetes-server={KUBERNETES}", "bin/kube-controller-manager"),
+    "kube-scheduler": (f"kubernetes-server={KUBERNETES}", "bin/kube-scheduler"),
+    "kubelet": (f"kubernetes-node={KUBERNETES}", "bin/kubelet"),
+    "kube-proxy": (f"kubernetes-node={KUBERNETES}", "bin/kube-proxy"),
+    "kubectl": (f"kubernetes-client={KUBERNETES}", "bin/kubectl"),
 }
-# Programs of packages that are more than the program: package, and the program's path in it.
-PACKAGED = {"promtool": ("prometheus", "./usr/bin/promtool")}
+CONDA_FORGE = ASSETS | {
+    "helm": ("kubernetes-helm=4.2.0", "bin/helm"),
+    "helm3": ("kubernetes-helm=3.19.0", "bin/helm"),
+    "kind": ("kubernetes-kind=0.31.0", "bin/kind"),
+    "coredns": ("coredns=1.8.4", "bin/coredns"),
+}
+DEBIAN = {
+    "promtool": ("prometheus", "usr/bin/promtool"),
+    "catatonit": ("catatonit", "usr/bin/catatonit"),
+}
+GO = {"cert-manager": Path(__file__).resolve().parent / "cert-manager"}
+PROGRAMS = (*GO, *CONDA_FORGE, *DEBIAN)
 
 
 class Missing(Exception):
     """What a cluster needs cannot be had on this machine. The text says what, and what to do."""
 
 
-@functools.cache
 def program(name: str) -> Path:
-    """The path of a program, which is built if nobody has yet. Raises Missing."""
+    """The path of a program, which is fetched if nobody has yet. Raises Missing."""
     given = os.environ.get("KUBEBUILDER_ASSETS")
-    if given and name in CALLED_AS:
+    if given and name in ASSETS:
         if not (Path(given) / name).exists():
             raise Missing(f"there is no {name} in KUBEBUILDER_ASSETS, {given}")
         return Path(given) / name
-    if name in INSTALLED:
-        return _installed(name)
-    if name in PACKAGED:
-        return _unpacked(name)
-    if name in CALLED_AS:
-        return _built("kube", _kubernetes_version_flags()) / name
-    return _built(name, "") / name
+    if name in GO:
+        sources = "".join((GO[name] / file).read_text() for file in ("go.mod", "go.sum", "main.go"))
+        return kept(name, sources, functools.partial(_build, name)) / name
+    if name in DEBIAN and (installed := shutil.which(name)):
+        return Path(installed)
+    package, member = (CONDA_FORGE | DEBIAN)[name]
+    return kept(package.partition("=")[0], package, functools.partial(_fetch, name)) / member
 
 
 def found(name: str) -> Path:
@@ -69,118 +72,61 @@ def found(name: str) -> Path:
     return Path(path)
 
 
-def go() -> str:
-    """Go's own command. Raises Missing."""
+def go(folder: Path, *words: str) -> str:
+    """What Go's own command prints in that folder. Raises Missing."""
     path = shutil.which("go") or shutil.which("go", path="/usr/local/go/bin:/usr/lib/go/bin")
     if path is None:
-        raise Missing("the cluster's programs are built with Go: there is no `go` on the path")
-    return path
+        raise Missing("there is no `go` on the path: install Go (https://go.dev/dl)")
+    return _run(folder, "env", "CGO_ENABLED=0", path, *words)
 
 
-def _built(name: str, flags: str) -> Path:
-    """The folder of the program that is built from `modules/name`."""
-    sources = [MODULES / name / file for file in ("go.mod", "go.sum", "main.go")]
-    contents = b"".join(source.read_bytes() for source in sources if source.exists())
-    folder = CACHE / f"kubernetes-{name}-{_digest(contents + flags.encode())}"
-    if not folder.exists():
-        own = _own(folder)
-        link = f"-s -w {flags}".strip()
-        command = ["build", "-trimpath", "-ldflags", link, "-o", str(own / name), "."]
-        _run_go(command, MODULES / name, {})
-        for call in CALLED_AS if name == "kube" else ():
-            (own / call).symlink_to(name)
-        _move(own, folder)
-    return folder
+def _build(name: str, folder: Path) -> None:
+    """Not optimised: it has little to do, and is built much sooner so."""
+    how = ("-buildvcs=false", "-trimpath", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w")
+    go(GO[name], "build", *how, "-o", str(folder / name), ".")
 
 
-def _installed(name: str) -> Path:
-    module = INSTALLED[name]
-    folder = CACHE / f"kubernetes-{name}-{_digest(module.encode())}"
-    if not folder.exists():
-        own = _own(folder)
-        command = ["install", "-trimpath", "-ldflags", "-s -w", module]
-        _run_go(command, CACHE, {"GOBIN": str(own)})
-        _move(own, folder)
-    return folder / name
+def _fetch(name: str, folder: Path) -> None:
+    """Of the package that has this program, keep the programs that are used."""
+    table, unpack = (DEBIAN, _unpack_debian) if name in DEBIAN else (CONDA_FORGE, _unpack_conda)
+    package, _ = table[name]
+    with tempfile.TemporaryDirectory() as made:
+        whole = Path(made) / "package"
+        unpack(package, whole)
+        for source, member in table.values():
+            if source == package:
+                (folder / member).parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(whole / member, folder / member)
 
 
-def _unpacked(name: str) -> Path:
-    """A program out of a package that is not installed: it would bring a service along."""
-    if path := shutil.which(name):
-        return Path(path)
-    package, member = PACKAGED[name]
-    folder = CACHE / f"kubernetes-{name}-{_digest(package.encode())}"
-    if not folder.exists():
-        own = _own(folder)
+def _unpack_conda(package: str, folder: Path) -> None:
+    if shutil.which("micromamba") is None:
+        raise Missing(f"{package} comes from conda-forge: install `micromamba`, which fetches it")
+    how = ("--yes", "--quiet", "--no-deps", "--override-channels", "--channel=conda-forge")
+    with locked("micromamba"):
+        _run(folder.parent, "micromamba", "create", *how, f"--prefix={folder}", package)
+
+
+def _unpack_debian(package: str, folder: Path) -> None:
+    """Not installed: that needs root, and may bring a service along."""
+    place = folder.parent
+    with locked("apt"):
         try:
-            _run(["apt-get", "download", package], own)
+            _run(place, "apt-get", "download", package)
         except Missing:  # A machine's lists of packages may be older than the packages.
-            _run(["apt-get", "update", "-qq"], own)
-            _run(["apt-get", "download", package], own)
-        (archive,) = own.glob("*.deb")
-        _run(["dpkg-deb", "--extract", archive.name, "."], own)
-        shutil.copy(own / member, own / name)
-        shutil.rmtree(own / "usr")
-        archive.unlink()
-        _move(own, folder)
-    return folder / name
+            _run(place, "apt-get", "update", "-qq")
+            _run(place, "apt-get", "download", package)
+    (archive,) = place.glob("*.deb")
+    _run(place, "dpkg-deb", "--extract", archive.name, str(folder))
 
 
-def _run(command: list[str], folder: Path) -> None:
+def _run(at: Path, *command: str) -> str:
     try:
-        subprocess.run(command, cwd=folder, check=True, capture_output=True, timeout=BUILD_SECONDS)
-    except (OSError, subprocess.CalledProcessError) as error:
+        done = subprocess.run(
+            command, cwd=at, capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False
+        )
+    except OSError as error:
         raise Missing(f"`{' '.join(command)}` failed: {error}") from error
-
-
-def _own(folder: Path) -> Path:
-    own = folder.with_name(f"{folder.name}.{os.getpid()}")
-    own.mkdir(parents=True, exist_ok=True)
-    return own
-
-
-def _move(own: Path, folder: Path) -> None:
-    """Put a finished folder in place; where somebody else was first, theirs is as good."""
-    try:
-        own.rename(folder)
-    except OSError:
-        shutil.rmtree(own)
-
-
-def _run_go(words: list[str], folder: Path, environment: dict[str, str]) -> None:
-    command = [go(), *words]
-    # Without version control's stamp: the same sources make the same program everywhere.
-    built_how = {"CGO_ENABLED": "0", "GOFLAGS": "-buildvcs=false"}
-    done = subprocess.run(
-        command,
-        cwd=folder,
-        env=os.environ | built_how | environment,
-        capture_output=True,
-        text=True,
-        timeout=BUILD_SECONDS,
-        check=False,
-    )
     if done.returncode:
-        raise Missing(f"`{' '.join(command)}` failed:\n{done.stderr[-2000:]}")
-
-
-def _kubernetes_version_flags() -> str:
-    """What Kubernetes' own build tells its programs about their version; they need to know it."""
-    text = (MODULES / "kube" / "go.mod").read_text()
-    found_version = re.search(r"k8s\.io/kubernetes (v(\d+)\.(\d+)\.\d+)", text)
-    assert found_version is not None
-    version, major, minor = found_version.groups()
-    facts = {
-        "gitVersion": version,
-        "gitMajor": major,
-        "gitMinor": minor,
-        "gitTreeState": "clean",
-        "gitCommit": "module",
-        "buildDate": "1970-01-01T00:00:00Z",
-    }
-    packages = ("k8s.io/component-base/version", "k8s.io/client-go/pkg/version")
-    return " ".join(f"-X {at}.{fact}={value}" for at in packages for fact, value in facts.items())
-
-
-def _digest(contents: bytes) -> str:
-    return hashlib.sha256(contents).hexdigest()[:16]
+        raise Missing(f"`{' '.join(command)}` failed:\n{(done.stdout + done.stderr)[-2000:]}")
+    return done.stdout

@@ -1,3 +1,0 @@
-module stator.dev/tests/pause
-
-go 1.24.0
