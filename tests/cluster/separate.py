@@ -69,6 +69,7 @@ class Pods:
         self._supervisor_port = free_port()
         self.operator_port = free_port()
         self.nodes: dict[str, Process] = {}
+        self.environment: dict[str, str] = {}  # of those that are started from now on
         self._others: list[Process] = []
 
     @property
@@ -129,6 +130,7 @@ class Pods:
     def _process(self, name: str, *words: str, awaited: str = "/ready") -> Process:
         folder = self._folder / f"{name}-log"
         process = Process(folder, *words, health_port=free_port(), awaited=awaited)
+        process.environment = self.environment
         self._others.append(process)
         process.start()
         return process

@@ -1,0 +1,53 @@
+"""The releases that today's code keeps its promises to, and their source out of git's history.
+
+A release is a folder beside this file, named for its commit; `record.py` fills it. Any `stator`
+that is started with `environment(release)` is that release, on today's Python and libraries.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from blackbox import CACHE, ROOT
+
+HERE = Path(__file__).resolve().parent
+RELEASES = sorted(path.parent.name for path in HERE.glob("*/surface.json"))
+PACKAGES = ("core", "node", "operator")
+
+
+def source(release: str) -> Path:
+    """The tree of a release, unpacked once into the cache. Read it, do not change it."""
+    tree = CACHE / f"released-{release}"
+    if tree.exists():
+        return tree
+    packed = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=False)
+    assert packed.returncode == 0, (
+        f"this test needs commit {release} (git fetch --unshallow): {packed.stderr.decode()}"
+    )
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
+        own = Path(scratch, "tree")
+        own.mkdir()
+        subprocess.run(["tar", "-x"], cwd=own, input=packed.stdout, check=True)
+        subprocess.run([sys.executable, "-m", "compileall", "-q", *PACKAGES], cwd=own, check=True)
+        try:
+            own.rename(tree)
+        except OSError:
+            if not tree.exists():  # Else another test worker was quicker.
+                raise
+    return tree
+
+
+def environment(release: str | None, *more: Path) -> dict[str, str]:
+    """What makes a process one of a release (None: today's), with more folders of modules."""
+    folders = [source(release) / each for each in PACKAGES] if release else []
+    variables = {"PYTHONPATH": os.pathsep.join(map(str, [*folders, *more]))}
+    if release:
+        asked = [sys.executable, "-c", "import stator_node; print(stator_node.__file__)"]
+        found = subprocess.check_output(asked, env=os.environ | variables, text=True)
+        assert found.startswith(str(source(release))), f"{found} is not of {release}"
+    return variables
