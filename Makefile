@@ -12,16 +12,25 @@ export STATOR_CACHE ?= $(HOME)/.cache/stator
 
 BIN := .venv/bin
 DYNOXIDE := $(STATOR_CACHE)/dynoxide-3.2.0/bin/dynoxide
+DYNOXIDE_FOR_TESTS := $(STATOR_CACHE)/dynoxide-3.2.0-tests/bin/dynoxide
 ETCD_LOAD := $(STATOR_CACHE)/etcd_load/etcd_load
 GO := $(firstword $(wildcard /usr/local/go/bin/go /usr/lib/go/bin/go) go)
 DYNALITE := $(STATOR_CACHE)/dynalite-4.0.0/node_modules/dynalite/cli.js
 PYTEST := $(BIN)/python -m pytest -q
-# Two workers for two cores; a file stays with one worker, which has a server of its own.
-PARALLEL := -n 2 --dist loadfile
+# A worker for each core, and one to fill what the others leave while they wait for a server.
+# A file stays with one worker, which has a server of its own.
+WORKERS ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)))
+PARALLEL = -n $(WORKERS) --dist loadfile
+# What `make test` leaves out, and the properties of which it tries few examples.
+LONG := -m "long or hypothesis"
+# Folders whose long tests need the processor alone: they may run beside anything.
+SEEDED := tests/simulation tests/core tests/fuzz
+# Tests start hundreds of processes; without bytecode each would compile the product again.
+unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help run setup test test-kubernetes kubernetes-packages check conformance guides faults \
-	kubernetes-programs simulate differential fuzz bench \
+	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
 	bench-quick bench-cluster bench-kubernetes bench-cluster-quick etcd format profile proto crds peers clean
 
 help: ## list what can be made
@@ -32,8 +41,16 @@ run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT
 
 setup: .venv/installed-development ## install the product and everything its tests need into .venv
 
-test: setup ## run every test that needs nothing from outside this tree
-	$(PYTEST) $(PARALLEL) tests --ignore=tests/differential
+test: setup ## the tests that take minutes and need Python alone
+	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) $(PARALLEL) -m "not long" tests --ignore=tests/differential
+
+test-long: test-long-seeds test-long-processes ## what `test` leaves out: the next two
+
+test-long-seeds: setup ## the simulator (SEEDS=500), properties with all their examples
+	$(PYTEST) -n $(WORKERS) $(LONG) --timeout 900 $(SEEDED) $(if $(SEEDS),--seeds $(SEEDS))
+
+test-long-processes: setup ## clusters of processes, kills by the dozen, Java clients, every page's commands
+	$(PYTEST) $(PARALLEL) $(LONG) tests $(addprefix --ignore=,tests/differential $(SEEDED))
 
 test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones
 	$(PYTEST) tests/kubernetes
@@ -67,8 +84,8 @@ faults: setup ## kill -9 under load, damaged files, full disks
 simulate: setup ## seeds of the simulated cluster: SEEDS=20000 FIRST=0
 	$(BIN)/python tests/simulation/simulate.py --seeds $(or $(SEEDS),20000) --first $(or $(FIRST),0)
 
-differential: setup $(DYNOXIDE) ## the same requests to Stator and Dynoxide (EXAMPLES=... for more)
-	DYNOXIDE=$(DYNOXIDE) $(PYTEST) $(PARALLEL) tests/differential
+differential: setup $(DYNOXIDE_FOR_TESTS) ## the same requests to Stator and Dynoxide (EXAMPLES=... for more)
+	DYNOXIDE=$(DYNOXIDE_FOR_TESTS) $(PYTEST) $(PARALLEL) tests/differential
 
 fuzz: setup ## coverage-guided fuzzing of the parsers, bounded (SECONDS_EACH=30)
 	-$(BIN)/pip install --quiet --disable-pip-version-check -e '.[fuzz]'
@@ -98,7 +115,7 @@ etcd: ## etcd and the program that drives it, where both can be had; else they a
 	@$(MAKE) --silent $(ETCD_LOAD) || \
 		echo "etcd's load generator cannot be built here (it needs Go): etcd is left out"
 
-peers: $(DYNOXIDE) $(DYNALITE) ## build the peers that tests and benchmarks compare with
+peers: $(DYNOXIDE) $(DYNALITE) ## build the peers that benchmarks compare with
 
 profile: setup ## record where a running server spends its time: PID=...
 	$(BIN)/py-spy record --rate 500 --duration 10 --pid $(PID) --output profile.svg
@@ -130,6 +147,11 @@ clean: ## remove what was built here (not the data)
 
 $(DYNOXIDE):
 	cargo install dynoxide-rs --version 3.2.0 --locked --root $(STATOR_CACHE)/dynoxide-3.2.0
+
+# Tests want its answers and not its speed: unoptimized, it builds in a fraction of the time.
+$(DYNOXIDE_FOR_TESTS):
+	CARGO_PROFILE_DEV_DEBUG=0 cargo install dynoxide-rs --version 3.2.0 --locked --quiet --debug \
+		--no-default-features --features native-sqlite,http-server,cli --root $(@:/bin/dynoxide=)
 
 $(ETCD_LOAD): benchmarks/etcd_load/main.go benchmarks/etcd_load/go.mod
 	mkdir -p $(dir $@)

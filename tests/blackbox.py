@@ -29,7 +29,7 @@ from botocore.config import Config
 ROOT = Path(__file__).resolve().parent.parent
 STATOR = Path(sys.executable).parent / "stator"
 CACHE = Path(os.environ.get("STATOR_CACHE", str(Path.home() / ".cache" / "stator")))
-DYNOXIDE = Path(os.environ.get("DYNOXIDE", str(CACHE / "dynoxide-3.2.0" / "bin" / "dynoxide")))
+DYNOXIDE = Path(os.environ.get("DYNOXIDE", CACHE / "dynoxide-3.2.0-tests" / "bin" / "dynoxide"))
 
 READY = re.compile(r"Stator is ready: https?://[\w.]+:(\d+) \(gRPC [\w.]+:(\d+)\)")
 READY_SECONDS = 30.0

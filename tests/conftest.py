@@ -6,6 +6,7 @@ speaks DynamoDB; without it each test worker starts one `stator local` in a temp
 
 from __future__ import annotations
 
+import gc
 import itertools
 import os
 from collections.abc import Callable, Iterator
@@ -35,6 +36,11 @@ CreateTable = Callable[..., str]
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--url", help="test the server at this address instead of one of our own")
+
+
+def pytest_collection_finish() -> None:
+    """Nine thousand collected tests stay to the end: the collector need not walk them each time."""
+    gc.freeze()
 
 
 @pytest.fixture(scope="session")

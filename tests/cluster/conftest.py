@@ -13,6 +13,11 @@ from stator_node.cluster_command import NotDone
 from stator_node.cluster_file import ClusterFileRefused
 
 
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Clusters of processes are left to `make test-long`."""
+    item.add_marker(pytest.mark.long)
+
+
 class Clusters:
     """The running cluster of a test file."""
 

@@ -65,7 +65,11 @@ def table(make_table: MakeTable) -> ItemTable:
     return make_table()
 
 
-@pytest.fixture(scope="module", params=["1", "3"], ids=["one process", "three zones"])
+@pytest.fixture(
+    scope="module",
+    params=["1", pytest.param("3", marks=pytest.mark.long)],
+    ids=["one process", "three zones"],
+)
 def url_of_clock(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[str]:

@@ -205,7 +205,7 @@ class PlannerInTheWorld(RuleBasedStateMachine):
 
 TestPlannerInTheWorld = PlannerInTheWorld.TestCase
 TestPlannerInTheWorld.settings = settings(
-    max_examples=50,
+    max_examples=max(1, settings().max_examples // 2),
     stateful_step_count=40,
     deadline=None,
     # Shrinking runs the convergence of thousands of worlds: ask for it where a failure is studied.

@@ -14,9 +14,9 @@ from differential.compare import Pair
 def pair(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Pair]:
-    """Stator (or what --url points to) and Dynoxide. `make peers` builds Dynoxide."""
+    """Stator (or what --url points to) and Dynoxide. `make differential` builds Dynoxide."""
     if not blackbox.DYNOXIDE.exists():
-        pytest.fail(f"{blackbox.DYNOXIDE} is not there: `make peers` builds it")
+        pytest.fail(f"{blackbox.DYNOXIDE} is not there: `make differential` builds it")
     servers: list[blackbox.Server] = [blackbox.Dynoxide(tmp_path_factory.mktemp("dynoxide"))]
     url = request.config.getoption("--url")
     if url is None:

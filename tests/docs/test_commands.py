@@ -22,7 +22,12 @@ import blackbox
 from docs.pages import ROOT, Block, blocks, name_of, pages, runnable
 
 PAGE_SECONDS = 100
-PAGES = [page for page in pages() if runnable(page)]
+# The AWS CLI takes half a second to start, and a page calls it dozens of times.
+PAGES = [
+    pytest.param(page, marks=() if page == ROOT / "README.md" else pytest.mark.long)
+    for page in pages()
+    if runnable(page)
+]
 MARK = "--- block done ---"
 SERVER = "local --folder data --port 8000 --grpc-port 8001"
 OWN_SERVER = "<!-- no server: "  # on pages whose commands start one themselves

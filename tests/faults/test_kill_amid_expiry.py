@@ -54,6 +54,7 @@ def count(client: Any) -> int:
 
 
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.long
 def test_killed_again_and_again_it_deletes_what_has_ended_and_nothing_else(
     seed: int, start_stator: Start, tmp_path: Path
 ) -> None:

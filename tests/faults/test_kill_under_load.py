@@ -54,6 +54,7 @@ def verify(data: Path) -> str:
 
 
 @pytest.mark.parametrize("seed", range(FIRST_SEED, FIRST_SEED + STORIES))
+@pytest.mark.long
 def test_acknowledged_writes_outlive_every_kill(
     seed: int, start_stator: Start, tmp_path: Path
 ) -> None:
@@ -78,6 +79,7 @@ def test_acknowledged_writes_outlive_every_kill(
     assert "incomplete" not in verify(tmp_path / "data")
 
 
+@pytest.mark.long
 def test_changes_of_tables_outlive_every_kill(start_stator: Start, tmp_path: Path) -> None:
     """An index is added and dropped under load; each kill comes at another moment of that."""
     seed = FIRST_SEED
@@ -123,6 +125,7 @@ def drop_index() -> dict[str, object]:
     return {"TableName": TABLE, "GlobalSecondaryIndexUpdates": [delete]}
 
 
+@pytest.mark.long
 def test_a_stop_under_load_loses_nothing_acknowledged(start_stator: Start, tmp_path: Path) -> None:
     load = Load(WRITERS, FIRST_SEED)
     server = start_stator()

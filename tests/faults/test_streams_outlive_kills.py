@@ -10,6 +10,8 @@ import subprocess
 import time
 from pathlib import Path
 
+import pytest
+
 from blackbox import STATOR, Start, boto3_client, boto3_streams, wait_until_active
 from stream_load import CREATE_TABLE, TABLE, CountingLoad
 from stream_reader import StreamReader
@@ -18,6 +20,7 @@ KILLS = 6
 WRITERS = 6
 
 
+@pytest.mark.long
 def test_a_stream_has_every_acknowledged_write_once_after_every_kill(
     start_stator: Start, tmp_path: Path
 ) -> None:
@@ -57,6 +60,7 @@ def test_a_stream_has_every_acknowledged_write_once_after_every_kill(
     assert server.stop() == 0
 
 
+@pytest.mark.long
 def test_a_stream_switched_under_load_and_kills_has_no_gap(start_stator: Start) -> None:
     """What lies between enabling and disabling is in the stream of that time, without gap."""
     load = CountingLoad(2)

@@ -82,6 +82,7 @@ def missing(expected: Json, found: Json, at: str = "") -> list[str]:
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("section", SECTIONS, ids=lambda section: section.name)
+@pytest.mark.long
 def test_the_commands_of_a_guide_answer_as_it_says(
     section: Section, server: blackbox.Stator, client: Any, tmp_path: Path
 ) -> None:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-SEEDS = 500  # what CI runs
-SEEDS_EACH = 10  # of one test
+SEEDS = 500
+QUICK_SEEDS = 6  # `make test` runs the first ones
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -14,13 +14,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """A test that asks for `seeds` gets them in small ranges, those of its module's parity."""
-    if "seeds" not in metafunc.fixturenames:
+    """A test that asks for `cluster_seed` gets the seeds of its module's parity."""
+    if "cluster_seed" not in metafunc.fixturenames:
         return
     only = metafunc.config.getoption("--seed", default=None)
     count = metafunc.config.getoption("--seeds", default=SEEDS)
     begin = metafunc.module.FIRST_SEED
     chosen = list(range(begin, count, 2)) if only is None else [only] * (only % 2 == begin)
-    chunks = [chosen[at : at + SEEDS_EACH] for at in range(0, len(chosen), SEEDS_EACH)]
-    names = [f"{chunk[0]}-{chunk[-1]}" for chunk in chunks]
-    metafunc.parametrize("seeds", chunks, ids=names)
+    each = [pytest.param(n, marks=() if n < QUICK_SEEDS else pytest.mark.long) for n in chosen]
+    metafunc.parametrize("cluster_seed", each)

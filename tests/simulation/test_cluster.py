@@ -27,11 +27,11 @@ CUTTING_STREAMED = (55, 216, 676, 916, 1816)
 TESTS = Path(__file__).resolve().parents[1]
 
 
-def test_every_promise_holds_under_commands_and_faults(seeds: list[int]) -> None:
-    for seed in seeds:
-        cluster_run.run(seed)
+def test_every_promise_holds_under_commands_and_faults(cluster_seed: int) -> None:
+    cluster_run.run(cluster_seed)
 
 
+@pytest.mark.long
 def test_a_seed_repeats_exactly_in_another_process() -> None:
     """Also where sets and dictionaries of strings are in another order."""
     program = "import sys; sys.path.insert(0, sys.argv[1]); from simulation import cluster_run; "
@@ -50,20 +50,24 @@ def test_a_seed_repeats_exactly_in_another_process() -> None:
     assert hashes[0] == hashes[1]
 
 
+@pytest.mark.long
 def test_runs_are_rich_enough_to_prove_something() -> None:
     """A simulator in which nothing happens finds nothing."""
+    wanted = ("ok", "unknown", "restarted", "restored", "forgotten", "split", "transfer", "learner")
+    wanted += ("roll", "streamed", "consumed")
+    wanted += ("change", "describe", "destroy", "repair", "power cut", "kill", "freeze", "cut off")
+    wanted += ("swept", "stayed", "merge", "merged", "TakeOver", "Thaw")
     totals: dict[str, int] = {}
     for seed in range(10_000, 10_030):
         report = cluster_run.run(seed)
         for part in (report.operations, report.faults, report.commands, report.observed):
             for name, count in part.items():
                 totals[name] = totals.get(name, 0) + count
+        rare = [name for name in wanted if totals.get(name, 0) < 3]
+        if not rare:
+            break
 
-    wanted = ("ok", "unknown", "restarted", "restored", "forgotten", "split", "transfer", "learner")
-    wanted += ("roll", "streamed", "consumed")
-    wanted += ("change", "describe", "destroy", "repair", "power cut", "kill", "freeze", "cut off")
-    wanted += ("swept", "stayed", "merge", "merged", "TakeOver", "Thaw")
-    assert not [name for name in wanted if totals.get(name, 0) < 3], totals
+    assert not rare, totals
 
 
 def test_an_answer_before_the_quorum_has_it_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -84,6 +88,7 @@ def test_an_answer_before_the_quorum_has_it_is_found_out(monkeypatch: pytest.Mon
     assert any(_fails(seed) for seed in range(0, 40, 2))
 
 
+@pytest.mark.long
 def test_an_item_that_the_index_by_expiry_does_not_know_is_found_out(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -98,6 +103,7 @@ def test_an_item_that_the_index_by_expiry_does_not_know_is_found_out(
     assert _fails(7)
 
 
+@pytest.mark.long
 def test_an_entry_that_its_item_does_not_bear_out_is_found_out(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -112,12 +118,14 @@ def test_an_entry_that_its_item_does_not_bear_out_is_found_out(
     assert any(_fails(seed) for seed in (2, 7, 12, 17))
 
 
+@pytest.mark.long
 def test_an_end_before_its_children_are_known_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ClusterStreams, "_knows_children", lambda *_: True)
 
     assert any(_fails(seed) for seed in STREAMED_SEEDS)
 
 
+@pytest.mark.long
 def test_a_record_behind_the_end_of_its_shard_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """Where a shard is rolled before the writes that were evaluated stand in the log."""
     monkeypatch.setattr(hosted_partition, "CUTS_THE_FEED", frozenset())

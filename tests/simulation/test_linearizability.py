@@ -337,6 +337,7 @@ def test_a_search_without_end_says_undecided_and_still_judges_the_other_keys() -
 
 
 @pytest.mark.parametrize("names", [PLAIN, COUNTER, EVERYTHING])
+@pytest.mark.long
 def test_fifty_thousand_operations_over_fifty_keys_take_seconds(names: tuple[str, ...]) -> None:
     made = history(7, operations=50_000, keys=50, processes=32, names=names, unknown=0.005)
     begun = time.process_time()

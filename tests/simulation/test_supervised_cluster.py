@@ -7,6 +7,5 @@ from simulation import cluster_run
 FIRST_SEED = 1
 
 
-def test_every_promise_holds_under_a_supervisor_and_faults(seeds: list[int]) -> None:
-    for seed in seeds:
-        cluster_run.run(seed)
+def test_every_promise_holds_under_a_supervisor_and_faults(cluster_seed: int) -> None:
+    cluster_run.run(cluster_seed)

@@ -13,9 +13,11 @@ from world import World
 SEEDS = int(os.environ.get("RAFT_SEEDS", "24"))
 ONLY = os.environ.get("RAFT_SEED")
 STEPS = 8_000
+QUICK_SEEDS = 6
+EACH = [pytest.param(n, marks=() if n < QUICK_SEEDS else pytest.mark.long) for n in range(SEEDS)]
 
 
-@pytest.mark.parametrize("seed", [int(ONLY)] if ONLY else range(SEEDS))
+@pytest.mark.parametrize("seed", [int(ONLY)] if ONLY else EACH)
 def test_no_history_breaks_a_promise_and_calm_brings_back_service(seed: int) -> None:
     """Ongaro and Ousterhout 2014, figure 3, and linearizable reads (thesis 6.4), under faults."""
     world = World(seed, replicas=5 if seed % 3 == 2 else 3)
@@ -25,6 +27,7 @@ def test_no_history_breaks_a_promise_and_calm_brings_back_service(seed: int) -> 
     assert world.counts["acknowledged"] > 0
 
 
+@pytest.mark.long
 def test_histories_are_rich_enough_to_prove_something() -> None:
     totals: dict[str, int] = {}
     for seed in range(1_000, 1_012):
