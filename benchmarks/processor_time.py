@@ -1,28 +1,42 @@
 """Processor time for an operation, Stator beside the yardstick: a figure that busy machines spare.
 
     python benchmarks/processor_time.py [--beside TREE] [--rounds 9] [--workload NAME] [--clients N]
+                                        [--zones 3]
 
 Operations in a second say little where others use the machine; what the server's threads were
 given of a processor for each operation says more, and its least over many short rounds most. The
 servers take turns within each round. `--beside` adds Stator of another working tree: a change is
-judged against what was before it.
+judged against what was before it. With `--zones 3` the storage processes count too, and their share
+is shown; the yardstick of three zones only puts and gets.
 """
 
 from __future__ import annotations
 
 import argparse
+import contextlib
 import shutil
 import statistics
 import sys
 import tempfile
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
+from clusters import ZONES, stator_zones, yardstick_zones
 from load import Connections
 from servers import ROOT, SIGNER, Server, servers
-from workloads import WORKLOADS, check, prepare, requests
+from workloads import ITEMS, WORKLOADS, check, create_table, fill, item, prepare, requests
 
 WARM_UP_SECONDS = 0.3
+WORKLOADS_OF_ZONES = ("PutItem 1 KB", "GetItem 1 KB")
+
+
+class Round(NamedTuple):
+    """One turn of one server. Costs are microseconds for an operation."""
+
+    cost: float
+    storage_cost: float  # the part of it that storage processes took
+    operations_per_second: float
 
 
 def main() -> None:
@@ -32,18 +46,26 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=0.3, help="length of one turn")
     parser.add_argument("--workload", action="append", choices=list(WORKLOADS))
     parser.add_argument("--clients", action="append", type=int)
+    parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
     options = parser.parse_args()
-    yardstick = next(server for server in servers() if server.name == "yardstick")
-    chosen = [yardstick, of_tree("Stator", ROOT)]
+    in_zones = options.zones == ZONES
+    single = {server.name: server for server in servers()}
+    stator = stator_zones() if in_zones else single["Stator"]
+    yardstick = yardstick_zones() if in_zones else single["yardstick"]
+    chosen = [yardstick, of_tree(stator, "Stator", ROOT)]
     if options.beside is not None:
-        chosen.append(of_tree("beside", options.beside.resolve()))
+        chosen.append(of_tree(stator, "beside", options.beside.resolve()))
     parent = Path(tempfile.mkdtemp(prefix="stator-processor-time-"))
     try:
         for server in chosen:
             server.start(parent)
-            prepare(server.port, SIGNER)
-            check(server.port, SIGNER)
-        for workload in options.workload or list(WORKLOADS):
+            if in_zones:
+                create_table(server.port, SIGNER, "items")
+                fill(server.port, SIGNER, "items", map(item, range(ITEMS)))
+            else:
+                prepare(server.port, SIGNER)
+                check(server.port, SIGNER)
+        for workload in options.workload or (WORKLOADS_OF_ZONES if in_zones else WORKLOADS):
             signed = requests(workload, SIGNER)
             for clients in options.clients or (16, 64):
                 measure(chosen, workload, signed, clients, options)
@@ -53,9 +75,8 @@ def main() -> None:
         shutil.rmtree(parent, ignore_errors=True)
 
 
-def of_tree(name: str, tree: Path) -> Server:
+def of_tree(stator: Server, name: str, tree: Path) -> Server:
     """`stator local` with the source of one working tree."""
-    stator = next(server for server in servers() if server.name == "Stator")
     search = f"PYTHONPATH={tree / 'core'}:{tree / 'node'}"
     words = ["env", search, sys.executable, "-m", "stator_node", *stator.words[1:]]
     return replace(stator, name=name, words=words)
@@ -70,43 +91,57 @@ def measure(
 ) -> None:
     """Measure one workload on all servers in turn, and print what each came to."""
     opened = {server.name: Connections(server.port, clients) for server in chosen}
-    found: dict[str, list[tuple[float, float]]] = {server.name: [] for server in chosen}
+    found: dict[str, list[Round]] = {server.name: [] for server in chosen}
     for server in chosen:
         opened[server.name].run(signed, WARM_UP_SECONDS)
     for _ in range(options.rounds):
         for server in chosen:
             before = given_nanoseconds(server)
             outcome = opened[server.name].run(signed, options.seconds)
-            given = given_nanoseconds(server) - before
+            after = given_nanoseconds(server)
             if outcome.errors:
                 sys.exit(f"{server.name} answered with errors: {outcome.first_error!r}")
-            cost = given / len(outcome.latencies) / 1000
-            found[server.name].append((cost, outcome.operations_per_second))
+            own, storage = (
+                (late - early) / len(outcome.latencies) / 1000
+                for early, late in zip(before, after, strict=True)
+            )
+            found[server.name].append(Round(own + storage, storage, outcome.operations_per_second))
     for connections in opened.values():
         connections.close()
     yardstick = found["yardstick"]
     for name, rounds in found.items():
+        storage = statistics.median(each.storage_cost for each in rounds)
+        share = f"{storage:5.1f} of it in storage, " if storage else ""
         print(
             f"{workload:20} {clients:4} clients {name:10} "
             f"{least(rounds):6.1f} us at least (x {least(rounds) / least(yardstick):.2f}), "
             f"{middle(rounds):6.1f} in the middle (x {middle(rounds) / middle(yardstick):.2f}), "
-            f"{statistics.median(each for _, each in rounds):8,.0f}/s",
+            f"{share}{statistics.median(each.operations_per_second for each in rounds):8,.0f}/s",
             flush=True,
         )
 
 
-def least(rounds: list[tuple[float, float]]) -> float:
-    return min(cost for cost, _ in rounds)
+def least(rounds: list[Round]) -> float:
+    return min(each.cost for each in rounds)
 
 
-def middle(rounds: list[tuple[float, float]]) -> float:
-    return statistics.median(cost for cost, _ in rounds)
+def middle(rounds: list[Round]) -> float:
+    return statistics.median(each.cost for each in rounds)
 
 
-def given_nanoseconds(server: Server) -> int:
-    """What the threads of a server have been given of a processor so far."""
+def given_nanoseconds(server: Server) -> tuple[int, int]:
+    """What a server, and the processes that it started, have been given of a processor so far."""
     assert server.process is not None
-    tasks = Path(f"/proc/{server.process.pid}/task").iterdir()
+    children = 0
+    for status in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):  # It has ended meanwhile.
+            if int(status.read_text().rpartition(")")[2].split()[1]) == server.process.pid:
+                children += given_to(int(status.parent.name))
+    return given_to(server.process.pid), children
+
+
+def given_to(process_id: int) -> int:
+    tasks = Path(f"/proc/{process_id}/task").iterdir()
     return sum(int((task / "schedstat").read_text().split()[0]) for task in tasks)
 
 
