@@ -22,13 +22,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
+from beside_etcd import strong_read
 from clusters import ZONES, stator_zones, yardstick_zones
 from load import Connections
 from servers import ROOT, SIGNER, Server, servers
 from workloads import ITEMS, WORKLOADS, check, create_table, fill, item, prepare, requests
 
 WARM_UP_SECONDS = 0.3
-WORKLOADS_OF_ZONES = ("PutItem 1 KB", "GetItem 1 KB")
+STRONG_READ = "strong read"
+WORKLOADS_OF_ZONES = ("PutItem 1 KB", "GetItem 1 KB", STRONG_READ)
 
 
 class Round(NamedTuple):
@@ -44,7 +46,7 @@ def main() -> None:
     parser.add_argument("--beside", type=Path, help="another working tree, measured as well")
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--seconds", type=float, default=0.3, help="length of one turn")
-    parser.add_argument("--workload", action="append", choices=list(WORKLOADS))
+    parser.add_argument("--workload", action="append", choices=[*WORKLOADS, STRONG_READ])
     parser.add_argument("--clients", action="append", type=int)
     parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
     options = parser.parse_args()
@@ -66,13 +68,19 @@ def main() -> None:
                 prepare(server.port, SIGNER)
                 check(server.port, SIGNER)
         for workload in options.workload or (WORKLOADS_OF_ZONES if in_zones else WORKLOADS):
-            signed = requests(workload, SIGNER)
+            signed = signed_requests(workload)
             for clients in options.clients or (16, 64):
                 measure(chosen, workload, signed, clients, options)
     finally:
         for server in chosen:
             server.stop()
         shutil.rmtree(parent, ignore_errors=True)
+
+
+def signed_requests(workload: str) -> list[bytes]:
+    if workload == STRONG_READ:
+        return [SIGNER.request(*strong_read(number)) for number in range(ITEMS)]
+    return requests(workload, SIGNER)
 
 
 def of_tree(stator: Server, name: str, tree: Path) -> Server:

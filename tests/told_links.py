@@ -74,6 +74,10 @@ class ToldLinks:
     def is_up(self, node_id: str) -> bool:
         return node_id in self.addresses and node_id not in self.down
 
+    def ask(self, *arguments: Any) -> None:
+        *request, answered = arguments
+        self.request(*request).listen(lambda done: answered(*done.result()))
+
     def request(
         self,
         node_id: str,

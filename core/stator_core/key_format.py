@@ -40,6 +40,10 @@ PREFIX_BYTES: Final = IDENTIFIER_BYTES + HASH_BYTES  # table and hash: where a p
 IDENTIFIER_MAX: Final = 2**32 - 2  # its successor still is a key, as the end of a table
 HASH_SPACE: Final = 2**64
 
+# Made once: every request is routed and fenced by these.
+_IDENTIFIER, _HASH = slice(IDENTIFIER_BYTES), slice(IDENTIFIER_BYTES, PREFIX_BYTES)
+_big_endian = int.from_bytes
+
 _TERMINATOR = b"\x00\x01"
 _ESCAPED_ZERO = b"\x00\xff"
 _BYTES = [bytes((each,)) for each in range(256)]
@@ -87,12 +91,12 @@ def successor(prefix: bytes) -> bytes:
 
 def identifier_of(key: bytes) -> int:
     """The identifier that a stored key begins with: a table's or a global index's."""
-    return int.from_bytes(key[:IDENTIFIER_BYTES], "big")
+    return _big_endian(key[_IDENTIFIER])
 
 
 def hash_of(key: bytes) -> int:
     """The place in the hash space of a stored key."""
-    return int.from_bytes(key[IDENTIFIER_BYTES:PREFIX_BYTES], "big")
+    return _big_endian(key[_HASH])
 
 
 def local_index_of(key: bytes) -> int:

@@ -51,6 +51,8 @@ Body = dict[str, Any]
 THROTTLED = (ProvisionedThroughputExceededException, ThrottlingException)
 PARTITION_TRIES_MAX = 40
 PARTITION_RETRY_SECONDS = 0.2
+# By themselves: an enumeration's members cost a lookup by name each time.
+_PLAIN_GET, _PLAIN_PUT = OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,7 +110,7 @@ class ClusterRouter:
         request.check(table)
         key = keys.item_key(table, request.item)
         if is_plain_put(request, table):
-            code, data = OperationCode.PLAIN_PUT, put_body(key, request)
+            code, data = _PLAIN_PUT, put_body(key, request)
         else:
             code, data = OperationCode.PUT_ITEM, orjson.dumps(body)
         return self._errands.send(table.identifier, (hash_of(key),), code, data, is_write=True)
@@ -133,7 +135,7 @@ class ClusterRouter:
         request.check(table)
         key = keys.item_key(table, request.key)
         if is_plain_get(request):
-            code, data = OperationCode.PLAIN_GET, key
+            code, data = _PLAIN_GET, key
         else:
             code, data = OperationCode.GET_ITEM, orjson.dumps(body)
         eventual = not request.consistent_read

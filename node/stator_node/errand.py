@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from functools import partial
 
 import orjson
 
@@ -24,8 +24,8 @@ from stator_node.cluster_view import ClusterView
 from stator_node.doors import Clock
 from stator_node.operation_codes import OperationCode
 from stator_node.pending import Pending
-from stator_node.transport.frame_format import EVENTUAL, Status
-from stator_node.transport.links import Answer
+from stator_node.transport.frame_format import EVENTUAL, RESULT, Status
+from stator_node.transport.links import Answered
 
 REQUEST_SECONDS_MAX = 5.0  # for one try
 TOTAL_SECONDS_MAX = 8.0  # for all tries together; clients give up after ten and more
@@ -46,35 +46,182 @@ class Scattered(Exception):
     """The places of an errand are held by several partitions by now; nothing was begun."""
 
 
-@dataclass(slots=True)
-class Errand:
-    """What is to be done, and how often it was tried."""
+class Errand(Pending[bytes]):
+    """One request on its way, and its result.
 
-    identifier: int  # of the table, or of the global index
-    places: Sequence[int]  # whoever holds these hashes is asked
-    operation: OperationCode
-    body: bytes
-    eventual: bool
-    is_write: bool
-    deadline: float
-    result: Pending[bytes]
-    tries: int = 0
-    hedged: bool = False  # two replicas have been asked, and neither has answered yet
+    Every request of a gateway is one, and nearly all end with their first answer. So it is the only
+    object that is made: it is what the link calls back, and what the door listens to.
+    """
+
+    __slots__ = (
+        "_body", "_deadline", "_errands", "_eventual", "_hedged", "_identifier", "_is_write",
+        "_node_id", "_operation", "_partition", "_places", "_tries",
+    )  # fmt: skip
+
+    # Of the latest try. The next begins only when all who were asked have answered.
+    _partition: PartitionDescriptor
+    _node_id: str
+
+    def __init__(
+        self,
+        errands: Errands,
+        identifier: int,
+        places: Sequence[int],
+        operation: OperationCode,
+        body: bytes,
+        eventual: bool,
+        is_write: bool,
+        deadline: float,
+    ) -> None:
+        Pending.__init__(self)
+        self._errands = errands
+        self._identifier = identifier
+        self._places = places
+        self._operation = operation
+        self._body = body
+        self._eventual = eventual
+        self._is_write = is_write
+        self._deadline = deadline
+        self._tries = 0
+        self._hedged = False  # two replicas have been asked, and neither has answered yet
+
+    def attempt(self, now: float) -> None:
+        """Ask the node that seems right; go on by what it answers."""
+        view, places = self._errands.view, self._places
+        partition = view.partition_of(self._identifier, places[0])
+        if partition is None:
+            self._again()
+            return
+        if len(places) > 1 and not _holds_all(partition, places):
+            self.fail(Scattered())
+            return
+        if self._eventual:
+            node_id = None if self._tries else view.nearest(partition)
+            self._errands.hedges.watch(self, now)
+        else:
+            node_id = view.leader(partition)
+        if node_id is None:
+            nodes = view.nearest_first(partition)
+            node_id = nodes[self._tries % len(nodes)]
+        self._tries += 1
+        self._partition = partition
+        self._node_id = node_id
+        self._ask(node_id, now, self._answered)
+
+    def hedge(self, now: float) -> bool:
+        """Ask a second replica as well. False: none can be reached."""
+        view = self._errands.view
+        others = [each for each in view.nearest_first(self._partition) if each != self._node_id]
+        if not others or not view.links.is_up(others[0]):
+            return False
+        self._hedged = True
+        self._ask(others[0], now, partial(self._answered, second=others[0]))
+        return True
+
+    def _ask(self, node_id: str, now: float, answered: Answered) -> None:
+        seconds = self._deadline - now
+        if seconds > REQUEST_SECONDS_MAX:
+            seconds = REQUEST_SECONDS_MAX
+        elif seconds < TRY_SECONDS_MIN:
+            seconds = TRY_SECONDS_MIN
+        self._errands.view.links.ask(
+            node_id,
+            self._partition.partition_id,
+            self._operation,
+            EVENTUAL if self._eventual else 0,
+            self._body,
+            seconds,
+            answered,
+        )
+
+    def _answered(self, status: Status, body: bytes, second: str | None = None) -> None:
+        """`second` is the node that answers, if it is the one that `hedge` asked."""
+        if self._eventual:
+            self._errands.hedges.forget(self)
+            if self.done:
+                return  # The other replica was faster.
+        if status is RESULT:
+            self.resolve(body)
+        elif self._hedged:
+            self._hedged = False  # The other one may still answer, and decides.
+        elif status is Status.REFUSED:
+            self.fail(refused_error(body))
+        else:
+            self._missed(second or self._node_id, status, body)
+
+    def _missed(self, node_id: str, status: Status, body: bytes) -> None:
+        """This node has not served: another may, unless a write was begun there."""
+        view = self._errands.view
+        view.forget_leader(self._partition.partition_id, node_id)
+        if status is Status.REDIRECT:
+            view.learn(body)
+            self._again(at_once=self._tries <= 2)
+        elif status is Status.UNKNOWN and self._is_write:
+            self.fail(InternalServerError(UNKNOWN_OUTCOME))
+        else:
+            self._again()
+
+    def _again(self, *, at_once: bool = False) -> None:
+        """Try once more, a little later each time, until the time is up."""
+        errands = self._errands
+        if errands.clock.monotonic() >= self._deadline:
+            self.fail(ServiceUnavailable(NO_LEADER))
+        elif at_once:
+            errands.loop.call_soon(self._retry)
+        else:
+            pause = min(RETRY_SECONDS_MAX, RETRY_SECONDS_MIN * 2 ** min(self._tries, 6))
+            errands.loop.call_later(pause * (0.5 + errands.chance()), self._retry)
+
+    def _retry(self) -> None:
+        self.attempt(self._errands.clock.monotonic())
+
+
+class Hedges:
+    """Eventual reads that wait for their first answer, and which may ask a second replica."""
+
+    def __init__(self, clock: Clock, loop: asyncio.AbstractEventLoop) -> None:
+        self._clock = clock
+        self._loop = loop
+        self._due: dict[Errand, float] = {}  # the oldest first
+        self._looking = False
+        self._saved = HEDGES_SAVED_MAX
+
+    def watch(self, errand: Errand, now: float) -> None:
+        """Have it ask a second replica unless it is forgotten soon."""
+        if self._saved < HEDGES_SAVED_MAX:
+            self._saved = min(HEDGES_SAVED_MAX, self._saved + HEDGES_PER_READ)
+        self._due[errand] = now + HEDGE_SECONDS
+        if not self._looking:
+            self._looking = True
+            self._loop.call_later(HEDGE_LOOK_SECONDS, self._look)
+
+    def forget(self, errand: Errand) -> None:
+        self._due.pop(errand, None)
+
+    def _look(self) -> None:
+        """One timer for all: most reads are answered long before it looks at them."""
+        now = self._clock.monotonic()
+        while self._due:
+            errand, at = next(iter(self._due.items()))
+            if at > now:
+                self._loop.call_later(HEDGE_LOOK_SECONDS, self._look)
+                return
+            del self._due[errand]
+            if self._saved >= 1 and errand.hedge(now):
+                self._saved -= 1
+        self._looking = False
 
 
 class Errands:
-    """Runs errands. One per gateway."""
+    """Begins errands, and holds what they share. One per gateway."""
 
     def __init__(self, view: ClusterView, clock: Clock, chance: Callable[[], float]) -> None:
         """`chance` gives numbers in [0, 1) that spread retries."""
-        self._view = view
-        self._clock = clock
-        self._chance = chance
-        self._loop = asyncio.get_running_loop()
-        # Eventual reads that wait for their first answer, the oldest first, with the time to hedge.
-        self._hedges: dict[int, tuple[float, Errand, PartitionDescriptor, str]] = {}
-        self._looking = False
-        self._hedges_saved = HEDGES_SAVED_MAX
+        self.view = view
+        self.clock = clock
+        self.chance = chance
+        self.loop = asyncio.get_running_loop()
+        self.hedges = Hedges(clock, self.loop)
 
     def send(
         self,
@@ -93,115 +240,15 @@ class Errands:
 
         Fails with DynamoDBError, or with Scattered where several partitions hold them.
         """
-        result: Pending[bytes] = Pending()
-        deadline = self._clock.monotonic() + seconds
-        errand = Errand(identifier, places, operation, body, eventual, is_write, deadline, result)
-        self._try(errand)
-        return result
+        now = self.clock.monotonic()
+        deadline = now + seconds
+        errand = Errand(self, identifier, places, operation, body, eventual, is_write, deadline)
+        errand.attempt(now)
+        return errand
 
-    def _try(self, errand: Errand) -> None:
-        """Ask the node that seems right; go on by what it answers."""
-        view = self._view
-        partition = view.partition_of(errand.identifier, errand.places[0])
-        if partition is None:
-            self._again(errand)
-            return
-        if len(errand.places) > 1 and not all(each in partition.range for each in errand.places):
-            errand.result.fail(Scattered())
-            return
-        if errand.eventual and not errand.tries:
-            node_id = view.nearest(partition)
-        else:
-            node_id = None if errand.eventual else view.leader(partition)
-        if node_id is None:
-            nodes = view.nearest_first(partition)
-            node_id = nodes[errand.tries % len(nodes)]
-        errand.tries += 1
-        self._ask(errand, partition, node_id)
-        if errand.eventual and not errand.result.done:
-            self._hedge_later(errand, partition, node_id)
 
-    def _ask(self, errand: Errand, partition: PartitionDescriptor, node_id: str) -> None:
-        seconds = self._remaining(errand)
-        if seconds > REQUEST_SECONDS_MAX:
-            seconds = REQUEST_SECONDS_MAX
-        elif seconds < TRY_SECONDS_MIN:
-            seconds = TRY_SECONDS_MIN
-        self._view.links.request(
-            node_id,
-            partition.partition_id,
-            errand.operation,
-            EVENTUAL if errand.eventual else 0,
-            errand.body,
-            seconds,
-        ).listen(lambda done: self._answered(errand, partition, node_id, done.result()))
-
-    def _hedge_later(self, errand: Errand, partition: PartitionDescriptor, node_id: str) -> None:
-        """Ask a second replica unless the first has answered soon."""
-        self._hedges_saved = min(HEDGES_SAVED_MAX, self._hedges_saved + HEDGES_PER_READ)
-        at = self._clock.monotonic() + HEDGE_SECONDS
-        self._hedges[id(errand)] = at, errand, partition, node_id
-        if not self._looking:
-            self._looking = True
-            self._loop.call_later(HEDGE_LOOK_SECONDS, self._hedge)
-
-    def _hedge(self) -> None:
-        """One timer for all: most reads are answered long before it looks at them."""
-        now = self._clock.monotonic()
-        while self._hedges:
-            key, (at, errand, partition, asked) = next(iter(self._hedges.items()))
-            if at > now:
-                self._loop.call_later(HEDGE_LOOK_SECONDS, self._hedge)
-                return
-            del self._hedges[key]
-            others = [each for each in self._view.nearest_first(partition) if each != asked]
-            if others and self._hedges_saved >= 1 and self._view.links.is_up(others[0]):
-                self._hedges_saved -= 1
-                errand.hedged = True
-                self._ask(errand, partition, others[0])
-        self._looking = False
-
-    def _answered(
-        self, errand: Errand, partition: PartitionDescriptor, node_id: str, answer: Answer
-    ) -> None:
-        if errand.eventual:
-            self._hedges.pop(id(errand), None)
-            if errand.result.done:
-                return  # The other replica was faster.
-            if errand.hedged and answer.status is not Status.RESULT:
-                errand.hedged = False  # The other one may still answer, and decides.
-                return
-        match answer.status:
-            case Status.RESULT:
-                errand.result.resolve(answer.body)
-            case Status.REFUSED:
-                errand.result.fail(refused_error(answer.body))
-            case Status.REDIRECT:
-                self._view.forget_leader(partition.partition_id, node_id)
-                self._view.learn(answer.body)
-                self._again(errand, at_once=errand.tries <= 2)
-            case Status.UNAVAILABLE:
-                self._view.forget_leader(partition.partition_id, node_id)
-                self._again(errand)
-            case Status.UNKNOWN:
-                self._view.forget_leader(partition.partition_id, node_id)
-                if errand.is_write:
-                    errand.result.fail(InternalServerError(UNKNOWN_OUTCOME))
-                else:
-                    self._again(errand)
-
-    def _again(self, errand: Errand, *, at_once: bool = False) -> None:
-        """Try once more, a little later each time, until the time is up."""
-        if self._remaining(errand) <= 0:
-            errand.result.fail(ServiceUnavailable(NO_LEADER))
-        elif at_once:
-            self._loop.call_soon(self._try, errand)
-        else:
-            pause = min(RETRY_SECONDS_MAX, RETRY_SECONDS_MIN * 2 ** min(errand.tries, 6))
-            self._loop.call_later(pause * (0.5 + self._chance()), self._try, errand)
-
-    def _remaining(self, errand: Errand) -> float:
-        return errand.deadline - self._clock.monotonic()
+def _holds_all(partition: PartitionDescriptor, places: Sequence[int]) -> bool:
+    return all(place in partition.range for place in places)
 
 
 def refused_error(body: bytes) -> DynamoDBError:

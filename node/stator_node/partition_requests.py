@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from functools import partial
 
 import orjson
 
@@ -42,7 +43,7 @@ from stator_node.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.read_positions import ReadPositions
 from stator_node.replica import Replica
 from stator_node.storage_errors import DAMAGED, StorageTrouble, for_client
-from stator_node.transport.frame_format import EVENTUAL, Status
+from stator_node.transport.frame_format import EVENTUAL, RESULT, Status
 from stator_node.transport.server import Request
 
 logger = logging.getLogger(__name__)
@@ -100,7 +101,7 @@ class PartitionRequests:
             if waiting is None:
                 self._execute(hosted, request)
             else:
-                waiting.listen(lambda confirmed: self._confirmed(hosted, request, confirmed))
+                waiting.listen(partial(self._confirmed, hosted, request))
             return
         if not hosted.may_write:
             request.answer(Status.UNAVAILABLE, b"")
@@ -131,13 +132,13 @@ class PartitionRequests:
             self._refuse(hosted, request, error)
             return
         if isinstance(answer, bytes):
-            request.answer(Status.RESULT, answer)
+            request.answer(RESULT, answer)
         else:
-            answer.listen(lambda pending: self._settle(hosted, request, pending))
+            answer.listen(partial(self._settle, hosted, request))
 
     def _settle(self, hosted: HostedPartition, request: Request, pending: Pending[bytes]) -> None:
         if pending.error is None:
-            request.answer(Status.RESULT, pending.result())
+            request.answer(RESULT, pending.result())
         else:
             self._refuse(hosted, request, pending.error)
 
@@ -167,8 +168,11 @@ class PartitionRequests:
     def _of(self, hosted: HostedPartition) -> dict[int, OfBytes]:
         """The operations of a replica by their codes."""
         known = self._operations.get(hosted.partition_id)
-        if known is not None and known[0] is hosted:
-            return known[1]
+        if known is None or known[0] is not hosted:
+            known = self._operations[hosted.partition_id] = hosted, self._put_together(hosted)
+        return known[1]
+
+    def _put_together(self, hosted: HostedPartition) -> dict[int, OfBytes]:
         host = self._host
         replica = Replica(
             hosted.commit, host.loop, host.clock, host.stamps, self.writes, hosted.partition_id
@@ -182,7 +186,6 @@ class PartitionRequests:
             }
             writes = IndexWrites(hosted.state.table, fence, hosted.commit, host.clock)
             operations[OperationCode.INDEX_WRITE] = writes.write
-            self._operations[hosted.partition_id] = hosted, operations
             return operations
         usual = ItemOperations(_serving(hosted), replica, fence).by_name()
         operations = {code: _of_json(usual[name]) for code, name in NAMES.items()}
@@ -198,7 +201,6 @@ class PartitionRequests:
         operations[OperationCode.PLAIN_PUT] = plain.put
         operations[OperationCode.PLAIN_GET] = plain.get
         operations[OperationCode.READ_CHANGES] = self._read_changes(hosted)
-        self._operations[hosted.partition_id] = hosted, operations
         return operations
 
     def _read_changes(self, hosted: HostedPartition) -> OfBytes:
@@ -257,7 +259,8 @@ def _serving(hosted: HostedPartition) -> Callable[[str], Table]:
 def _range_of(hosted: HostedPartition) -> Callable[[], tuple[int, int]]:
     def held() -> tuple[int, int]:
         assert hosted.state is not None
-        return hosted.state.descriptor.range.start, hosted.state.descriptor.range.end
+        hashes = hosted.state.descriptor.range
+        return hashes.start, hashes.end
 
     return held
 

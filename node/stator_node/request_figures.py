@@ -7,8 +7,9 @@ is there; what is counted is what clients hear, by DynamoDB's own names of opera
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Iterator
+from functools import partial
 from typing import Any, Final
 
 from stator_core.errors import DynamoDBError
@@ -28,7 +29,7 @@ class CountedExecutor:
         self._executor = executor
         self._clock = clock
         self._durations: dict[str, Histogram] = {}
-        self._outcomes: Counter[tuple[str, str]] = Counter()  # operation and error, or ""
+        self._outcomes: dict[tuple[str, str], int] = defaultdict(int)  # operation and error, or ""
 
     @property
     def operations(self) -> frozenset[str]:
@@ -48,16 +49,17 @@ class CountedExecutor:
             self._count(operation, began, None)
             return answer
         counted: Pending[bytes] = Pending()
-
-        def done(pending: Pending[bytes]) -> None:
-            self._count(operation, began, pending.error)
-            if pending.error is not None:
-                counted.fail(pending.error)
-            else:
-                counted.resolve(pending.result())
-
-        answer.listen(done)
+        answer.listen(partial(self._pass_on, operation, began, counted))
         return counted
+
+    def _pass_on(
+        self, operation: str, began: float, counted: Pending[bytes], done: Pending[bytes]
+    ) -> None:
+        self._count(operation, began, done.error)
+        if done.error is not None:
+            counted.fail(done.error)
+        else:
+            counted.resolve(done.result())
 
     def families(self) -> Iterator[Family]:
         """The figures."""

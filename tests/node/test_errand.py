@@ -156,6 +156,20 @@ def test_of_two_replicas_that_were_asked_the_first_result_counts(late: Answer) -
     at_gateway(main)
 
 
+def test_a_read_that_pauses_between_tries_asks_no_second_replica() -> None:
+    async def main(gateway: Gateway) -> None:
+        gateway.say(UNAVAILABLE)
+        tries = []
+        for eventual in (False, True):
+            gateway.links.asked.clear()
+            with pytest.raises(ServiceUnavailable):
+                await wait(gateway.get(eventual=eventual))
+            tries.append(len(gateway.asked))
+        assert tries[0] == tries[1]
+
+    at_gateway(main)
+
+
 def test_second_requests_are_few_where_everybody_is_slow() -> None:
     async def main(gateway: Gateway) -> None:
         gateway.say(None)

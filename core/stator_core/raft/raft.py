@@ -79,6 +79,9 @@ class Start:
     now: int
 
 
+_LEADER = Role.LEADER  # By itself: `leads` is asked for every request.
+
+
 class Raft:
     """See the module. Raises ReplicaDamaged if storage and state cannot belong together."""
 
@@ -118,7 +121,7 @@ class Raft:
 
     @property
     def leads(self) -> bool:
-        return self._state.role is Role.LEADER
+        return self._state.role is _LEADER
 
     @property
     def leader(self) -> int:

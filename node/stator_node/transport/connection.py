@@ -23,6 +23,7 @@ from stator_node.transport.frame_format import (
     Kind,
     encode_refusal,
     frame_header,
+    read_frame_header,
 )
 from stator_node.transport.tls_files import stranger
 
@@ -30,7 +31,8 @@ logger = logging.getLogger(__name__)
 
 QUEUE_BYTES_MAX = 64 * 1024 * 1024
 LINGER_SECONDS = 1.0  # for the last bytes to leave, and a refusal to be read
-_KINDS = frozenset(Kind)
+_KINDS = frozenset(map(int, Kind))
+_HEADER_BYTES = FRAME_HEADER.size
 
 
 class Owner(Protocol):
@@ -56,7 +58,7 @@ class FrameConnection(asyncio.Protocol):
         self._loop = asyncio.get_running_loop()
         self._received: list[bytes] = []  # what no whole frame has been cut from yet
         self._received_bytes = 0
-        self._needed_bytes = FRAME_HEADER.size
+        self._needed_bytes = _HEADER_BYTES
         self.silence = 0  # as `silent_for` last said
         self._heard = True
         self._queue: list[bytes] = []
@@ -71,24 +73,24 @@ class FrameConnection(asyncio.Protocol):
     def is_open(self) -> bool:
         return self._transport is not None
 
-    def send(self, kind: Kind, *parts: bytes) -> bool:
+    def send(self, kind: Kind, head: bytes = b"", body: bytes = b"") -> bool:
         """Queue a frame. False: it is too large, too much waits, or the connection is gone."""
         transport = self._transport
         if transport is None:
             return False
+        size = len(head) + len(body)
         try:
-            header, size = frame_header(kind, parts)
+            header = frame_header(kind, size)
         except FrameRefused as error:
             logger.error("%s to %s is not sent: %s", kind.name, self.peer_host, error)
             return False
-        waiting = self._queue_bytes + size
+        waiting = queued = self._queue_bytes + _HEADER_BYTES + size
         if self._paused:
             waiting += transport.get_write_buffer_size()
         if waiting > self._queue_bytes_max:
             return False
-        self._queue.append(header)
-        self._queue += parts
-        self._queue_bytes += size
+        self._queue += (header, head, body)
+        self._queue_bytes = queued
         if not self._flushing and not self._paused:
             self._flushing = True
             self._loop.call_soon(self._flush)
@@ -190,11 +192,11 @@ class FrameConnection(asyncio.Protocol):
 
     def _cut(self, data: bytes) -> bytes:
         """Hand on every whole frame; returns what is left. Raises FrameRefused."""
-        position, end, header = 0, len(data), FRAME_HEADER.size
+        position, end, header = 0, len(data), _HEADER_BYTES
         received = self._owner.frame_received
         self._needed_bytes = header
         while end - position >= header and self._transport is not None:
-            length, kind = FRAME_HEADER.unpack_from(data, position)
+            length, kind = read_frame_header(data, position)
             if not 1 <= length <= FRAME_BYTES_MAX:
                 raise FrameRefused(f"a frame of {length} bytes, the limit is {FRAME_BYTES_MAX}")
             if kind not in _KINDS:

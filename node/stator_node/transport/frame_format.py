@@ -20,7 +20,6 @@ stream into frames, and by `links.py` and `server.py`, which fill them.
 from __future__ import annotations
 
 import uuid
-from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field, fields
 from enum import IntEnum
 from struct import Struct
@@ -37,6 +36,12 @@ REQUEST_HEADER = Struct(">QQBB")
 ANSWER_HEADER = Struct(">QB")
 PARTITION_HEADER = Struct(">Q")
 CLOCK = Struct(">Q")
+# Bound once: a method of an imported name is bound anew at every call.
+read_frame_header = FRAME_HEADER.unpack_from
+request_header, read_request_header = REQUEST_HEADER.pack, REQUEST_HEADER.unpack_from
+answer_header, read_answer_header = ANSWER_HEADER.pack, ANSWER_HEADER.unpack_from
+REQUEST_BODY: Final = slice(REQUEST_HEADER.size, None)  # of a payload
+ANSWER_BODY: Final = slice(ANSWER_HEADER.size, None)
 
 EVENTUAL: Final = 1  # REQUEST flag: any replica may answer, from what it has applied
 
@@ -59,6 +64,12 @@ class Status(IntEnum):
     REDIRECT = 2  # JSON: a fresher descriptor and who leads; nothing was begun
     UNAVAILABLE = 3  # nothing was begun; another replica or a later moment may serve
     UNKNOWN = 4  # it was begun, and may or may not take effect
+
+
+# What every request passes, by itself: a member of an enumeration is looked up by name each time.
+REQUEST: Final = Kind.REQUEST
+ANSWER: Final = Kind.ANSWER
+RESULT: Final = Status.RESULT
 
 
 class FrameRefused(ValueError):
@@ -84,17 +95,12 @@ class Hello:
 _HELLO_MEMBERS: Final = frozenset(member.name for member in fields(Hello))
 
 
-def frame_header(kind: Kind, parts: Sequence[bytes]) -> tuple[bytes, int]:
-    """What goes before the parts of a frame, and the bytes of it all.
-
-    Raises FrameRefused if it is too large.
-    """
-    length = 1
-    for part in parts:
-        length += len(part)
+def frame_header(kind: Kind, payload_bytes: int) -> bytes:
+    """What goes before a payload of this size. Raises FrameRefused if it is too large."""
+    length = payload_bytes + 1
     if length > FRAME_BYTES_MAX:
         raise FrameRefused(f"a frame of {length} bytes, the limit is {FRAME_BYTES_MAX}")
-    return FRAME_HEADER.pack(length, kind), LENGTH_BYTES + length
+    return FRAME_HEADER.pack(length, kind)
 
 
 def encode_hello(hello: Hello) -> bytes:

@@ -16,6 +16,7 @@ import logging
 import ssl
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import NamedTuple
 
 from stator_node.doors import Clock
@@ -23,10 +24,11 @@ from stator_node.pending import Pending
 from stator_node.transport.complaints import Complaints, say_failed_handshakes
 from stator_node.transport.connection import FrameConnection
 from stator_node.transport.frame_format import (
-    ANSWER_HEADER,
+    ANSWER,
+    ANSWER_BODY,
     CLOCK,
     PARTITION_HEADER,
-    REQUEST_HEADER,
+    REQUEST,
     FrameRefused,
     Hello,
     Kind,
@@ -34,6 +36,8 @@ from stator_node.transport.frame_format import (
     decode_hello,
     decode_refusal,
     encode_hello,
+    read_answer_header,
+    request_header,
 )
 
 logger = logging.getLogger(__name__)
@@ -53,6 +57,9 @@ class Answer(NamedTuple):
     status: Status
     body: bytes
 
+
+# Called once with the status and the body of what came of a request.
+Answered = Callable[[Status, bytes], None]
 
 NOT_SENT = Answer(Status.UNAVAILABLE, b"")
 LOST = Answer(Status.UNKNOWN, b"")
@@ -76,7 +83,7 @@ class Link:
         self.refused: str | None = None  # the other side's last refusal
         self.links = links
         self._attempt = _Attempt(self)
-        self._requests: dict[int, tuple[Pending[Answer], float]] = {}
+        self._requests: dict[int, tuple[Answered, float]] = {}  # with their deadlines
         self._woken = asyncio.Event()
         self._task = asyncio.get_running_loop().create_task(self._keep_up())
 
@@ -85,27 +92,26 @@ class Link:
         """The one that is up, or being made."""
         return self._attempt.connection
 
-    def send(self, kind: Kind, *parts: bytes) -> bool:
+    def send(self, kind: Kind, head: bytes, body: bytes) -> bool:
         """Send a frame if the link is up and has room."""
         connection = self._attempt.connection
-        return self.is_up and connection is not None and connection.send(kind, *parts)
+        return self.is_up and connection is not None and connection.send(kind, head, body)
 
-    def request(
-        self, request_id: int, header: bytes, body: bytes, deadline: float
-    ) -> Pending[Answer]:
-        """Send a request; resolved by its answer, by the deadline, or by the loss of the link."""
-        pending: Pending[Answer] = Pending()
-        if self.send(Kind.REQUEST, header, body):
-            self._requests[request_id] = pending, deadline
+    def ask(
+        self, number: int, header: bytes, body: bytes, deadline: float, answered: Answered
+    ) -> None:
+        """Send a request; ended by its answer, by the deadline, or by the loss of the link."""
+        connection = self._attempt.connection
+        if self.is_up and connection is not None and connection.send(REQUEST, header, body):
+            self._requests[number] = answered, deadline
         else:
-            pending.resolve(NOT_SENT)
-        return pending
+            answered(*NOT_SENT)
 
     def sweep(self, now: float) -> None:
         """End what has waited past its deadline; look whether the other side still lives."""
         late = [number for number, (_, deadline) in self._requests.items() if deadline <= now]
         for number in late:
-            self._settle(number, LOST)
+            self._settle(number, *LOST)
         connection = self._attempt.connection
         if not self.is_up or connection is None:
             return
@@ -182,7 +188,7 @@ class Link:
         if self.is_up:
             self.is_up = False
             for number in tuple(self._requests):
-                self._settle(number, LOST)
+                self._settle(number, *LOST)
             self._tell(lambda: self.links.on_down(self.node_id, reason))
 
     def _tell(self, listener: Callable[[], None]) -> None:
@@ -194,23 +200,23 @@ class Link:
 
     def answered(self, payload: bytes) -> None:
         """Raises FrameRefused, struct.error."""
-        number, status_number = ANSWER_HEADER.unpack_from(payload)
+        number, status_number = read_answer_header(payload)
         status = _STATUSES.get(status_number)
         if status is None:
             raise FrameRefused(f"answer status {status_number} is unknown to this version")
         # It may have missed its deadline: then nobody waits.
-        self._settle(number, Answer(status, payload[ANSWER_HEADER.size :]))
+        self._settle(number, status, payload[ANSWER_BODY])
 
     def ponged(self, payload: bytes) -> None:
         """Raises struct.error."""
         self.round_trip_ms = self.links.clock.monotonic() * 1000 - CLOCK.unpack(payload)[0]
 
-    def _settle(self, number: int, answer: Answer) -> None:
+    def _settle(self, number: int, status: Status, body: bytes) -> None:
         waiting = self._requests.pop(number, None)
         if waiting is None:
             return
         try:
-            waiting[0].resolve(answer)
+            waiting[0](status, body)
         except Exception:
             logger.exception("an answer of node %s could not be taken in", self.node_id)
 
@@ -244,7 +250,7 @@ class _Attempt:
 
     def frame_received(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
         link = self._link
-        if kind == Kind.ANSWER and self.was_up:
+        if kind == ANSWER and self.was_up:
             link.answered(payload)
         elif kind == Kind.REFUSED:
             link.refused = decode_refusal(payload)
@@ -347,6 +353,27 @@ class Links:
             Kind.RAFT, PARTITION_HEADER.pack(partition_id), message
         )
 
+    def ask(
+        self,
+        node_id: str,
+        partition_id: int,
+        operation: int,
+        flags: int,
+        body: bytes,
+        timeout_seconds: float,
+        answered: Answered,
+    ) -> None:
+        """Ask a node to execute an operation on a partition. It may be `answered` at once."""
+        link = self._links.get(node_id)
+        if link is not None:
+            number = next(self._request_ids)
+            header = request_header(number, partition_id, flags, operation)
+            link.ask(number, header, body, self.clock.monotonic() + timeout_seconds, answered)
+        elif self.own is not None and node_id == self.hello.sender_id:
+            self.own(partition_id, operation, flags, body).listen(partial(_pass_on, answered))
+        else:
+            answered(*NOT_SENT)
+
     def request(
         self,
         node_id: str,
@@ -356,17 +383,14 @@ class Links:
         body: bytes,
         timeout_seconds: float,
     ) -> Pending[Answer]:
-        """Ask a node to execute an operation on a partition."""
-        if self.own is not None and node_id == self.hello.sender_id:
-            return self.own(partition_id, operation, flags, body)
-        link = self._links.get(node_id)
-        if link is None:
-            pending: Pending[Answer] = Pending()
-            pending.resolve(NOT_SENT)
-            return pending
-        number = next(self._request_ids)
-        header = REQUEST_HEADER.pack(number, partition_id, flags, operation)
-        return link.request(number, header, body, self.clock.monotonic() + timeout_seconds)
+        """`ask`, for those who wait for the answer."""
+        pending: Pending[Answer] = Pending()
+
+        def answered(status: Status, answer: bytes) -> None:
+            pending.resolve(Answer(status, answer))
+
+        self.ask(node_id, partition_id, operation, flags, body, timeout_seconds, answered)
+        return pending
 
     def close(self) -> None:
         """Close every link; what is under way ends as lost. Nobody is told that nodes are down."""
@@ -389,3 +413,7 @@ class Links:
             now = self.clock.monotonic()
             for link in tuple(self._links.values()):
                 link.sweep(now)
+
+
+def _pass_on(answered: Answered, done: Pending[Answer]) -> None:
+    answered(*done.result())

@@ -20,16 +20,19 @@ from typing import Protocol
 from stator_node.transport.complaints import Complaints, say_failed_handshakes
 from stator_node.transport.connection import FrameConnection
 from stator_node.transport.frame_format import (
-    ANSWER_HEADER,
+    ANSWER,
     PARTITION_HEADER,
-    REQUEST_HEADER,
+    REQUEST,
+    REQUEST_BODY,
     FrameRefused,
     Hello,
     Kind,
     Status,
+    answer_header,
     decode_hello,
     decode_refusal,
     encode_hello,
+    read_request_header,
 )
 
 logger = logging.getLogger(__name__)
@@ -46,21 +49,21 @@ class Request:
     __slots__ = ("_connection", "_number", "body", "flags", "operation", "partition_id")
 
     def __init__(self, connection: FrameConnection, payload: bytes) -> None:
-        number, partition_id, flags, operation = REQUEST_HEADER.unpack_from(payload)
+        number, partition_id, flags, operation = read_request_header(payload)
         self._connection = connection
         self._number = number
         self.partition_id: int = partition_id
         self.flags: int = flags
         self.operation: int = operation
-        self.body = payload[REQUEST_HEADER.size :]
+        self.body = payload[REQUEST_BODY]
 
     def answer(self, status: Status, body: bytes) -> None:
         """Send the answer; nothing happens if the asker has gone."""
-        header = ANSWER_HEADER.pack(self._number, status)
-        if not self._connection.send(Kind.ANSWER, header, body):
+        header = answer_header(self._number, status)
+        if not self._connection.send(ANSWER, header, body):
             # It may be too large for a frame: better an answer than a wait for the deadline.
-            header = ANSWER_HEADER.pack(self._number, Status.UNKNOWN)
-            self._connection.send(Kind.ANSWER, header)
+            header = answer_header(self._number, Status.UNKNOWN)
+            self._connection.send(ANSWER, header)
 
 
 class OwnRequest(Request):
@@ -229,7 +232,7 @@ class _InboundOwner:
 
     def frame_received(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
         sender = self._sender
-        if sender is not None and kind == Kind.REQUEST:
+        if sender is not None and kind == REQUEST:
             self._hand_on_request(sender, Request(connection, payload))
         elif kind == Kind.REFUSED:
             connection.abort(f"refused by the other side: {decode_refusal(payload)}")

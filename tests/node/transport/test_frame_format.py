@@ -30,10 +30,8 @@ HELLO = Hello("cluster-1", "node-1", "node", "zone-a", "node-2", instance="one")
 
 
 def frame(kind: Kind, *parts: bytes) -> bytes:
-    header, size = frame_header(kind, parts)
-    whole = b"".join((header, *parts))
-    assert len(whole) == size
-    return whole
+    payload = b"".join(parts)
+    return frame_header(kind, len(payload)) + payload
 
 
 def test_the_bytes_of_frames_never_change() -> None:
@@ -63,9 +61,9 @@ def test_numbers_on_the_wire_never_change() -> None:
 
 
 def test_the_largest_frame_is_a_frame_and_a_larger_one_is_not() -> None:
-    assert frame_header(Kind.RAFT, [bytes(FRAME_BYTES_MAX - 1)])[1] == 4 + FRAME_BYTES_MAX
+    assert frame_header(Kind.RAFT, FRAME_BYTES_MAX - 1)[:4] == FRAME_BYTES_MAX.to_bytes(4)
     with pytest.raises(FrameRefused, match="the limit is"):
-        frame_header(Kind.RAFT, [bytes(FRAME_BYTES_MAX)])
+        frame_header(Kind.RAFT, FRAME_BYTES_MAX)
 
 
 def test_a_hello_comes_back() -> None:
