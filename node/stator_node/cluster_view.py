@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -210,19 +210,23 @@ class ClusterView:
             self.hints = self.hints.without(hint)
 
     def statistics(self, table: Table) -> TableStatistics:
-        """What the leaders of the table's partitions have counted."""
-        counted: dict[int, tuple[int, int]] = {}
-        for identifier in (table.identifier, *(each.identifier for each in table.global_indexes)):
-            led = [each.said for each in self.replicas_of(identifier) if each.said["leads"]]
-            counted[identifier] = (
-                sum(said["item_count"] for said in led),
-                sum(said["size_bytes"] for said in led),
-            )
+        """What the table's partitions have counted."""
+        own = self._counting(table.identifier)
         indexes = {
-            index.name: IndexStatistics(*counted[index.identifier])
+            index.name: _total(each.figures() for each in self._counting(index.identifier))
             for index in table.global_indexes
         }
-        return TableStatistics(*counted[table.identifier], indexes)
+        for index in table.local_indexes:
+            indexes[index.name] = _total(each.figures(index.name) for each in own)
+        items = _total(each.figures() for each in own)
+        return TableStatistics(items.item_count, items.size_bytes, indexes)
+
+    def _counting(self, identifier: int) -> list[HeardReplica]:
+        """One replica of each partition: its leader, unless that is away or has just started."""
+        heard = self.replicas_of(identifier)
+        fresh = [each for each in heard if each.node_id in self._believed] or heard
+        fresh.sort(key=lambda each: (each.has_counted, each.said["term"], each.said["leads"]))
+        return list({each.descriptor.partition_id: each for each in fresh}.values())
 
     def all_tables(self) -> dict[str, Table]:
         """The tables by name, where none can be missing. Raises ServiceUnavailable."""
@@ -377,3 +381,7 @@ class ClusterView:
         """Whether it says so, and is believed."""
         leads: bool = replica.said["leads"] and replica.node_id in self._believed
         return leads
+
+
+def _total(figures: Iterable[tuple[int, int]]) -> IndexStatistics:
+    return IndexStatistics(*map(sum, zip(*figures, strict=True)))

@@ -74,6 +74,19 @@ class HeardReplica:
             frozenset(self.said["absorbed"]),
         )
 
+    @property
+    def has_counted(self) -> bool:
+        """False in the first second of its node's life, or its own."""
+        return self.said.get("item_bytes") is not None or self.said["item_count"] > 0
+
+    def figures(self, local_index: str | None = None) -> tuple[int, int]:
+        """Number and bytes of its items, or of a local index. An older pod tells stored bytes."""
+        if local_index is None:
+            size = self.said.get("item_bytes", self.said["size_bytes"])
+            return self.said["item_count"], size or 0
+        entries, size = self.said.get("local_indexes", {}).get(local_index, (0, 0))
+        return entries, size
+
     def describes(self, wanted: Table) -> bool:
         """Whether it holds this description of its table, to the letter."""
         return self.table == wanted or self.said["table"] == table_members(wanted)

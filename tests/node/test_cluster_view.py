@@ -385,3 +385,24 @@ def test_a_node_that_refuses_to_report_keeps_its_last_report(seen: Seen) -> None
 
     assert seen.view.nodes["n1"].heard_at == heard_at
     assert seen.view.serving("Music") == table
+
+
+def test_a_partition_counts_once_with_no_leader_with_two_and_with_one_that_has_just_started(
+    seen: Seen,
+) -> None:
+    table = music()
+
+    def says(count: int, size: int | None, **more: Any) -> list[dict[str, Any]]:
+        figures = {"item_count": count, "item_bytes": size, "size_bytes": 999}
+        return [replica(table, partition(table, 1, 0, HASH_SPACE), **more) | figures]
+
+    def shown(*said: list[dict[str, Any]]) -> tuple[int, int]:
+        counted = seen.hear(**dict(zip(NODES, said, strict=False))).statistics(table)
+        return counted.item_count, counted.size_bytes
+
+    assert shown(says(7, 70), says(7, 70)) == (7, 70)
+    assert shown(says(8, 80, leads=True, term=2), says(7, 70, leads=True)) == (8, 80)
+    assert shown(says(0, None, leads=True, term=3), says(8, 80, term=3)) == (8, 80)
+    older = says(9, None, leads=True, term=4)
+    del older[0]["item_bytes"]
+    assert shown(older, says(8, 80, term=4)) == (9, 999)

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from stator_core import item_format
 from stator_core.key_format import HASH_SPACE
 from stator_core.partition_state import PartitionState, place_key
 from stator_node.memory import ManualClock, MemoryItemStore
@@ -157,22 +158,39 @@ def test_a_walk_that_takes_long_is_seldom(measured: Measured) -> None:
     """Else the walks over a big partition that is written to would never end."""
     took = 100.0
 
-    def slow(*_: Any) -> Any:
+    async def slow() -> None:
+        walk = asyncio.ensure_future(measured.loads.run({1: measured.held}))
+        await asyncio.sleep(ROUND_SECONDS + 0.005)  # Behind its first slice.
         measured.clock.advance(took)
-        return cursor(*_)
+        await asyncio.sleep(1)
+        walk.cancel()
 
-    cursor, measured.store.cursor = measured.store.cursor, slow  # type: ignore[method-assign]
     measured.put(1, 100)
-    measured.measure(measured.held)
+    run(slow())
     measured.put(2, 100)
     measured.held.log.applied += 1
 
     measured.clock.advance(WALK_RESTS * took - 1)
     measured.measure(measured.held)
-    assert measured.report["item_count"] == 1
+    assert (measured.report["item_count"], measured.report["size_bytes"]) == (2, 100)
     measured.clock.advance(1)
     measured.measure(measured.held)
-    assert measured.report["item_count"] == 2
+    assert measured.report["size_bytes"] == 200
+
+
+def test_a_large_partition_that_grows_a_little_is_carried_on_without_a_walk(
+    measured: Measured,
+) -> None:
+    for count, offset in ((3_000, 0), (300, 1)):
+        for number in range(count):
+            key = place_key(1, number * HASH_SPACE // count + offset)
+            measured.store.write([("items", key, item_format.encode(key, b"{}", 7, 0))], sync=True)
+        measured.held.log.applied += count
+        measured.measure(measured.held)
+
+    assert measured.report["size_bytes"] == 3_000 * (12 + 24 + 2)
+    assert measured.report["item_count"] == pytest.approx(3_300, rel=0.01)
+    assert measured.report["item_bytes"] == pytest.approx(7 * 3_300, rel=0.01)
 
 
 def test_what_lies_outside_the_range_is_not_counted(measured: Measured) -> None:

@@ -1,4 +1,4 @@
-"""Table statistics: right for small tables at once, for large ones soon, at a tenth of the time."""
+"""Table statistics: right for small tables at once, for large ones soon, kept over a restart."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ import pytest
 from one_node import Node, item, key, table_body
 from slow_disk import SlowDisk
 from stator_core.table import Table
-from stator_core.table_description import NOTHING_COUNTED
 from stator_node.doors import Family, StorageFailed
 from stator_node.memory import MemoryCursor
-from stator_node.table_statistics import ROUND_SECONDS, SMALL_ENTRIES_MAX
-from table_bodies import index
+from stator_node.range_count import SAMPLE_ENTRIES
+from stator_node.table_statistics import FIGURES_PREFIX, ROUND_SECONDS
+from table_bodies import attributes, index
 from virtual_time import run
 
 INDEXES = {
@@ -79,14 +79,17 @@ def test_each_index_counts_its_own_entries() -> None:
 def test_a_large_table_is_counted_in_the_background_while_writes_go_on() -> None:
     async def story() -> None:
         node = Node()
-        table = await filled(node, SMALL_ENTRIES_MAX + 500, **INDEXES)
-        assert node.counter.statistics(table) == NOTHING_COUNTED
+        table = await filled(node, SAMPLE_ENTRIES + 500, **INDEXES)
+        assert node.counter.statistics(table).item_count == SAMPLE_ENTRIES
         counting = asyncio.ensure_future(node.counter.run(node.catalog.tables))
         await asyncio.sleep(ROUND_SECONDS * 1.5)
-        assert node.counter.statistics(table).item_count == SMALL_ENTRIES_MAX + 500
+        assert node.counter.statistics(table).item_count == SAMPLE_ENTRIES + 500
         await node.call("PutItem", TableName="Music", Item=item(sk="more"))
         await asyncio.sleep(ROUND_SECONDS * 1.5)
-        assert node.counter.statistics(table).item_count == SMALL_ENTRIES_MAX + 501
+        assert node.counter.statistics(table).item_count == SAMPLE_ENTRIES + 500, "it rests"
+        node.clock.advance(2.0)
+        await asyncio.sleep(ROUND_SECONDS * 1.5)
+        assert node.counter.statistics(table).item_count == SAMPLE_ENTRIES + 501
         counting.cancel()
 
     run(story())
@@ -133,5 +136,49 @@ def test_what_is_known_of_a_table_goes_with_it() -> None:
         await node.call("DeleteTable", TableName="Music")
         await node.rest()
         assert node.counter.statistics(table).item_count == 0
+
+    run(story())
+
+
+@pytest.mark.parametrize("damaged", [False, True])
+def test_figures_outlive_a_crash_and_damaged_ones_are_counted_anew(damaged: bool) -> None:
+    async def one_round(node: Node) -> None:
+        counting = asyncio.ensure_future(node.counter.run(node.catalog.tables))
+        await asyncio.sleep(ROUND_SECONDS * 1.5)
+        counting.cancel()
+
+    async def story() -> None:
+        node, count = Node(), SAMPLE_ENTRIES + 200
+        table = await filled(node, count)
+        await one_round(node)
+        kept = FIGURES_PREFIX + b"%d" % table.identifier
+        if damaged:
+            node.store.write([("meta", kept, node.store.get_from("meta", kept)[:-1])], sync=False)
+        node.store.sync()
+
+        node = Node(await node.crash())
+
+        assert node.counter.statistics(table).item_count == (SAMPLE_ENTRIES if damaged else count)
+        await one_round(node)
+        assert node.counter.statistics(table).item_count == count
+        await node.call("DeleteTable", TableName="Music")
+        await node.rest()
+        assert node.store.get_from("meta", kept) is None
+
+    run(story())
+
+
+def test_an_index_that_is_added_is_counted_though_nobody_writes() -> None:
+    async def story() -> None:
+        node = Node()
+        await filled(node, 3)
+        await node.call(
+            "UpdateTable",
+            TableName="Music",
+            AttributeDefinitions=attributes(a="S"),
+            GlobalSecondaryIndexUpdates=[{"Create": index("of-a", "a")}],
+        )
+        await node.rest()
+        assert node.counter.statistics(node.catalog.tables["Music"]).indexes["of-a"].item_count == 3
 
     run(story())
