@@ -128,6 +128,10 @@ class WantedTables:
         if desired.name != name:
             message = f"the path says {name}, TableName says {desired.name}"
             raise Refused(HTTPStatus.BAD_REQUEST, "Malformed", message)
+        before = self._wanted.get(name)
+        if before is not None and before.deleting and before.uid != wanted.uid:
+            if name not in self._catalog.tables:  # Gone a moment ago, and made again at once.
+                self._forget(name)
         self._check_object(name, wanted.uid, replaces)
         known = self._wanted.get(name)
         if known is not None and known.uid == wanted.uid:

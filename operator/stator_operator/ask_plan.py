@@ -15,7 +15,7 @@ from stator_core.table_status import IN_USE
 from stator_operator import naming
 from stator_operator.custom_resource import API_VERSION, GROUP
 from stator_operator.spec_merging import spec_patch
-from stator_operator.table_object import TableObject, table_object
+from stator_operator.table_object import FINALIZER, TableObject, table_object
 from stator_operator.table_request import spec_of_body
 
 Object = dict[str, Any]
@@ -57,6 +57,14 @@ class DeleteObject:
 
 
 @dataclass(frozen=True, slots=True)
+class ReleaseObject:
+    """Let an object go whose table is gone, by this patch; then decide again."""
+
+    found: Object
+    patch: Object
+
+
+@dataclass(frozen=True, slots=True)
 class DeleteBare:
     """Have a table go that no object speaks for. `object_uid`: of the last that did."""
 
@@ -71,7 +79,7 @@ class RefuseAsk:
     message: str
 
 
-Decision = MakeObject | PatchObject | DeleteObject | DeleteBare | RefuseAsk
+Decision = MakeObject | PatchObject | DeleteObject | ReleaseObject | DeleteBare | RefuseAsk
 
 
 def ask_of(members: Object) -> Ask:
@@ -122,6 +130,11 @@ def _creation(ask: Ask, found: list[Object], namespace: str, pool: str) -> Decis
     for each in found:
         if each["metadata"].get("annotations", {}).get(ASK_ANNOTATION) == ask.ask_id:
             return PatchObject(each, {})
+        table = table_object(each)
+        if table.is_ending and table.has_finalizer and table.storage is None and table.pool == pool:
+            # The client has seen the table go before the object's reconcile has.
+            others = [name for name in table.finalizers if name != FINALIZER]
+            return ReleaseObject(each, {"metadata": {"finalizers": others}})
     if found:
         message = f"Table already exists: {ask.table_name}"
         return RefuseAsk("ResourceInUseException", message)

@@ -20,6 +20,7 @@ from stator_operator.ask_plan import (
     MakeObject,
     PatchObject,
     RefuseAsk,
+    ReleaseObject,
     decide,
 )
 from stator_operator.kubernetes_api import KubernetesApi
@@ -82,6 +83,9 @@ class AskTaker:
                         await self._tell(asker, ask, "DELETE", {"uid": object_uid})
                     case DeleteObject(body):
                         await self._delete(asker, ask, body)
+                    case ReleaseObject(body, patch):
+                        await self._patch(body, patch)
+                        continue
                     case MakeObject(bodies):
                         await self._check_pool(asker)
                         await self._accept(asker, ask, await self._make(bodies), owner)

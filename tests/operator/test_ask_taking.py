@@ -87,6 +87,22 @@ def test_a_clients_deletion_takes_items_and_object_along() -> None:
     play(scene)
 
 
+def test_a_table_is_made_again_as_soon_as_a_waiter_has_seen_it_go() -> None:
+    async def scene(kept: Kept) -> None:
+        await asked(kept, "CreateTable", **BODY)
+        await kept.until_rest()
+        await asked(kept, "DeleteTable", TableName="music")
+        await kept.cluster.until(lambda: not kept.cluster.catalog.tables)
+        ending = kept.object()["metadata"]["uid"]
+
+        await asked(kept, "CreateTable", **BODY)
+
+        assert kept.object()["metadata"]["uid"] != ending
+        assert agrees(kept)
+
+    play(scene)
+
+
 def test_a_name_that_another_object_wants_is_in_use() -> None:
     async def scene(kept: Kept) -> None:
         kept.put_table("films", tableName="music")  # Not looked at yet: there is no table.
