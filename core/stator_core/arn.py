@@ -3,7 +3,7 @@
 In: the region, the account and the names; or the text of a `ResourceArn`. Built by
 `requests/create_table.py` and `table_description.py`, read by `requests/tags.py`. A TableName that
 holds a table's ARN is read by `requests/constraints.py`. AWS: Service Authorization Reference,
-"Resource types defined by Amazon DynamoDB".
+"Resource types defined by Amazon DynamoDB". Invariant: every ARN that is built here is read back.
 """
 
 from __future__ import annotations
@@ -11,9 +11,15 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
+from xxhash import xxh3_128_hexdigest
+
 from stator_core.errors import AccessDeniedException, ValidationException
 
-PARTITION = "aws"
+PARTITIONS = {"cn-": "aws-cn", "us-gov-": "aws-us-gov"}  # by how a Region begins; else "aws"
+DEFAULT_REGION = "us-east-1"
+# Stored tables have ARNs of whatever a credential named as its Region, the empty one too.
+TABLE_ARN_PATTERN = r"arn:aws[a-z-]*:dynamodb:[^:]{0,255}:[0-9]{12}:table/([a-zA-Z0-9_.-]{3,255})"
+_REGION = re.compile(r"[a-zA-Z0-9_.-]{1,64}")
 PREFIX = "One or more parameter values were invalid: "
 # What DynamoDB misses when an ARN ends early, by the number of colons that it has.
 _MISSING_PART = {
@@ -22,7 +28,7 @@ _MISSING_PART = {
     3: "Fourth colon (region/namespace delimiter) not found",
     4: "Fifth colon (namespace/relative-id delimiter) not found",
 }
-_RESOURCE = re.compile(r"table/([a-zA-Z0-9_.-]+)(?:/(index|stream)/(.+))?")
+_RESOURCE = re.compile(r"table/([a-zA-Z0-9_.-]+)(?:/stream/(.+))?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,19 +41,21 @@ class ResourceArn:
     table_name: str
     stream_label: str | None = None
 
-    def check_owner(self, region: str, account: str) -> None:
-        """Refuse an ARN of another region or account (as DynamoDB answers, captured 2026-10)."""
-        if self.region != region:
-            raise ValidationException(
-                f"Invalid TableArn: Invalid ResourceArn provided as input {self.text}"
-            )
+    def check_owner(self, account: str) -> None:
+        """Refuse an ARN of another account (as DynamoDB answers, captured 2026-10)."""
         if self.account != account:
             raise AccessDeniedException("Access is denied")
 
 
 def table_arn(region: str, account: str, table_name: str) -> str:
-    """`arn:aws:dynamodb:<region>:<account>:table/<name>`; the account has twelve digits."""
-    return f"arn:{PARTITION}:dynamodb:{region}:{account}:table/{table_name}"
+    """`arn:<partition>:dynamodb:<region>:<account>:table/<name>`; the account has twelve digits.
+
+    `region` is a credential's, which may be any text where signatures are not verified.
+    """
+    if _REGION.fullmatch(region) is None:
+        region = DEFAULT_REGION
+    partition = next((name for head, name in PARTITIONS.items() if region.startswith(head)), "aws")
+    return f"arn:{partition}:dynamodb:{region}:{account}:table/{table_name}"
 
 
 def index_arn(table: str, index_name: str) -> str:
@@ -63,15 +71,19 @@ def stream_arn(table: str, label: str) -> str:
 def kms_key_arn(table: str, key: str | None) -> str:
     """The ARN of the key that a client named, or of the account's default key.
 
-    `key` is an ARN, an alias or a key identifier, as SSESpecification takes it.
+    `key` is an ARN, an alias or a key identifier, as SSESpecification takes it. There is no key
+    service to ask, so an alias stands for a key whose identifier is made of the alias.
     """
-    if key is not None and key.startswith("arn:"):
-        return key
-    _, partition, _, region, account, _ = table.split(":", 5)
-    name = "alias/aws/dynamodb" if key is None else key
-    if not name.startswith("alias/"):
-        name = f"key/{name}"
-    return f"arn:{partition}:kms:{region}:{account}:{name}"
+    named = "alias/aws/dynamodb" if key is None else key
+    if not named.startswith("arn:"):
+        _, partition, _, region, account, _ = table.split(":", 5)
+        kind = "" if named.startswith("alias/") else "key/"
+        named = f"arn:{partition}:kms:{region}:{account}:{kind}{named}"
+    owner, is_alias, _ = named.partition(":alias/")
+    if not is_alias:
+        return named
+    digits = xxh3_128_hexdigest(named.encode())
+    return f"{owner}:key/{digits[:8]}-{digits[8:12]}-{digits[12:16]}-{digits[16:20]}-{digits[20:]}"
 
 
 def parse_resource_arn(text: str) -> ResourceArn:
@@ -87,12 +99,11 @@ def parse_resource_arn(text: str) -> ResourceArn:
         raise ValidationException(f"{PREFIX}{_MISSING_PART[len(parts) - 1]}: {text}")
     _, _, service, region, account, resource = parts
     match = _RESOURCE.fullmatch(resource)
-    if service != "dynamodb" or match is None:
+    if service != "dynamodb":
         raise ValidationException(f"{PREFIX}Provided Arn is not a DynamoDB resource arn: {text}")
-    table_name, kind, rest = match.groups()
-    if kind == "index":
+    if match is None:
         raise ValidationException(
             f"{PREFIX}Invalid resource arn provided, only table or stream is accepted. "
             f"Provided resource arn: {text}"
         )
-    return ResourceArn(text, region, account, table_name, rest if kind == "stream" else None)
+    return ResourceArn(text, region, account, match[1], match[2])

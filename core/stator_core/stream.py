@@ -54,6 +54,7 @@ NEW_IMAGES: Final = frozenset(("NEW_IMAGE", "NEW_AND_OLD_IMAGES"))
 EXPIRED = "The provided iterator exceeds the maximum age allowed."
 TRIMMED = "The data you are trying to access has been trimmed."
 INVALID_ITERATOR = "Invalid ShardIterator"  # UNCONFIRMED
+NO_STREAM = "Requested resource not found: Stream does not exist"
 NO_SHARD = "Requested resource not found: Shard does not exist"  # UNCONFIRMED
 
 _ITERATOR = Struct(">BQQQBH")

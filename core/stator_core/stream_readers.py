@@ -5,15 +5,17 @@ whoever answers GetRecords, which keeps one `ShardReaders`.
 
 A reader is everybody who goes on from one iterator; its number says when it began. DynamoDB counts
 processes, which no server can see. So somebody counts as reading a shard who has asked for records
-twice within the last second, and he counts against those who began before he last did. Who reads
-once in a while, or one after the other, is never refused.
+twice within the last second, and he counts against those who began before he last did. Two count
+together only if their calls have crossed. Who reads once in a while, or one after the other, is
+never refused.
 Source: AWS Developer Guide, "Change data capture for DynamoDB Streams": no more than two processes
 should read from a shard at the same time, more can be throttled.
 """
 
 from __future__ import annotations
 
-from typing import Final
+from itertools import accumulate
+from typing import Final, NamedTuple
 
 from stator_core.errors import LimitExceededException
 from stator_core.limits import SHARD_READERS_MAX
@@ -25,12 +27,21 @@ SHARDS_KEPT_MAX: Final = 10_000  # beyond that the oldest are forgotten
 TOO_MANY: Final = "Too many operations for a given subscriber."
 
 
+class _Reading(NamedTuple):
+    """One reader's calls: the numbers of his first and last, the times of his last two."""
+
+    first_call: int
+    last_call: int
+    last: int
+    before: int | None
+
+
 class ShardReaders:
     """The readers of a moment, by shard."""
 
     def __init__(self) -> None:
-        # Shard, reader: when he read last, and when the time before.
-        self._reads: dict[str, dict[int, tuple[int, int | None]]] = {}
+        self._reads: dict[str, dict[int, _Reading]] = {}  # by shard and reader
+        self._calls = 0
 
     def note(self, shard: str, reader: int, began: int, now: int) -> None:
         """A reader that began then asks for records now (milliseconds).
@@ -39,18 +50,28 @@ class ShardReaders:
         """
         since = now - WINDOW_MILLISECONDS
         reads = {
-            each: (last, before if before is not None and before > since else None)
-            for each, (last, before) in self._reads.pop(shard, {}).items()
-            if since < last <= now
+            each: reading
+            for each, reading in self._reads.pop(shard, {}).items()
+            if since < reading.last <= now
         }
         self._reads[shard] = reads  # As the newest.
         if len(self._reads) > SHARDS_KEPT_MAX:
             del self._reads[next(iter(self._reads))]
-        others = sum(
-            1
-            for each, (last, before) in reads.items()
-            if each != reader and before is not None and last >= began
-        )
-        if others >= SHARD_READERS_MAX:
+        others = [
+            its
+            for each, its in reads.items()
+            if each != reader and its.before is not None and its.before > since and its.last > began
+        ]
+        if _most_at_once(others) >= SHARD_READERS_MAX:
             raise LimitExceededException(TOO_MANY)
-        reads[reader] = now, reads[reader][0] if reader in reads else None
+        self._calls = call = self._calls + 1
+        own = reads.get(reader)
+        first, before = (call, None) if own is None else (own.first_call, own.last)
+        reads[reader] = _Reading(first, call, now, before)
+
+
+def _most_at_once(readings: list[_Reading]) -> int:
+    """How many of these readers were between their first call and their last at one moment."""
+    come = [(each.first_call, 1) for each in readings]
+    gone = [(each.last_call, -1) for each in readings]
+    return max(accumulate(step for _, step in sorted(come + gone)), default=0)

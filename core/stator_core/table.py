@@ -12,9 +12,12 @@ from dataclasses import asdict, dataclass, field, fields, replace
 from typing import Any, Literal
 
 KeyType = Literal["S", "N", "B"]
-# What keeps a table UPDATING, apart from its indexes: `table_status.py` refuses changes by it.
-ChangeUnderWay = Literal["THROUGHPUT", "BILLING_MODE", "STREAM", "TABLE_CLASS"]
+# What is changing in a table, apart from its indexes: `table_status.py` refuses changes by it.
+ChangeUnderWay = Literal["THROUGHPUT", "BILLING_MODE", "STREAM", "TABLE_CLASS", "ENCRYPTION"]
 DESCRIPTOR_VERSION = 1
+# A stream's tags are stored among its table's, behind this, which no client's key may begin with.
+# So a process that knows nothing of them reads the descriptor, and hands it on whole.
+STREAM_TAG = "aws:stream:"
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,6 +140,7 @@ class Table:
     sse: dict[str, Any] | None = None  # SSESpecification as given
     time_to_live: TimeToLive | None = None
     tags: tuple[tuple[str, str], ...] = ()
+    stream_tags: tuple[tuple[str, str], ...] = ()  # of the stream of `latest_stream_label`
     resource_policy: str | None = None
     change_under_way: ChangeUnderWay | None = None
 
@@ -188,6 +192,7 @@ def to_json(table: Table) -> dict[str, Any]:
     stored = asdict(table)
     for derived in _DERIVED:
         del stored[derived]
+    stored["tags"] += tuple((STREAM_TAG + key, value) for key, value in stored.pop("stream_tags"))
     stored["descriptor_version"] = DESCRIPTOR_VERSION
     return stored
 
@@ -213,7 +218,11 @@ def from_json(stored: dict[str, Any]) -> Table:
         members["stream"] = StreamSpecification(**members["stream"])
     if members["time_to_live"] is not None:
         members["time_to_live"] = TimeToLive(**members["time_to_live"])
-    members["tags"] = tuple((key, value) for key, value in members["tags"])
+    tags = stored["tags"]
+    members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
+    members["stream_tags"] = tuple(
+        (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)
+    )
     return Table(**members)
 
 

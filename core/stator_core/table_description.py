@@ -225,6 +225,8 @@ def _add_encryption_and_class(shown: dict[str, Any], table: Table) -> None:
             "SSEType": "KMS",
             "KMSMasterKeyArn": kms_key_arn(table.arn, table.sse.get("KMSMasterKeyId")),
         }
+    if table.change_under_way == "ENCRYPTION":
+        shown.setdefault("SSEDescription", {})["Status"] = "UPDATING"
     if table.table_class is not None:
         summary: dict[str, Any] = {"TableClass": table.table_class}
         if table.table_class_updated is not None:

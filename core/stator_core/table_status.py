@@ -5,7 +5,7 @@ descriptor, or the exact refusal. `requests/update_table.py`, `delete_table.py`,
 `time_to_live.py` ask before they change anything; the shell calls the steps (`table_active`,
 `index_backfilling`, `index_active`, `index_removed`) as its work gets done. Nothing here waits.
 
-Invariants: a table is UPDATING exactly while `change_under_way` is set, an index is being allocated
+Invariants: a table is UPDATING exactly while it has a `holding_change`, an index is being allocated
 or an index is being deleted; `backfilling` is set exactly on an index that UpdateTable creates.
 """
 
@@ -20,7 +20,7 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ValidationException,
 )
-from stator_core.table import Index, Table
+from stator_core.table import ChangeUnderWay, Index, Table
 
 Event = Literal["settled", "change begun", "deletion begun"]
 Change = Literal["THROUGHPUT", "ON_DEMAND_THROUGHPUT", "STREAM", "TABLE_CLASS", "INDEX"]
@@ -39,7 +39,7 @@ INDEX_TRANSITIONS: dict[tuple[str, Event], str] = {
     ("ACTIVE", "settled"): "ACTIVE",
     ("ACTIVE", "change begun"): "UPDATING",
     ("ACTIVE", "deletion begun"): "DELETING",
-    ("CREATING", "deletion begun"): "DELETING",  # only while it backfills; see check_index_free
+    ("CREATING", "deletion begun"): "DELETING",
 }
 
 DELETED = "DELETED"
@@ -181,6 +181,11 @@ def awaits_table_active(table: Table) -> bool:
     )
 
 
+def holding_change(table: Table) -> ChangeUnderWay | None:
+    """The change under way that keeps a table UPDATING; one of its encryption leaves it ACTIVE."""
+    return None if table.change_under_way == "ENCRYPTION" else table.change_under_way
+
+
 def with_index(table: Table, changed: Index) -> Table:
     """The table with the global index of that name replaced."""
     indexes = tuple(
@@ -204,12 +209,6 @@ def check_absent(existing: Table | None) -> None:
     if existing.status == "CREATING":
         raise _in_use(f"Table is being created: {existing.name}")
     raise ResourceInUseException(f"Table already exists: {existing.name}")
-
-
-def check_serves_data(table: Table) -> None:
-    """Item operations: a table in CREATING or DELETING does not exist for them."""
-    if table.status in ("CREATING", "DELETING"):
-        raise ResourceNotFoundException("Requested resource not found")
 
 
 def check_changeable(table: Table) -> None:
@@ -252,12 +251,7 @@ def check_index_free(table: Table, index: Index, *, delete: bool) -> None:
         raise _in_use(f"Index is being deleted. {tail}")
     if index.status == "UPDATING":
         raise _in_use(f"Index is being updated. {tail}")
-    if _is_being_allocated(index):
-        if delete:
-            raise _in_use(
-                "Index creation is in resource allocation phase. Retry deletion during "
-                f"backfilling phase or when the index is active. {tail}"
-            )
+    if _is_being_allocated(index) and not delete:
         raise _in_use(f"Index is being created but is not backfilling yet. {tail}")
 
 
@@ -291,7 +285,7 @@ def _settled(index: Index) -> Index:
 
 def _rested(table: Table) -> Table:
     """The table's own state, after a step: UPDATING only while something holds it there."""
-    held = table.change_under_way is not None or any(
+    held = holding_change(table) is not None or any(
         _is_being_allocated(index) or index.status == "DELETING" for index in table.global_indexes
     )
     event: Event = "change begun" if held and table.status != "CREATING" else "settled"

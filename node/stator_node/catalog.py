@@ -55,8 +55,10 @@ def _read(
 class Feeds(Protocol):
     """What else follows from a descriptor: `local_streams.LocalStreams`, in one process."""
 
-    def described(self, descriptor: Table) -> tuple[list[Operation], Callable[[], None]]:
-        """What is to be stored with a descriptor, and what to call once it is."""
+    def described(
+        self, descriptor: Table, *, gone: bool
+    ) -> tuple[list[Operation], Callable[[], None]]:
+        """What is to be stored with a descriptor or its removal, and what to call once it is."""
 
 
 class Catalog:
@@ -87,7 +89,7 @@ class Catalog:
     def serving(self, name: str) -> Table:
         """The table that item requests of this name or ARN reach.
 
-        Raises ResourceNotFoundException, also for a table being created or deleted.
+        Raises ResourceNotFoundException, also for a table being created, or withdrawn.
         """
         found = self._serving.get(name)
         if found is None:
@@ -114,17 +116,16 @@ class Catalog:
             _stored(TABLE_PREFIX + descriptor.name.encode(), descriptor),
             ("meta", IDENTIFIERS_KEY, self._next.to_bytes(8, "big")),
         ]
-        if self.feeds is None:
-            self._store.write(operations, sync=True)
-        else:
-            beside, stored = self.feeds.described(descriptor)
-            self._store.write([*operations, *beside], sync=True)
-            stored()
+        self._write(operations, descriptor, gone=False)
         self._remember(descriptor)
+
+    def withdraw(self, name: str) -> None:
+        """The items of a table in DELETING are about to go: no request reaches it any more."""
+        self._serving.pop(name, None)
 
     def remove(self, name: str) -> None:
         """Forget a table durably. Its items must be gone already. Raises StorageFailed."""
-        self._store.write([("meta", TABLE_PREFIX + name.encode(), None)], sync=True)
+        self._write([("meta", TABLE_PREFIX + name.encode(), None)], self.tables[name], gone=True)
         del self.tables[name]
         self._serving.pop(name, None)
 
@@ -162,9 +163,19 @@ class Catalog:
         """Whether there is a catalog in a store, or was once."""
         return store.get_from("meta", IDENTIFIERS_KEY) is not None
 
+    def _write(self, operations: list[Operation], descriptor: Table, *, gone: bool) -> None:
+        if self.feeds is None:
+            self._store.write(operations, sync=True)
+        else:
+            beside, stored = self.feeds.described(descriptor, gone=gone)
+            self._store.write([*operations, *beside], sync=True)
+            stored()
+
     def _remember(self, descriptor: Table) -> None:
         self.tables[descriptor.name] = descriptor
-        if descriptor.status in SERVING:
+        # One that is found in DELETING at the start is not served: some items may be gone.
+        goes_on = descriptor.status == "DELETING" and descriptor.name in self._serving
+        if descriptor.status in SERVING or goes_on:
             self._serving[descriptor.name] = descriptor
         else:
             self._serving.pop(descriptor.name, None)

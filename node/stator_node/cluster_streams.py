@@ -68,8 +68,7 @@ class ClusterStreams:
             present = self._present(of_table[0].table)
             shards = [shard for feed in of_table for shard in feed.shards]
             described = of_table[0].table if present is None else present
-            gone = present is None or present.status == "DELETING"
-            yield from stream.streams_of(described, shards, horizon, deleted=gone)
+            yield from stream.streams_of(described, shards, horizon, deleted=present is None)
 
     def _present(self, table: Table) -> Table | None:
         """The table as it is on record; None where it is gone."""
@@ -88,10 +87,6 @@ class ClusterStreams:
         )
         if stream.shards and not _are_whole(sorted(heard, key=lambda held: held.start)):
             raise ServiceUnavailable(SHARDS_UNHEARD)
-
-    def has_table(self, name: str) -> bool:
-        self._view.check_informed()
-        return name in self._catalog.tables
 
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]

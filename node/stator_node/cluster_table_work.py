@@ -38,9 +38,14 @@ class ClusterTableWork:
 
     async def activate(self, table: Table) -> None:
         """Wait for leaders everywhere, and for this gateway to know them."""
-        identifiers = set(identifiers_of(table))
-        await _until(lambda: identifiers <= self._supervisor.ready)
-        await self._change(table.name, table_status.table_active)
+        tables, ready = self._catalog.tables, self._supervisor.ready
+
+        def active(present: Table) -> Table | None:
+            return None if present.status == "DELETING" else table_status.table_active(present)
+
+        # As it is by then: an index that is deleted meanwhile never gets its leaders.
+        await _until(lambda: ready.issuperset(identifiers_of(tables[table.name])))
+        await self._change(table.name, active)
 
     async def delete(self, table: Table) -> None:
         """Wait until no pod holds anything of the table and its indexes.
@@ -84,7 +89,7 @@ class ClusterTableWork:
 
     async def fill_index(self, table: Table, index: Index) -> None:
         """Wait for the partitions of the index, and until those of the table have filled them."""
-        await _until(lambda: index.identifier in self._supervisor.ready)
+        tables, ready = self._catalog.tables, self._supervisor.ready
 
         def is_wanted(present: Table) -> bool:
             known = present.index(index.name)
@@ -100,9 +105,10 @@ class ClusterTableWork:
                 return None
             return table_status.index_active(present, index.name)
 
+        await _until(lambda: index.identifier in ready or not is_wanted(tables[table.name]))
         await self._change(table.name, filling)
         while not self._supervisor.has_filled(table, index):
-            if not is_wanted(self._catalog.tables[table.name]):
+            if not is_wanted(tables[table.name]):
                 return  # Somebody deletes it, or the table.
             await asyncio.sleep(LOOK_SECONDS)
         await self._change(table.name, filled)
@@ -141,7 +147,7 @@ class ClusterTableWork:
             await asyncio.sleep(LOOK_SECONDS)
 
     def statistics(self, table: Table) -> TableStatistics:
-        """What the leaders of the table's partitions have counted."""
+        """What the table's partitions have counted."""
         return self._view.statistics(table)
 
     def storage_failed(self, error: StorageFailed) -> None:

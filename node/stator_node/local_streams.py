@@ -87,11 +87,12 @@ class LocalStreams:
 
     # What follows from a descriptor: `catalog.Feeds`.
 
-    def described(self, descriptor: Table) -> tuple[list[Operation], Callable[[], None]]:
-        """What is to be stored with a descriptor, and what to call once it is."""
+    def described(
+        self, descriptor: Table, *, gone: bool
+    ) -> tuple[list[Operation], Callable[[], None]]:
+        """What is to be stored with a descriptor or its removal, and what to call once it is."""
         before = self._feeds.get(descriptor.identifier, Feed(descriptor))
         stamp = self._next_stamp()
-        gone = descriptor.status == "DELETING"
         shards = stream_shards.described(
             before.shards,
             descriptor.identifier,
@@ -121,14 +122,10 @@ class LocalStreams:
             present = self._catalog.tables.get(feed.table.name)
             gone = present is None or present.identifier != feed.table.identifier
             described = feed.table if gone or present is None else present
-            gone = gone or described.status == "DELETING"
             yield from stream.streams_of(described, feed.shards, horizon, deleted=gone)
 
     def check_whole(self, stream: Stream) -> None:
         """All shards of a table are in this process."""
-
-    def has_table(self, name: str) -> bool:
-        return name in self._catalog.tables
 
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]

@@ -49,13 +49,14 @@ class LocalTableWork:
 
     async def delete(self, table: Table) -> None:
         """Take away the items of a table and of its indexes, then the table."""
+        self._catalog.withdraw(table.name)
         await self._replica.commit.drain()
         for identifier in (table.identifier, *(index.identifier for index in table.global_indexes)):
             self._delete_identifier(identifier)
         store = self._replica.store
         store.delete_range("expiries", *expiry.partition_bounds(table.identifier))
-        self._catalog.remove(table.name)
         self._counter.forget(table)
+        self._catalog.remove(table.name)
 
     async def remove_index(self, table: Table, index: Index) -> None:
         await self._replica.commit.drain()
@@ -78,6 +79,8 @@ class LocalTableWork:
         # Writes evaluated before the descriptor named the index know nothing of it: they must be
         # in the store before it is read.
         await self._replica.commit.drain()
+        if self._is_deleting(name, index.name):
+            return
         table = self._catalog.tables[name]
         self._catalog.save(table_status.index_backfilling(table, index.name))
         for start, end in keys.scan_bounds(table, None, 0, 1):
@@ -88,7 +91,8 @@ class LocalTableWork:
                 if self._is_deleting(name, index.name):
                     return
         await self._replica.commit.drain()
-        self._catalog.save(table_status.index_active(self._catalog.tables[name], index.name))
+        if not self._is_deleting(name, index.name):
+            self._catalog.save(table_status.index_active(self._catalog.tables[name], index.name))
 
     def _is_deleting(self, name: str, index_name: str) -> bool:
         index = self._catalog.tables[name].index(index_name)

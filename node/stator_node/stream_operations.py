@@ -24,7 +24,6 @@ from stator_core.requests.get_shard_iterator import Position, latest_position
 from stator_core.stream import ShardIterator, Stream
 from stator_core.stream_readers import ShardReaders
 from stator_core.stream_shards import Shard
-from stator_core.table_status import not_found
 from stator_node.doors import Caller, Clock
 from stator_node.item_operations import Answer
 from stator_node.pending import Pending
@@ -43,9 +42,6 @@ class StreamSource(Protocol):
 
     def check_whole(self, stream: Stream) -> None:
         """Raises ServiceUnavailable where some of its shards may not be known here."""
-
-    def has_table(self, name: str) -> bool:
-        """Whether there is a table of that name, with a stream or without."""
 
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]
@@ -76,12 +72,7 @@ class StreamOperations:
 
     def _list_streams(self, body: dict[str, Any], _caller: Caller) -> bytes:
         request = list_streams.parse(body)
-        streams = list(self._source.streams(self._horizon()))
-        name = request.table_name
-        if name is not None and not self._source.has_table(name):
-            if all(each.table.name != name for each in streams):
-                raise not_found(name)
-        return orjson.dumps(request.answer(streams))
+        return orjson.dumps(request.answer(self._source.streams(self._horizon())))
 
     def _describe_stream(self, body: dict[str, Any], _caller: Caller) -> bytes:
         request = describe_stream.parse(body)
@@ -91,7 +82,10 @@ class StreamOperations:
 
     def _get_shard_iterator(self, body: dict[str, Any], _caller: Caller) -> Answer:
         request = get_shard_iterator.parse(body)
-        found = self._stream(request.stream_arn)
+        try:
+            found = self._stream(request.stream_arn)
+        except ResourceNotFoundException:
+            raise ResourceNotFoundException(stream.NO_STREAM) from None
         request.check_members(self._clock.now())
         shard = found.shard(request.shard_id)
 
@@ -166,7 +160,7 @@ class StreamOperations:
         return waiting
 
     def _stream(self, arn: str) -> Stream:
-        for each in self._source.streams(self._horizon(), arn.partition("/stream/")[0]):
+        for each in self._source.streams(self._horizon(), arn.rpartition("/stream/")[0]):
             if each.arn == arn:
                 return each
         raise stream.not_found(arn)

@@ -179,7 +179,7 @@ class TableLife:
                 return
             try:
                 described = self._reading.describe_table(body, caller)
-            except Exception as error:  # The door answers it, as if it had been raised at once.
+            except Exception as error:  # noqa: BLE001  # The door that waits answers it.
                 answer.fail(error)
             else:
                 answer.resolve(described)
@@ -190,7 +190,9 @@ class TableLife:
     def _is_settling(self, table: Table, due: float) -> bool:
         """Whether a table is still in this passing state, whose end is near."""
         present = self._catalog.tables.get(table.name)
-        if table.status == "ACTIVE" or present is None or present.status != table.status:
+        if present is None or present.status != table.status:
+            return False
+        if present.status == "ACTIVE" and present.change_under_way is None:
             return False
         late = asyncio.get_running_loop().time() - due
         return -SETTLING_SECONDS_BEFORE <= late < SETTLING_SECONDS_AFTER
@@ -226,14 +228,14 @@ class TableLife:
         answer = request.answer(deleting, self._work.statistics(table))
         return Change(table, deleting, orjson.dumps(answer))
 
-    def _tagging(self, body: dict[str, Any], caller: Caller, _: Iterator[int]) -> Change:
+    def _tagging(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
         request = tags.parse_tag_resource(body)
-        before = self._reading.tagged(request.resource, caller)
+        before = self._reading.tagged(request.resource)
         return Change(before, request.apply(before), b"")
 
-    def _untagging(self, body: dict[str, Any], caller: Caller, _: Iterator[int]) -> Change:
+    def _untagging(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
         request = tags.parse_untag_resource(body)
-        before = self._reading.tagged(request.resource, caller)
+        before = self._reading.tagged(request.resource)
         return Change(before, request.apply(before), b"")
 
     def _time_to_live(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:

@@ -68,21 +68,22 @@ class TableReading:
         }
 
     def table(self, name: str) -> Table:
-        """The table of this name or ARN. Raises ResourceNotFoundException."""
+        """The table of this name. Raises ResourceNotFoundException."""
         found = self._tables().get(name)
-        if found is None and name.startswith("arn:"):
-            found = self._tables().get(name.rpartition("/")[2])
-            if found is not None and found.arn != name:
-                found = None
         if found is None:
             raise table_status.not_found(name)
         return found
 
-    def tagged(self, resource: ResourceArn, caller: Caller) -> Table:
-        """The table of this ARN, which must be the caller's. Raises ResourceNotFoundException."""
-        resource.check_owner(caller.region, self._account)
+    def tagged(self, resource: ResourceArn) -> Table:
+        """The table of this ARN, whichever Region that names: all Regions are one.
+
+        Raises AccessDeniedException for another account's, ResourceNotFoundException.
+        """
         found = self._tables().get(resource.table_name)
+        # A table keeps its ARN where the server is started with another account.
         if found is None or not resource.text.startswith(found.arn):
+            resource.check_owner(self._account)
+        if found is None:
             raise tags.resource_not_found(resource)
         return found
 
@@ -95,9 +96,9 @@ class TableReading:
     def _list_tables(self, body: dict[str, Any], _caller: Caller) -> bytes:
         return orjson.dumps(list_tables.parse(body).answer(self._tables()))
 
-    def _list_tags_of_resource(self, body: dict[str, Any], caller: Caller) -> bytes:
+    def _list_tags_of_resource(self, body: dict[str, Any], _caller: Caller) -> bytes:
         request = tags.parse_list_tags_of_resource(body)
-        return orjson.dumps(request.answer(self.tagged(request.resource, caller)))
+        return orjson.dumps(request.answer(self.tagged(request.resource)))
 
     def _describe_time_to_live(self, body: dict[str, Any], _caller: Caller) -> bytes:
         request = time_to_live.parse_describe_time_to_live(body)

@@ -22,6 +22,7 @@ def test_a_table_is_deleting_at_first_and_gone_soon(control):
     description = control.client.delete_table(TableName=name)["TableDescription"]
 
     assert (description["TableName"], description["TableStatus"]) == (name, "DELETING")
+    assert not {"KeySchema", "AttributeDefinitions", "CreationDateTime"} & set(description)
     control.gone(name)
     assert name not in control.client.list_tables()["TableNames"]
     assert control.refusal("GetItem", TableName=name, Key={"pk": {"S": "a"}}) == (
@@ -29,14 +30,13 @@ def test_a_table_is_deleting_at_first_and_gone_soon(control):
     )
 
 
-def test_a_table_that_is_being_deleted_serves_no_data(control):
-    """(unconfirmed: DynamoDB may serve it shortly)"""
+def test_a_table_that_is_being_deleted_serves_until_it_is_gone(control):
     name = control.create()
-    control.client.delete_table(TableName=name)
 
-    assert control.refusal("PutItem", TableName=name, Item={"pk": {"S": "a"}}) == (
-        "ResourceNotFoundException: Requested resource not found"
-    )
+    assert control.at_once(
+        ("DeleteTable", {"TableName": name}),
+        ("PutItem", {"TableName": name, "Item": {"pk": {"S": "a"}}}),
+    ) == [None]
     control.gone(name)
 
 

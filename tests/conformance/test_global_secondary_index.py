@@ -396,7 +396,6 @@ def test_a_new_index_is_filled_with_what_the_table_holds(make_table):
 
 
 def test_an_index_that_is_being_created_is_not_read(make_table):
-    """(unconfirmed in its words)"""
     table = make_table()
     named = {"TableName": table.name}
 
@@ -407,9 +406,7 @@ def test_an_index_that_is_being_created_is_not_read(make_table):
     )
 
     assert created.error is None
-    assert refusal_of(answer) == invalid(
-        "Cannot read from backfilling global secondary index: by-kind"
-    )
+    assert refusal_of(answer) == invalid("The table does not have the specified index: by-kind")
     blackbox.wait_until_active(table.client, table.name)
     assert table.call("Query", **query("by-kind"))["Count"] == 0
 

@@ -43,12 +43,7 @@ def stream(client: Any, streams: Any, make_table: Any) -> dict[str, str]:
         (
             "ListStreams",
             {"Limit": 0},
-            constraint_without_value("limit", "have value greater than or equal to 1"),
-        ),
-        (
-            "ListStreams",
-            {"Limit": 101},
-            constraint_without_value("limit", "have value less than or equal to 100"),
+            constraint("limit", "0", "have value greater than or equal to 1"),
         ),
         (
             "ListStreams",
@@ -68,19 +63,17 @@ def stream(client: Any, streams: Any, make_table: Any) -> dict[str, str]:
         (
             "DescribeStream",
             {"StreamArn": "x" * 1025},
-            constraint_without_value("streamArn", "have length less than or equal to 1024"),
+            constraint("streamArn", "x" * 1025, "have length less than or equal to 1024"),
         ),
         (
             "DescribeStream",
             {"StreamArn": ARN, "Limit": 101},
-            constraint_without_value("limit", "have value less than or equal to 100"),
+            constraint("limit", "101", "have value less than or equal to 100"),
         ),
         (
             "DescribeStream",
             {"StreamArn": ARN, "ExclusiveStartShardId": "short"},
-            constraint_without_value(
-                "exclusiveStartShardId", "have length greater than or equal to 28"
-            ),
+            constraint("exclusiveStartShardId", "short", "have length greater than or equal to 28"),
         ),
         (
             "DescribeStream",
@@ -95,7 +88,7 @@ def stream(client: Any, streams: Any, make_table: Any) -> dict[str, str]:
         (
             "GetShardIterator",
             {"StreamArn": ARN, "ShardId": "x" * 66, "ShardIteratorType": "LATEST"},
-            constraint_without_value("shardId", "have length less than or equal to 65"),
+            constraint("shardId", "x" * 66, "have length less than or equal to 65"),
         ),
         (
             "GetShardIterator",
@@ -125,7 +118,7 @@ def stream(client: Any, streams: Any, make_table: Any) -> dict[str, str]:
         (
             "GetRecords",
             {"ShardIterator": "x" * 2049},
-            constraint_without_value("shardIterator", "have length less than or equal to 2048"),
+            constraint("shardIterator", "x" * 2049, "have length less than or equal to 2048"),
         ),
     ],
 )
@@ -164,12 +157,18 @@ def test_an_unknown_stream(connection):
     expected = f"ResourceNotFoundException: Requested resource not found: Stream: {ARN} not found"
     assert refused(connection, "DescribeStream", StreamArn=ARN) == expected
     wanted = {"StreamArn": ARN, "ShardId": SHARD, "ShardIteratorType": "LATEST"}
-    assert refused(connection, "GetShardIterator", **wanted) == expected
+    assert refused(connection, "GetShardIterator", **wanted) == (
+        "ResourceNotFoundException: Requested resource not found: Stream does not exist"
+    )
 
 
-def test_an_unknown_table(connection):
-    assert refused(connection, "ListStreams", TableName="nothing") == (
-        "ResourceNotFoundException: Requested resource not found: Table: nothing not found"
+def test_an_unknown_table_has_no_streams(streams):
+    assert streams.list_streams(TableName="nothing")["Streams"] == []
+
+
+def test_a_list_of_more_than_a_hundred_streams(connection):
+    assert refused(connection, "ListStreams", Limit=101) == invalid(
+        f"{PARAMETER}Limit cannot be greater than the maximum allowed size: 100"
     )
 
 
@@ -236,7 +235,7 @@ def test_an_iterator_that_nobody_gave(connection, streams, stream):
 def test_a_limit_of_records(connection, streams, stream, limit, word):
     given = streams.get_shard_iterator(ShardIteratorType="LATEST", **stream)["ShardIterator"]
     bound = 1 if limit == 0 else 1000
-    expected = constraint_without_value("limit", f"have value {word} than or equal to {bound}")
+    expected = constraint("limit", str(limit), f"have value {word} than or equal to {bound}")
     answer = refused(connection, "GetRecords", ShardIterator=given, Limit=limit)
     assert answer == member_errors(expected)
 

@@ -178,9 +178,7 @@ def test_the_arn_of_another_account_is_denied(control, arn, operation, account):
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
-def test_the_arn_of_another_region_is_invalid(control, arn, operation):
-    foreign = arn.replace("us-east-1", "eu-west-1")
+def test_the_arn_of_another_region_names_the_same_table(control, arn, operation):
+    body = {"ResourceArn": arn.replace("us-east-1", "eu-west-1")} | OPERATIONS[operation]
 
-    assert control.refusal(operation, ResourceArn=foreign, **OPERATIONS[operation]) == invalid(
-        f"Invalid TableArn: Invalid ResourceArn provided as input {foreign}"
-    )
+    assert control.connection.call(operation, body).status == 200

@@ -268,7 +268,7 @@ def test_one_index_is_created_or_deleted_at_a_time(control):
     blackbox.wait_until_active(control.client, name)
 
 
-def test_an_index_cannot_be_deleted_while_it_is_allocated(control):
+def test_an_index_can_be_deleted_while_it_is_allocated(control):
     name = control.create()
 
     outcomes = control.at_once(
@@ -279,11 +279,9 @@ def test_an_index_cannot_be_deleted_while_it_is_allocated(control):
         ("UpdateTable", {"TableName": name, **change("Delete", "new")}),
     )
 
-    assert str(outcomes[0]).startswith(
-        f"{IN_USE}Index creation is in resource allocation phase. Retry deletion during "
-        "backfilling phase or when the index is active."
-    )
+    assert outcomes == [None]
     blackbox.wait_until_active(control.client, name)
+    assert "GlobalSecondaryIndexes" not in control.describe(name)
 
 
 @pytest.mark.parametrize(

@@ -15,6 +15,7 @@ from stator_core.arn import (
 from stator_core.errors import AccessDeniedException, ValidationException
 
 P = "One or more parameter values were invalid: "
+KMS = "arn:aws:kms:eu-west-2:123456789012"
 TABLE = "arn:aws:dynamodb:eu-west-2:123456789012:table/Music"
 
 
@@ -58,9 +59,8 @@ def test_a_stream_s_arn_is_read_back_with_its_label() -> None:
         ),
         (
             TABLE + "/backup/01489602797149-73d8d5bc",
-            "Provided Arn is not a DynamoDB resource arn: "
-            + TABLE
-            + "/backup/01489602797149-73d8d5bc",
+            "Invalid resource arn provided, only table or stream is accepted. Provided "
+            "resource arn: " + TABLE + "/backup/01489602797149-73d8d5bc",
         ),
         (
             TABLE + "/index/by-a",
@@ -79,25 +79,21 @@ def test_anything_else_is_refused(text: str, message: str) -> None:
     assert caught.value.message == P + message
 
 
-def test_an_arn_belongs_to_one_region_and_one_account() -> None:
+def test_an_arn_belongs_to_one_account() -> None:
     resource = parse_resource_arn(TABLE)
 
-    resource.check_owner("eu-west-2", "123456789012")
-    with pytest.raises(ValidationException) as elsewhere:
-        resource.check_owner("us-east-1", "123456789012")
-    assert elsewhere.value.message == (
-        f"Invalid TableArn: Invalid ResourceArn provided as input {TABLE}"
-    )
+    resource.check_owner("123456789012")
     with pytest.raises(AccessDeniedException) as foreign:
-        resource.check_owner("eu-west-2", "000000000000")
+        resource.check_owner("000000000000")
     assert foreign.value.message == "Access is denied"
 
 
 @pytest.mark.parametrize(
     "key, expected",
     [
-        (None, "arn:aws:kms:eu-west-2:123456789012:alias/aws/dynamodb"),
-        ("alias/mine", "arn:aws:kms:eu-west-2:123456789012:alias/mine"),
+        (None, f"{KMS}:key/ec56ee33-7187-4158-83e9-41636cfe7918"),
+        ("alias/mine", f"{KMS}:key/0a296050-5be6-1c1f-2df4-94e73015c8f1"),
+        (f"{KMS}:alias/mine", f"{KMS}:key/0a296050-5be6-1c1f-2df4-94e73015c8f1"),
         ("1234-ab", "arn:aws:kms:eu-west-2:123456789012:key/1234-ab"),
         ("arn:aws:kms:eu-west-2:1:key/k", "arn:aws:kms:eu-west-2:1:key/k"),
     ],

@@ -543,7 +543,6 @@ def test_a_provisioned_table_remembers_its_units_and_says_nothing_of_its_mode() 
         {"SSESpecification": {}},
         {"SSESpecification": {"Enabled": False}},
         {"StreamSpecification": {"StreamEnabled": False}},
-        {"TableClass": "STANDARD"},
         {"DeletionProtectionEnabled": False},
         {"GlobalSecondaryIndexes": None, "LocalSecondaryIndexes": None},
         {"SomethingNewer": {"a": 1}},

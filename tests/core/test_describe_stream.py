@@ -88,15 +88,21 @@ def test_a_filter_leaves_the_children_of_a_shard() -> None:
     [
         ({"StreamArn": None}, f"{BEGIN}null at 'streamArn'{FAILED}not be null"),
         ({"StreamArn": "fake-stream"}, "Invalid StreamArn"),
-        ({"Limit": 0}, f"{BEGIN}at 'limit'{FAILED}have value greater than or equal to 1"),
-        ({"Limit": 101}, f"{BEGIN}at 'limit'{FAILED}have value less than or equal to 100"),
+        ({"Limit": 0}, f"{BEGIN}'0' at 'limit'{FAILED}have value greater than or equal to 1"),
+        ({"Limit": 101}, f"{BEGIN}'101' at 'limit'{FAILED}have value less than or equal to 100"),
         (
             {"ExclusiveStartShardId": "x" * 27},
-            f"{BEGIN}at 'exclusiveStartShardId'{FAILED}have length greater than or equal to 28",
+            (
+                f"{BEGIN}'{'x' * 27}' at 'exclusiveStartShardId'{FAILED}"
+                "have length greater than or equal to 28"
+            ),
         ),
         (
             {"ExclusiveStartShardId": "x" * 66},
-            f"{BEGIN}at 'exclusiveStartShardId'{FAILED}have length less than or equal to 65",
+            (
+                f"{BEGIN}'{'x' * 66}' at 'exclusiveStartShardId'{FAILED}"
+                "have length less than or equal to 65"
+            ),
         ),
         (
             {"ShardFilter": {"Type": "PARENTS", "ShardId": SHARD}},

@@ -86,15 +86,18 @@ def test_an_answer_has_up_to_a_megabyte_and_one_record_at_least() -> None:
         ({"ShardIterator": None}, f"{BEGIN}null at 'shardIterator'{FAILED}not be null"),
         (
             {"ShardIterator": ""},
-            f"{BEGIN}at 'shardIterator'{FAILED}have length greater than or equal to 1",
+            f"{BEGIN}'' at 'shardIterator'{FAILED}have length greater than or equal to 1",
         ),
         (
             {"ShardIterator": "x" * 2049},
-            f"{BEGIN}at 'shardIterator'{FAILED}have length less than or equal to 2048",
+            (
+                f"{BEGIN}'{'x' * 2049}' at 'shardIterator'{FAILED}"
+                "have length less than or equal to 2048"
+            ),
         ),
         ({"ShardIterator": "x" * 2048}, "Invalid ShardIterator"),
-        ({"Limit": 0}, f"{BEGIN}at 'limit'{FAILED}have value greater than or equal to 1"),
-        ({"Limit": 1001}, f"{BEGIN}at 'limit'{FAILED}have value less than or equal to 1000"),
+        ({"Limit": 0}, f"{BEGIN}'0' at 'limit'{FAILED}have value greater than or equal to 1"),
+        ({"Limit": 1001}, f"{BEGIN}'1001' at 'limit'{FAILED}have value less than or equal to 1000"),
     ],
 )
 def test_refusals(members: dict[str, Any], message: str) -> None:

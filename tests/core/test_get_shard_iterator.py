@@ -136,7 +136,7 @@ def test_members_that_do_not_go_together(members: dict[str, Any], message: str) 
         ),
         (
             {"ShardId": "x" * 27},
-            f"{BEGIN}at 'shardId'{FAILED}have length greater than or equal to 28",
+            (f"{BEGIN}'{'x' * 27}' at 'shardId'{FAILED}have length greater than or equal to 28"),
         ),
         (
             {"SequenceNumber": "1" * 20},

@@ -122,7 +122,8 @@ def test_projected_attributes_are_counted_over_both_kinds() -> None:
     check_projected_count([projection] * 5)
 
     assert refusal(check_projected_count, [projection] * 6) == (
-        P + "Number of projected NonKeyAttributes exceeds per-table limit of 100"
+        P + "Number of projected attributes in all indexes exceeds limit of 100, number of "
+        "projected attributes:120"
     )
 
 

@@ -10,7 +10,6 @@ import pytest
 from stator_core.errors import (
     DynamoDBError,
     LimitExceededException,
-    ResourceInUseException,
     ResourceNotFoundException,
     ValidationException,
 )
@@ -212,19 +211,19 @@ def test_a_new_index_goes_from_allocation_over_backfill_to_active() -> None:
     assert named(table, "by-a").backfilling is None
 
 
-def test_a_new_index_can_be_deleted_while_it_backfills_and_not_before() -> None:
+def test_a_new_index_can_be_deleted_while_it_is_allocated_or_filled() -> None:
     """17.6"""
-    table = updated(ON_DEMAND, **new_index("by-a", "a"))
-    error = refusal(table, **changes(delete("by-a")))
-    assert isinstance(error, ResourceInUseException)
-    assert error.message == (
-        IN_USE + "Index creation is in resource allocation phase. Retry deletion during "
-        "backfilling phase or when the index is active. Table: Music Index: by-a"
-    )
+    allocated = updated(ON_DEMAND, **new_index("by-a", "a"))
+    for before in (allocated, index_backfilling(allocated, "by-a")):
+        table = updated(before, **changes(delete("by-a")))
+        assert (table.status, named(table, "by-a").status) == ("UPDATING", "DELETING")
+        assert named(table, "by-a").backfilling is None
 
-    table = updated(index_backfilling(table, "by-a"), **changes(delete("by-a")))
-    assert (table.status, named(table, "by-a").status) == ("UPDATING", "DELETING")
-    assert named(table, "by-a").backfilling is None
+
+def test_two_deletions_are_too_many_though_neither_index_is_there() -> None:
+    error = refusal(ON_DEMAND, **changes(delete("one"), delete("two")))
+
+    assert isinstance(error, LimitExceededException)
 
 
 def test_a_deleted_index_takes_its_definitions_along() -> None:
@@ -416,7 +415,8 @@ def test_projected_attributes_are_counted_over_all_indexes() -> None:
 
     error = refusal(table, **new_index("one-more", "c", Projection=included))
     assert error.message == (
-        P + "Number of projected NonKeyAttributes exceeds per-table limit of 100"
+        P + "Number of projected attributes in all indexes exceeds limit of 100, number of "
+        "projected attributes:120"
     )
 
 

@@ -45,15 +45,15 @@ def test_pages_go_on_behind_a_stream_that_need_not_exist() -> None:
         (
             {"Limit": 0},
             (
-                "1 validation error detected: Value at 'limit' failed to satisfy constraint: "
+                "1 validation error detected: Value '0' at 'limit' failed to satisfy constraint: "
                 "Member must have value greater than or equal to 1"
             ),
         ),
         (
             {"Limit": 101},
             (
-                "1 validation error detected: Value at 'limit' failed to satisfy constraint: "
-                "Member must have value less than or equal to 100"
+                "One or more parameter values were invalid: Limit cannot be greater than the "
+                "maximum allowed size: 100"
             ),
         ),
         (
@@ -67,7 +67,8 @@ def test_pages_go_on_behind_a_stream_that_need_not_exist() -> None:
         (
             {"ExclusiveStartStreamArn": "x" * 1025},
             (
-                "1 validation error detected: Value at 'exclusiveStartStreamArn' failed to satisfy "
+                f"1 validation error detected: Value '{'x' * 1025}' "
+                "at 'exclusiveStartStreamArn' failed to satisfy "
                 "constraint: Member must have length less than or equal to 1024"
             ),
         ),

@@ -57,3 +57,13 @@ def test_only_so_many_shards_are_remembered() -> None:
     for number in range(SHARDS_KEPT_MAX + 10):
         readers.note(f"shard-{number}", 1, 0, 0)
     assert len(readers._reads) == SHARDS_KEPT_MAX
+
+
+def test_two_that_read_one_after_the_other_do_not_keep_out_an_older_iterator() -> None:
+    readers = ShardReaders()
+    for reader in (2, 2, 3, 3):
+        readers.note("shard", reader, 10, 10)
+    readers.note("shard", 1, 0, 10)
+    readers.note("shard", 2, 10, 11)  # Now their calls have crossed.
+    with pytest.raises(LimitExceededException):
+        readers.note("shard", 1, 0, 12)

@@ -77,6 +77,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         time_to_live=TimeToLive("expires", "ENABLED", NOW),
         table_class_updated=NOW,
         change_under_way="STREAM",
+        stream_tags=(("of", "stream"),),
     )
     plain = active(create_body(AttributeDefinitions=attributes(pk="S")))
     same = {
@@ -120,3 +121,10 @@ def test_indexes_are_found_by_name() -> None:
     assert table.index("local") == table.local_indexes[0]
     assert table.index("ghost") is None
     assert (table.local_indexes[0].is_global, table.global_indexes[0].is_global) == (False, True)
+
+
+def test_a_streams_tags_are_stored_in_no_member_that_an_older_process_would_refuse() -> None:
+    stored = to_json(active(create_body()).changed(tags=(("a", "1"),), stream_tags=(("a", "2"),)))
+
+    assert "stream_tags" not in stored
+    assert stored["tags"] == (("a", "1"), ("aws:stream:a", "2"))

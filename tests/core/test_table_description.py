@@ -152,7 +152,9 @@ def test_settings_are_shown_as_they_were_made() -> None:
     assert shown["SSEDescription"] == {
         "Status": "ENABLED",
         "SSEType": "KMS",
-        "KMSMasterKeyArn": f"arn:aws:kms:eu-west-2:{ACCOUNT}:alias/aws/dynamodb",
+        "KMSMasterKeyArn": (
+            f"arn:aws:kms:eu-west-2:{ACCOUNT}:key/ec56ee33-7187-4158-83e9-41636cfe7918"
+        ),
     }
     assert shown["TableClassSummary"] == {"TableClass": "STANDARD_INFREQUENT_ACCESS"}
     assert shown["DeletionProtectionEnabled"] is True

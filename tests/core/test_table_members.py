@@ -38,6 +38,7 @@ def test_a_table_is_named_by_its_name_or_its_arn() -> None:
     assert read_table_name({"TableName": "Music"}) == "Music"
     arn = "arn:aws:dynamodb:eu-west-2:123456789012:table/Music"
     assert read_table_name({"TableName": arn}) == "Music"
+    assert read_table_name({"TableName": arn.replace("eu-west-2", "")}) == "Music"
 
 
 @pytest.mark.parametrize(
@@ -47,7 +48,7 @@ def test_a_table_is_named_by_its_name_or_its_arn() -> None:
         ("a" * 256, "have length less than or equal to 255"),
         ("abc;", "satisfy regular expression pattern: [a-zA-Z0-9_.-]+"),
         (
-            "arn:aws:dynamodb:eu-west-2:123456789012:table/Music/index/by-a",
+            "😀a",  # three UTF-16 units
             "satisfy regular expression pattern: [a-zA-Z0-9_.-]+",
         ),
     ],

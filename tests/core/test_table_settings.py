@@ -11,7 +11,6 @@ from stator_core.requests.table_settings import (
     check_encryption_changes,
     check_stream_changes,
     check_table_class,
-    class_at_creation,
     encryption_of,
     policy_of,
     stream_at_creation,
@@ -112,11 +111,11 @@ def test_only_the_very_key_is_no_change_of_encryption() -> None:
     )
 
 
-def test_standard_is_no_class_worth_a_word() -> None:
+def test_a_class_that_is_named_is_kept() -> None:
     check_table_class(None)
 
-    assert class_at_creation("STANDARD") is None
-    assert class_at_creation("STANDARD_INFREQUENT_ACCESS") == "STANDARD_INFREQUENT_ACCESS"
+    assert check_table_class("STANDARD") == "STANDARD"
+    assert check_table_class("STANDARD_INFREQUENT_ACCESS") == "STANDARD_INFREQUENT_ACCESS"
     assert refusal(check_table_class, "") == (
         "Invalid table-class parameter provided. Please try again with a valid table-class value: "
         "[STANDARD, STANDARD_INFREQUENT_ACCESS]."

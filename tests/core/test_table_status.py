@@ -23,7 +23,6 @@ from stator_core.table_status import (
     check_changeable,
     check_deletable,
     check_index_free,
-    check_serves_data,
     index_active,
     index_backfilling,
     index_removed,
@@ -140,16 +139,6 @@ def test_an_absent_table_is_named_by_the_control_plane() -> None:
 
     assert isinstance(error, ResourceNotFoundException)
     assert error.message == "Requested resource not found: Table: Music not found"
-
-
-def test_item_operations_find_no_table_in_creating_or_deleting() -> None:
-    """15.8"""
-    check_serves_data(PLAIN)
-    check_serves_data(busy("BILLING_MODE"))
-    for table in (created(create_body()), table_deleting(PLAIN)):
-        error = refusal(check_serves_data, table)
-        assert isinstance(error, ResourceNotFoundException)
-        assert error.message == "Requested resource not found"
 
 
 def test_nothing_changes_in_creating_or_deleting() -> None:

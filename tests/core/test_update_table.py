@@ -16,6 +16,7 @@ from stator_core.errors import (
 )
 from stator_core.requests.update_table import parse
 from stator_core.table import OnDemandThroughput, Table
+from stator_core.table_description import description
 from stator_core.table_status import table_active, table_deleting
 from table_bodies import (
     DAY,
@@ -77,7 +78,6 @@ def test_the_table_s_name_comes_first_and_an_arn_will_do() -> None:
         {},
         {"AttributeDefinitions": attributes(pk="S")},
         {"GlobalSecondaryIndexUpdates": []},
-        {"OnDemandThroughput": {}},
         {"WarmThroughput": {}},
         {"KeySchema": "not a list"},
     ],
@@ -174,8 +174,7 @@ def test_the_fifth_decrease_within_an_hour_of_the_fourth_waits() -> None:
         pytest.param(
             PROVISIONED,
             {"BillingMode": "PAY_PER_REQUEST", "ProvisionedThroughput": UNITS},
-            "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is "
-            "PAY_PER_REQUEST",
+            "ProvisionedThroughput cannot be specified when BillingMode is PAY_PER_REQUEST",
             id="units with a switch to on-demand",
         ),
         pytest.param(
@@ -383,7 +382,8 @@ def test_the_class_changes_with_its_time_and_the_answer_shows_the_old_one() -> N
     shown = update_answer(table, now=NOW + DAY, TableClass="STANDARD")
     assert shown["TableClassSummary"]["TableClass"] == "STANDARD_INFREQUENT_ACCESS"
     assert updated(table, TableClass="STANDARD").table_class == "STANDARD"
-    assert updated(ON_DEMAND, TableClass="STANDARD") == ON_DEMAND
+    assert updated(ON_DEMAND, TableClass="STANDARD").table_class == "STANDARD"
+    assert updated(ON_DEMAND, TableClass="STANDARD").status == "ACTIVE"
     assert invalid(ON_DEMAND, TableClass="GLACIER") == (
         "Invalid table-class parameter provided. Please try again with a valid table-class value: "
         "[STANDARD, STANDARD_INFREQUENT_ACCESS]."
@@ -512,3 +512,24 @@ def test_local_indexes_stay_as_they_are() -> None:
     assert updated(table, BillingMode="PROVISIONED", ProvisionedThroughput=UNITS).local_indexes == (
         table.local_indexes
     )
+
+
+def test_empty_caps_alone_are_taken_and_change_nothing() -> None:
+    assert updated(ON_DEMAND, OnDemandThroughput={}) == ON_DEMAND
+
+
+def test_encryption_is_updating_for_a_while_in_a_table_that_stays_active() -> None:
+    table = ON_DEMAND
+    for enabled, at_last in ((True, "ENABLED"), (False, None)):
+        table = updated(table, SSESpecification={"Enabled": enabled})
+        assert table.status == "ACTIVE"
+        assert description(table)["SSEDescription"]["Status"] == "UPDATING"
+        assert updated(table, StreamSpecification=STREAM).status == "UPDATING"
+        table = table_active(table)
+        assert description(table).get("SSEDescription", {}).get("Status") == at_last
+
+
+def test_a_new_stream_has_none_of_the_tags_of_the_one_before() -> None:
+    before = ON_DEMAND.changed(stream_tags=(("a", "b"),))
+
+    assert updated(before, StreamSpecification=STREAM).stream_tags == ()

@@ -266,8 +266,7 @@ def test_a_table_without_stream_has_none() -> None:
         async with SmallCluster() as cluster:
             await cluster.create_table()
             assert await cluster.execute("ListStreams", TableName="Music") == {"Streams": []}
-            with pytest.raises(ResourceNotFoundException):
-                await cluster.execute("ListStreams", TableName="Nothing")
+            assert await cluster.execute("ListStreams", TableName="Nothing") == {"Streams": []}
 
     virtual_hosts.run(run())
 

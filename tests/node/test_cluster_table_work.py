@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
+import pytest
+
 import virtual_hosts
+from one_node import item, table_body
 from small_cluster import SmallCluster
+from stator_core.errors import ResourceNotFoundException
+from table_bodies import index
 
 INDEX = {
     "IndexName": "by-genre",
@@ -95,5 +101,49 @@ def test_settings_and_tags_reach_every_partition() -> None:
             await cluster.until(is_known_everywhere)
             described = await cluster.execute("DescribeTable", TableName="Music")
             assert described["Table"]["TableStatus"] == "ACTIVE"
+
+    virtual_hosts.run(run())
+
+
+def test_work_that_has_begun_gives_way_to_a_deletion() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+
+            async def update(**members: Any) -> None:
+                await cluster.execute("UpdateTable", TableName="Music", **members)
+                await asyncio.sleep(0.001)  # The work begins.
+
+            await cluster.create_table()
+            create, delete = {"Create": INDEX}, {"Delete": {"IndexName": "by-genre"}}
+            await update(AttributeDefinitions=DEFINITIONS, GlobalSecondaryIndexUpdates=[create])
+            await update(GlobalSecondaryIndexUpdates=[delete])
+            await cluster.active()
+            assert cluster.catalog.tables["Music"].global_indexes == ()
+            await update(SSESpecification={"Enabled": True})
+            await cluster.execute("DeleteTable", TableName="Music")
+            await cluster.until(lambda: not cluster.catalog.tables)
+
+    virtual_hosts.run(run())
+
+
+def test_a_waiter_needs_one_look_and_a_local_index_is_counted() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+
+            async def described() -> Any:
+                return (await cluster.execute("DescribeTable", TableName="Music"))["Table"]
+
+            local = [index("by-a", "pk", "a")]
+            await cluster.execute("CreateTable", **table_body(LocalSecondaryIndexes=local))
+            assert (await described())["TableStatus"] == "ACTIVE"
+            for each in (item(sk="1"), item(sk="2", a="x")):
+                await cluster.execute("PutItem", TableName="Music", Item=each)
+            await asyncio.sleep(2)
+            shown = await described()
+            assert (shown["ItemCount"], shown["TableSizeBytes"]) == (2, 14)
+            assert shown["LocalSecondaryIndexes"][0]["ItemCount"] == 1
+            await cluster.execute("DeleteTable", TableName="Music")
+            with pytest.raises(ResourceNotFoundException):
+                await described()
 
     virtual_hosts.run(run())

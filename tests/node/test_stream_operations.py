@@ -45,9 +45,6 @@ class Source:
         if not self.is_whole:
             raise ServiceUnavailable("some are missing")
 
-    def has_table(self, name: str) -> bool:
-        return name in ("Music", "Quiet")
-
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]
     ) -> bytes:
@@ -106,26 +103,28 @@ def test_records_are_asked_for_from_the_position_of_the_iterator() -> None:
     ]
 
 
-def test_a_table_without_stream_has_none_and_an_unknown_one_is_not_found() -> None:
+def test_a_table_without_stream_has_none_nor_has_an_unknown_one() -> None:
     world = World()
     assert len(world.call("ListStreams")["Streams"]) == 1
     assert world.call("ListStreams", TableName="Quiet") == {"Streams": []}
-    with pytest.raises(ResourceNotFoundException) as refused:
-        world.call("ListStreams", TableName="Nothing")
-    assert refused.value.message == "Requested resource not found: Table: Nothing not found"
+    assert world.call("ListStreams", TableName="Nothing") == {"Streams": []}
 
 
 def test_an_unknown_stream_is_not_found_before_its_shard_is_looked_at() -> None:
     """19.9"""
     world = World()
     other = f"{ARN}/stream/2020-01-01T00:00:00.000"
-    for operation, members in (
-        ("DescribeStream", {}),
-        ("GetShardIterator", {"ShardId": "x" * 30, "ShardIteratorType": "LATEST"}),
+    for operation, members, words in (
+        ("DescribeStream", {}, f": {other} not found"),
+        (
+            "GetShardIterator",
+            {"ShardId": "x" * 30, "ShardIteratorType": "LATEST"},
+            " does not exist",
+        ),
     ):
         with pytest.raises(ResourceNotFoundException) as refused:
             world.call(operation, StreamArn=other, **members)
-        assert refused.value.message == f"Requested resource not found: Stream: {other} not found"
+        assert refused.value.message == f"Requested resource not found: Stream{words}"
 
 
 def test_members_are_compared_before_the_shard_is_looked_up() -> None:

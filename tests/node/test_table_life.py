@@ -84,12 +84,46 @@ def test_a_table_moves_from_creating_to_active_and_from_deleting_to_gone() -> No
         deleted = await node.call("DeleteTable", TableName="Music")
         assert deleted["TableDescription"]["TableStatus"] == "DELETING"
         assert await node.status() == "DELETING"
+        assert await node.call("GetItem", TableName="Music", Key=key()) == {"Item": item(a="x")}
+        await node.call("PutItem", TableName="Music", Item=item(sk="2", a="x"))
+        await node.rest()
         with pytest.raises(ResourceNotFoundException):
             await node.call("GetItem", TableName="Music", Key=key())
-        await node.rest()
         with pytest.raises(ResourceNotFoundException):
             await node.status()
         assert list(node.store.cursor("items", b"", b"\xff")) == []
+
+    run(story())
+
+
+def test_a_write_to_a_table_that_is_being_deleted_is_in_its_stream() -> None:
+    async def story() -> None:
+        node, name = Node(), "stream"  # Its stream's ARN has "/stream/" twice.
+        stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+        await node.create(table_body(name) | {"StreamSpecification": stream})
+        deleted = await node.call("DeleteTable", TableName=name)
+        await node.call("PutItem", TableName=name, Item=item())
+        await node.rest()
+        arn = deleted["TableDescription"]["LatestStreamArn"]
+        (shard,) = (await node.call("DescribeStream", StreamArn=arn))["StreamDescription"]["Shards"]
+        start = {"ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
+        position = await node.call("GetShardIterator", StreamArn=arn, **start)
+        page = await node.call("GetRecords", **position)
+        assert [each["dynamodb"]["Keys"] for each in page["Records"]] == [key()]
+        assert "NextShardIterator" not in page
+
+    run(story())
+
+
+def test_a_table_whose_deletion_a_crash_has_interrupted_is_not_served() -> None:
+    async def story() -> None:
+        node = Node()
+        await node.create(table_body())
+        await node.call("DeleteTable", TableName="Music")
+        node = Node(await node.crash())
+        with pytest.raises(ResourceNotFoundException):
+            await node.call("GetItem", TableName="Music", Key=key())
+        await node.rest()
 
     run(story())
 

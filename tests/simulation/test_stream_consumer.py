@@ -54,9 +54,6 @@ class Told:
     def check_whole(self, _stream: Stream) -> None:
         """They are what they are."""
 
-    def has_table(self, _name: str) -> bool:
-        return True
-
     def read(
         self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]
     ) -> bytes:

@@ -16,6 +16,7 @@ import re
 from collections.abc import Collection
 from typing import Any, Final, TypeGuard
 
+from stator_core.arn import TABLE_ARN_PATTERN
 from stator_core.errors import ValidationException
 from stator_core.limits import (
     CONSTRAINT_VIOLATIONS_SHOWN_MAX,
@@ -29,8 +30,13 @@ ENVELOPE = "1 validation error detected: "
 
 NOT_NULL = "not be null"
 TABLE_NAME = re.compile(r"[a-zA-Z0-9_.-]{3,255}")
-TABLE_ARN = re.compile(
-    r"arn:aws[a-z-]*:dynamodb:[a-z0-9-]+:[0-9]{12}:table/([a-zA-Z0-9_.-]{3,255})"
+TABLE_ARN = re.compile(TABLE_ARN_PATTERN)
+_ANY_ARN = re.compile(r"arn:(?:[^:]*:){4}([^/]*)")  # up to the type of its resource
+_ARN_FORMAT = (
+    "Valid ARN format is 'arn:<awsPartition>:<vendor>:<region>:<subscriber>:resourceType/"
+    "resourceName', where Resource name must have length less than or equal to 255, Resource name "
+    "must have length greater than or equal to 3, Resource name must satisfy regular expression "
+    f"pattern: {NAME_PATTERN_TEXT}"
 )
 _TABLE_NAMES_KEPT_MAX = 1_024
 _table_names: set[str] = set()  # that came lately
@@ -197,6 +203,21 @@ def table_name_of(text: str) -> str:
     return text if match is None else match[1]
 
 
+def collect_table_arn(violations: Violations, name: str) -> bool:
+    """What is wrong with a TableName that is an ARN. False: it is none, so it must be a name."""
+    match = _ANY_ARN.match(name)
+    if name.startswith("arn:") and len(name) > TABLE_ARN_CHARACTERS_MAX:
+        violations.add("tableName", name, length_at_most(TABLE_ARN_CHARACTERS_MAX))
+    elif match is None:
+        return False
+    elif TABLE_ARN.fullmatch(name) is None:
+        why = _ARN_FORMAT if match[1] == "table" else "Invalid resource type"
+        violations.add_sentence(
+            f"Value '{name}' at 'tableName' failed to satisfy constraint: {why}"
+        )
+    return True
+
+
 def check_table_name(violations: Violations, name: str | None, *, both: bool = False) -> None:
     """TableName of an item operation, missing, or misspelt; '' has new words (captured 2026-10).
 
@@ -204,9 +225,7 @@ def check_table_name(violations: Violations, name: str | None, *, both: bool = F
     """
     if name is None:
         violations.add("tableName", None, NOT_NULL)
-    elif name.startswith("arn:") and len(name) > TABLE_ARN_CHARACTERS_MAX:
-        violations.add("tableName", name, length_at_most(TABLE_ARN_CHARACTERS_MAX))
-    elif name and TABLE_ARN.fullmatch(name) is None:
+    elif name and not collect_table_arn(violations, name):
         violations.name("tableName", name, both=both)
 
 

@@ -52,7 +52,7 @@ from stator_core.requests.table_members import (
     refuse_unsupported,
 )
 from stator_core.requests.table_settings import (
-    class_at_creation,
+    check_table_class,
     encryption_of,
     policy_of,
     stream_at_creation,
@@ -192,7 +192,7 @@ def parse(body: dict[str, Any]) -> CreateTable:
         warm_throughput=warm,
         stream=stream_at_creation(body.get("StreamSpecification")),
         sse=encryption_of(body.get("SSESpecification")),
-        table_class=class_at_creation(body.get("TableClass")),
+        table_class=check_table_class(body.get("TableClass")),
         deletion_protection=body.get("DeletionProtectionEnabled", False),
         tags=tags_of(body.get("Tags")),
         resource_policy=policy_of(body.get("ResourcePolicy")),

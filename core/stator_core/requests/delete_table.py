@@ -16,6 +16,14 @@ from stator_core.table_description import NOTHING_COUNTED, TableStatistics, desc
 from stator_core.table_status import check_deletable, table_deleting
 
 SHAPE = Structure("DeleteTableInput", {"TableName": STRING})
+# DeleteTable's answer lacks these, though DescribeTable shows them until the table is gone.
+LEFT_OUT = (
+    "AttributeDefinitions",
+    "KeySchema",
+    "CreationDateTime",
+    "LocalSecondaryIndexes",
+    "GlobalSecondaryIndexes",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +42,8 @@ class DeleteTable:
     def answer(
         self, deleting: Table, statistics: TableStatistics = NOTHING_COUNTED
     ) -> dict[str, Any]:
-        return {"TableDescription": description(deleting, statistics)}
+        shown = description(deleting, statistics)
+        return {"TableDescription": {name: shown[name] for name in shown if name not in LEFT_OUT}}
 
 
 def parse(body: dict[str, Any]) -> DeleteTable:

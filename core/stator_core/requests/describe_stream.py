@@ -13,7 +13,6 @@ from stator_core.limits import DESCRIBE_STREAM_LIMIT_MAX
 from stator_core.requests.constraints import Violations
 from stator_core.requests.shapes import INTEGER, STRING, Structure, check
 from stator_core.requests.stream_members import (
-    collect_limit,
     collect_shard_id,
     collect_stream_arn,
     required_arn,
@@ -85,7 +84,7 @@ def parse(body: dict[str, Any]) -> DescribeStream:
     violations.require("streamArn", arn)
     collect_stream_arn(violations, "streamArn", arn)
     limit = body.get("Limit")
-    collect_limit(violations, limit, DESCRIBE_STREAM_LIMIT_MAX)
+    violations.range("limit", limit, 1, DESCRIBE_STREAM_LIMIT_MAX)
     start = body.get("ExclusiveStartShardId")
     collect_shard_id(violations, "exclusiveStartShardId", start)
     shard_filter = body.get("ShardFilter") or {}

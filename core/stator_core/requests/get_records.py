@@ -18,7 +18,6 @@ from stator_core.limits import (
 )
 from stator_core.requests.constraints import Violations
 from stator_core.requests.shapes import INTEGER, STRING, Structure, check
-from stator_core.requests.stream_members import collect_length, collect_limit
 from stator_core.stream import ShardIterator, Stream, read_iterator, record
 from stator_core.stream_shards import Shard
 
@@ -100,8 +99,8 @@ def parse(body: dict[str, Any]) -> GetRecords:
     violations = Violations()
     text, limit = body.get("ShardIterator"), body.get("Limit")
     violations.require("shardIterator", text)
-    collect_length(violations, "shardIterator", text, 1, SHARD_ITERATOR_CHARACTERS_MAX)
-    collect_limit(violations, limit, GET_RECORDS_LIMIT_MAX)
+    violations.length("shardIterator", text, 1, SHARD_ITERATOR_CHARACTERS_MAX)
+    violations.range("limit", limit, 1, GET_RECORDS_LIMIT_MAX)
     violations.raise_any()
     assert text is not None
     return GetRecords(read_iterator(text), GET_RECORDS_LIMIT_MAX if limit is None else limit)

@@ -13,10 +13,9 @@ from typing import Any, Final
 from stator_core.clock import stamp_at
 from stator_core.errors import TrimmedDataAccessException, ValidationException
 from stator_core.limits import SEQUENCE_NUMBER_CHARACTERS_MAX, SEQUENCE_NUMBER_CHARACTERS_MIN
-from stator_core.requests.constraints import Violations
+from stator_core.requests.constraints import Violations, length_at_least, length_at_most
 from stator_core.requests.shapes import DOUBLE, STRING, Structure, check
 from stator_core.requests.stream_members import (
-    collect_length,
     collect_shard_id,
     collect_stream_arn,
     required_arn,
@@ -124,13 +123,11 @@ def parse(body: dict[str, Any]) -> GetShardIterator:
     violations.require("shardIteratorType", kind)
     violations.enum("shardIteratorType", kind, SHARD_ITERATOR_TYPE)
     number = body.get("SequenceNumber")
-    collect_length(
-        violations,
-        "sequenceNumber",
-        number,
-        SEQUENCE_NUMBER_CHARACTERS_MIN,
-        SEQUENCE_NUMBER_CHARACTERS_MAX,
-    )
+    # This member alone is told without its value (captured 2026-10).
+    least, most = SEQUENCE_NUMBER_CHARACTERS_MIN, SEQUENCE_NUMBER_CHARACTERS_MAX
+    if number is not None and not least <= len(number) <= most:
+        rule = length_at_least(least) if len(number) < least else length_at_most(most)
+        violations.add_without_value("sequenceNumber", rule)
     violations.raise_any()
     assert shard_id is not None
     assert kind is not None

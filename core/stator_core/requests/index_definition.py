@@ -96,7 +96,7 @@ def check_defined(elements: Elements, definitions: Definitions) -> None:
     if any(name not in definitions for name in names):
         raise ValidationException(
             f"{INVALID}Some index key attributes are not defined in AttributeDefinitions. "
-            f"Keys: [{', '.join(of_growing_set(names))}], "
+            f"Keys: [{', '.join(of_sized_map(names))}], "
             f"AttributeDefinitions: [{', '.join(of_sized_map(definitions))}]"
         )
 
@@ -237,12 +237,12 @@ def check_counts(local: Sequence[IndexDefinition], others: Sequence[IndexDefinit
 
 
 def check_projected_count(projections: Iterable[IndexProjection]) -> None:
-    """At most a hundred projected attributes over all indexes (wording UNCONFIRMED)."""
+    """At most a hundred projected attributes over all indexes."""
     projected = sum(len(projection.non_key_attributes) for projection in projections)
     if projected > PROJECTED_ATTRIBUTES_PER_TABLE_MAX:
         raise ValidationException(
-            f"{INVALID}Number of projected NonKeyAttributes exceeds per-table limit of "
-            f"{PROJECTED_ATTRIBUTES_PER_TABLE_MAX}"
+            f"{INVALID}Number of projected attributes in all indexes exceeds limit of "
+            f"{PROJECTED_ATTRIBUTES_PER_TABLE_MAX}, number of projected attributes:{projected}"
         )
 
 

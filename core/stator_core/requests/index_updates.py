@@ -151,6 +151,8 @@ def creates_or_deletes(updates: Sequence[IndexUpdate]) -> int:
 
 def check_index_updates(table: Table, updates: Sequence[IndexUpdate]) -> None:
     """Each change against the indexes that there are, and their states; one change at a time."""
+    if creates_or_deletes(updates) > ONLINE_INDEX_CHANGES_MAX:  # Whichever indexes they name.
+        _check_one_online(table, updates)
     for update in updates:
         index = table.index(update.name)
         if isinstance(update, CreateIndex):

@@ -25,10 +25,8 @@ def of_growing_set(names: Iterable[str]) -> list[str]:
 def of_sized_map(names: Iterable[str]) -> list[str]:
     """A HashMap made for the number of entries that it gets."""
     unique = list(dict.fromkeys(names))
-    size = len(unique)
-    expected = size + 1 if size < 3 else int(size / LOAD_FACTOR) + 1
     buckets = 1
-    while buckets < expected:
+    while len(unique) > buckets * LOAD_FACTOR:
         buckets *= 2
     return _ordered(unique, buckets)
 

@@ -10,15 +10,15 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
+from stator_core.errors import ValidationException
 from stator_core.limits import LIST_STREAMS_LIMIT_MAX
 from stator_core.requests.constraints import Violations
 from stator_core.requests.shapes import INTEGER, STRING, Structure, check
 from stator_core.requests.stream_members import (
     check_stream_arn,
-    collect_limit,
     collect_stream_arn,
 )
-from stator_core.requests.table_members import collect_name
+from stator_core.requests.table_members import INVALID, collect_name
 from stator_core.stream import Stream
 
 SHAPE = Structure(
@@ -67,9 +67,14 @@ def parse(body: dict[str, Any]) -> ListStreams:
     if name is not None:
         collect_name(violations, "tableName", name)
     limit = body.get("Limit")
-    collect_limit(violations, limit, LIST_STREAMS_LIMIT_MAX)
+    violations.range("limit", limit, 1)
     collect_stream_arn(violations, "exclusiveStartStreamArn", start)
     violations.raise_any()
+    if limit is not None and limit > LIST_STREAMS_LIMIT_MAX:
+        raise ValidationException(
+            f"{INVALID}Limit cannot be greater than the maximum allowed size: "
+            f"{LIST_STREAMS_LIMIT_MAX}"
+        )
     if start is not None:
         check_stream_arn(start)
     return ListStreams(name, LIST_STREAMS_LIMIT_MAX if limit is None else limit, start)

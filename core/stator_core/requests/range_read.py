@@ -138,10 +138,9 @@ def find_index(table: Table, name: str | None, consistent_read: bool) -> Index |
     if name is None:
         return None
     index = table.index(name)
-    if index is None or index.status == "DELETING":
+    if index is None or index.status == "DELETING" or index.backfilling is False:
         raise ValidationException(f"The table does not have the specified index: {name}")
     if index.status == "CREATING":
-        # The words are remembered from DynamoDB's answers, not captured (UNCONFIRMED).
         raise ValidationException(f"Cannot read from backfilling global secondary index: {name}")
     if consistent_read and index.is_global:
         raise ValidationException("Consistent reads are not supported on global secondary indexes")

@@ -32,8 +32,8 @@ from stator_core.requests.constraints import (
     MATCH_NAME_PATTERN,
     NAME_PATTERN_TEXT,
     PROJECTION_TYPE,
-    TABLE_ARN,
     Violations,
+    collect_table_arn,
     length_at_least,
     length_at_most,
     table_name_of,
@@ -103,18 +103,18 @@ def read_table_name(body: dict[str, Any]) -> str:
             "The parameter 'TableName' is required but was not present in the request"
         )
     assert isinstance(name, str)
-    if TABLE_ARN.fullmatch(name) is None:
-        violations = Violations()
+    violations = Violations()
+    if not collect_table_arn(violations, name):
         collect_name(violations, "tableName", name)
-        violations.raise_any()
+    violations.raise_any()
     return table_name_of(name)
 
 
 def collect_name(violations: Violations, path: str, name: str) -> None:
-    """A table or index name: its length, then its characters."""
-    if len(name) < INDEX_NAME_CHARACTERS_MIN:
+    """A table or index name: its length in UTF-16 units, then its characters."""
+    if (units := len(name.encode("utf-16-le", "surrogatepass")) // 2) < INDEX_NAME_CHARACTERS_MIN:
         violations.add(path, name, length_at_least(INDEX_NAME_CHARACTERS_MIN))
-    elif len(name) > INDEX_NAME_CHARACTERS_MAX:
+    elif units > INDEX_NAME_CHARACTERS_MAX:
         violations.add(path, name, length_at_most(INDEX_NAME_CHARACTERS_MAX))
     if _NAME.fullmatch(name) is None:
         violations.add(path, name, MATCH_NAME_PATTERN)

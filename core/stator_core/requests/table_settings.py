@@ -109,18 +109,14 @@ def check_encryption_changes(table: Table, wanted: dict[str, Any] | None) -> Non
         )
 
 
-def check_table_class(table_class: str | None) -> None:
+def check_table_class(table_class: str | None) -> str | None:
+    """The class as it is stored: once one is named it is shown, STANDARD too."""
     if table_class is not None and table_class not in TABLE_CLASS:
         raise ValidationException(
             "Invalid table-class parameter provided. Please try again with a valid table-class "
             f"value: [{', '.join(TABLE_CLASS)}]."
         )
-
-
-def class_at_creation(table_class: str | None) -> str | None:
-    """STANDARD is what a table has anyway, so DescribeTable says nothing of it."""
-    check_table_class(table_class)
-    return None if table_class == STANDARD else table_class
+    return table_class
 
 
 def policy_of(text: str | None) -> str | None:

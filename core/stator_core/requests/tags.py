@@ -49,8 +49,8 @@ class TagResource:
 
         Raises ResourceInUseException by the table's state, ValidationException over fifty tags.
         """
-        _check_taggable(table, self.resource)
-        return table.changed(tags=_limited((dict(table.tags) | dict(self.tags)).items()))
+        tags = dict(_tags(table, self.resource)) | dict(self.tags)
+        return _with_tags(table, self.resource, tags.items())
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,9 +60,8 @@ class UntagResource:
 
     def apply(self, table: Table) -> Table:
         """The table without those tags; a key that it does not have is no error."""
-        _check_taggable(table, self.resource)
-        rest = tuple((key, value) for key, value in table.tags if key not in self.tag_keys)
-        return table.changed(tags=rest)
+        rest = [tag for tag in _tags(table, self.resource) if tag[0] not in self.tag_keys]
+        return _with_tags(table, self.resource, rest)
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,10 +71,8 @@ class ListTagsOfResource:
     resource: ResourceArn
 
     def answer(self, table: Table) -> dict[str, Any]:
-        if table.status == "CREATING":
-            raise resource_not_found(self.resource)
-        _refuse_stream(self.resource)
-        return {"Tags": [{"Key": key, "Value": value} for key, value in table.tags]}
+        tags = _tags(table, self.resource)
+        return {"Tags": [{"Key": key, "Value": value} for key, value in tags]}
 
 
 def parse_tag_resource(body: dict[str, Any]) -> TagResource:
@@ -137,17 +134,18 @@ def _resource(body: dict[str, Any]) -> ResourceArn:
     return parse_resource_arn(text)
 
 
-def _check_taggable(table: Table, resource: ResourceArn) -> None:
-    if table.status == "CREATING":
+def _tags(table: Table, resource: ResourceArn) -> Tags:
+    """Those of the table, or of its latest stream: neither has the other's."""
+    if table.status == "CREATING" or resource.stream_label not in (None, table.latest_stream_label):
         raise resource_not_found(resource)
-    _refuse_stream(resource)
+    return table.tags if resource.stream_label is None else table.stream_tags
+
+
+def _with_tags(table: Table, resource: ResourceArn, tags: Iterable[tuple[str, str]]) -> Table:
     check_changeable(table)
-
-
-def _refuse_stream(resource: ResourceArn) -> None:
-    """A stream's ARN is taken for one, but no stream has tags."""
-    if resource.stream_label is not None:
-        raise resource_not_found(resource)
+    if resource.stream_label is None:
+        return table.changed(tags=_limited(tags))
+    return table.changed(stream_tags=_limited(tags))
 
 
 def _check_key(key: str | None) -> None:

@@ -80,6 +80,7 @@ from stator_core.table_status import (
     TABLE_TRANSITIONS,
     check_change_allowed,
     check_changeable,
+    holding_change,
 )
 
 SHAPE = Structure(
@@ -172,7 +173,10 @@ class UpdateTable:
         """The members against the billing mode, before anything that is under way."""
         mode = self.billing_mode or table.billing_mode
         if mode == "PAY_PER_REQUEST" and self.throughput is not None:
-            raise _units_on_demand()
+            raise ValidationException(
+                f"{INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when "
+                "BillingMode is PAY_PER_REQUEST"
+            )
         check_on_demand_mode(
             self.on_demand_throughput, mode, "", "the table BillingMode is PROVISIONED"
         )
@@ -196,7 +200,7 @@ class UpdateTable:
 
     def _takes_time(self, before: Table, after: Table) -> bool:
         """Whether the table itself is UPDATING for a while; some changes are there at once."""
-        return after.change_under_way is not None or creates_or_deletes(self.index_updates) > 0
+        return holding_change(after) is not None or creates_or_deletes(self.index_updates) > 0
 
     def _with_throughput(self, table: Table, now: float) -> Table:
         """Provisioned, on-demand and warm units of the table, and the switch between modes."""
@@ -267,17 +271,22 @@ class UpdateTable:
             table = table.changed(
                 stream=self.stream if enabled else None,
                 latest_stream_label=stream_label(now) if enabled else table.latest_stream_label,
-                change_under_way=table.change_under_way or "STREAM",
+                stream_tags=() if enabled else table.stream_tags,
+                change_under_way=holding_change(table) or "STREAM",
             )
         if self.sse_given:
             check_encryption_changes(table, self.sse)
-            table = table.changed(sse=self.sse)
+            table = table.changed(
+                sse=self.sse, change_under_way=table.change_under_way or "ENCRYPTION"
+            )
         if self.table_class is not None and self.table_class != (table.table_class or STANDARD):
             table = table.changed(
                 table_class=self.table_class,
                 table_class_updated=now,
                 change_under_way="TABLE_CLASS",
             )
+        elif self.table_class is not None and table.table_class is None:  # Named, so shown.
+            table = table.changed(table_class=self.table_class, table_class_updated=now)
         if self.deletion_protection is not None:
             table = table.changed(deletion_protection=self.deletion_protection)
         return table
@@ -294,7 +303,7 @@ def parse(body: dict[str, Any]) -> UpdateTable:
     wanted = wanted_changes(body)
     entries = body.get("GlobalSecondaryIndexUpdates")
     index_updates = parse_index_updates(entries or [], body.get("AttributeDefinitions"))
-    if not wanted:
+    if not wanted and body.get("OnDemandThroughput") is None:
         raise ValidationException(NO_CHANGE)
     if entries == []:
         raise ValidationException(f"{INVALID}List of GlobalSecondaryIndexUpdates is empty")
@@ -329,19 +338,15 @@ def _check_members(body: dict[str, Any]) -> None:
 def _billed_units(body: dict[str, Any], billing_mode: str | None) -> Units | None:
     members = body.get("ProvisionedThroughput")
     if billing_mode == "PAY_PER_REQUEST" and members is not None:
-        raise _units_on_demand()
+        raise ValidationException(
+            f"{INVALID}ProvisionedThroughput cannot be specified when BillingMode is "
+            "PAY_PER_REQUEST"
+        )
     if billing_mode == "PROVISIONED" and members is None:
         raise ValidationException(
             f"{INVALID}ProvisionedThroughput must be specified when BillingMode is PROVISIONED"
         )
     return parse_units(members)
-
-
-def _units_on_demand() -> ValidationException:
-    return ValidationException(
-        f"{INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when "
-        "BillingMode is PAY_PER_REQUEST"
-    )
 
 
 def _higher(ready_for: tuple[int, int], units: Units) -> tuple[int, int]:
