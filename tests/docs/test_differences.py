@@ -257,6 +257,19 @@ def test_every_region_has_the_same_tables(connection: Connection, create_table: 
     assert answer.status == 200
 
 
+def test_only_the_latest_stream_has_tags(client: Any, create_table: Any) -> None:
+    stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+    table = create_table(StreamSpecification=stream)
+    first = client.describe_table(TableName=table)["Table"]["LatestStreamArn"]
+    for wanted in ({"StreamEnabled": False}, stream):
+        assert client.list_tags_of_resource(ResourceArn=first)["Tags"] == []
+        client.update_table(TableName=table, StreamSpecification=wanted)
+        blackbox.wait_until_active(client, table)
+
+    with pytest.raises(client.exceptions.ResourceNotFoundException):
+        client.list_tags_of_resource(ResourceArn=first)
+
+
 def test_encryption_is_described_and_not_done(start_stator: Start, tmp_path: Path) -> None:
     server = start_stator()
     client = blackbox.boto3_client(server.url)
