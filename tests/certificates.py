@@ -1,12 +1,18 @@
-"""Certificates of a test, made by the `openssl` command."""
+"""Certificates of a test, and the authority that signs them."""
 
 from __future__ import annotations
 
 import shutil
 import socket
 import ssl
-import subprocess
+from datetime import UTC, datetime, timedelta
+from ipaddress import ip_address
 from pathlib import Path
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from stator_node.transport.frame_format import FRAME_HEADER, Kind, decode_refusal
 from stator_node.transport.tls_files import TlsFiles
@@ -21,38 +27,44 @@ class Authority:
         self._folder = folder
         self._name = name
         self.certificate = folder / f"{name}.pem"
-        self._key = folder / f"{name}.key"
-        self.run(
-            *("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"),
-            *("-keyout", str(self._key), "-out", str(self.certificate), "-days", "2"),
-            *("-subj", f"/CN={name}", "-addext", "keyUsage=critical,keyCertSign"),
-        )
-
-    def run(self, *arguments: str) -> None:
-        """Run `openssl` with these words."""
-        subprocess.run(["openssl", *arguments], check=True, capture_output=True, cwd=self._folder)
+        self._key = ec.generate_private_key(ec.SECP256R1())
+        signs_certificates = x509.KeyUsage(*[False] * 5, True, *[False] * 3)
+        extensions = [(x509.BasicConstraints(True, None), True), (signs_certificates, True)]
+        self.certificate.write_bytes(self._signed(name, self._key, 2, extensions))
 
     def sign(self, name: str, *, days: int = 2, dns: str = "") -> tuple[Path, Path]:
         """The files of a certificate and its key; a negative number of days: expired.
 
         `dns`: a name that it is for, besides its address.
         """
-        key, request, certificate = (
-            self._folder / f"{self._name}-{name}.{suffix}" for suffix in ("key", "csr", "pem")
+        certificate, key_file = (
+            self._folder / f"{self._name}-{name}.{suffix}" for suffix in ("pem", "key")
         )
-        extensions = self._folder / "extensions"
-        names = f"IP:127.0.0.1,DNS:{dns}" if dns else "IP:127.0.0.1"
-        extensions.write_text(f"subjectAltName={names}\n")
-        self.run(
-            *("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"),
-            *("-keyout", str(key), "-out", str(request), "-subj", f"/CN={name}"),
+        key = ec.generate_private_key(ec.SECP256R1())
+        key_file.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+        names = [x509.IPAddress(ip_address("127.0.0.1")), *([x509.DNSName(dns)] if dns else [])]
+        extensions = [(x509.SubjectAlternativeName(names), False)]
+        certificate.write_bytes(self._signed(name, key, days, extensions))
+        return certificate, key_file
+
+    def _signed(self, name, key, days, extensions) -> bytes:
+        """`extensions`: each with whether it is critical."""
+        now = datetime.now(UTC)
+        builder = x509.CertificateBuilder(
+            issuer_name=x509.Name.from_rfc4514_string(f"CN={self._name}"),
+            subject_name=x509.Name.from_rfc4514_string(f"CN={name}"),
+            public_key=key.public_key(),
+            serial_number=x509.random_serial_number(),
         )
-        self.run(
-            *("x509", "-req", "-in", str(request), "-CA", str(self.certificate)),
-            *("-CAkey", str(self._key), "-CAcreateserial", "-out", str(certificate)),
-            *("-extfile", str(extensions), "-days", str(days)),
-        )
-        return certificate, key
+        builder = builder.not_valid_before(now + timedelta(days=min(days, 0), minutes=-1))
+        builder = builder.not_valid_after(now + timedelta(days=days))
+        for extension, critical in (
+            *extensions,
+            (x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False),
+            (x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key()), False),
+        ):
+            builder = builder.add_extension(extension, critical)
+        return builder.sign(self._key, hashes.SHA256()).public_bytes(Encoding.PEM)
 
 
 def laid(

@@ -368,6 +368,7 @@ def test_half_a_key_is_refused_at_once(halves: tuple[str | None, str | None]) ->
         Client("localhost:1", *halves, tls=False)
 
 
+@pytest.mark.long
 def test_a_server_that_was_away_is_found_again_soon() -> None:
     """However long it was away: by themselves, gRPC's pauses grow with that."""
     port, away_seconds, found_seconds = free_port(), 5.5, 2.0

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
-import subprocess
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from pathlib import Path
@@ -16,6 +14,7 @@ import pytest
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 from grpc_reflection.v1alpha import reflection_pb2, reflection_pb2_grpc
 
+from certificates import Authority
 from small_table import TABLE, SmallTable, running_door
 from stator_core import errors
 from stator_node.doors import Caller
@@ -541,13 +540,9 @@ def test_stop_breaks_off_what_outlasts_the_grace() -> None:
     serve(table, scenario)
 
 
-@pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl makes the certificate")
 def test_with_credentials_the_door_speaks_tls(tmp_path: Path) -> None:
-    key, certificate = tmp_path / "key.pem", tmp_path / "certificate.pem"
-    command = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
-    command += ["-nodes", "-days", "1", "-subj", "/CN=localhost"]
-    command += ["-addext", "subjectAltName=DNS:localhost", "-keyout", key, "-out", certificate]
-    subprocess.run(command, check=True, capture_output=True, timeout=30)
+    authority = Authority(tmp_path, "authority")
+    certificate, key = authority.sign("door", dns="localhost")
     pair = (key.read_bytes(), certificate.read_bytes())
 
     async def run() -> None:
@@ -560,7 +555,7 @@ def test_with_credentials_the_door_speaks_tls(tmp_path: Path) -> None:
             credentials=grpc.ssl_server_credentials([pair]),
         )
         port = await door.start("localhost", 0)
-        trusting = grpc.ssl_channel_credentials(pair[1])
+        trusting = grpc.ssl_channel_credentials(authority.certificate.read_bytes())
         async with grpc.aio.secure_channel(f"localhost:{port}", trusting) as channel:
             await call(channel, "DescribeLimits")
         async with grpc.aio.insecure_channel(f"localhost:{port}") as channel:

@@ -295,6 +295,7 @@ def test_a_slow_reader_is_bounded_and_stalls_nobody_else() -> None:
     run(story())
 
 
+@pytest.mark.long
 def test_a_frozen_peer_is_dropped_within_about_a_second() -> None:
     script = (
         "import asyncio\nfrom frame_peers import Pod\n"

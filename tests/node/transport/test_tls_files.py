@@ -6,6 +6,7 @@ import ssl
 from pathlib import Path
 
 import pytest
+from cryptography.hazmat.primitives import serialization
 
 from certificates import Authority, laid
 from stator_node.transport.tls_files import TlsFiles, TlsRefused, for_connecting, for_listening
@@ -42,7 +43,9 @@ def test_a_key_with_a_password_is_refused_and_nobody_is_asked(
 ) -> None:
     files = laid(tmp_path, "a", ours)
     locked = tmp_path / "locked"
-    ours.run("ec", "-in", str(files.key), "-aes128", "-passout", "pass:x", "-out", str(locked))
+    key = serialization.load_pem_private_key(files.key.read_bytes(), None)
+    form = serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL
+    locked.write_bytes(key.private_bytes(*form, serialization.BestAvailableEncryption(b"x")))
 
     with pytest.raises(TlsRefused, match="locked by a password"):
         TlsFiles(files.certificate, locked, files.authority).context(ssl.Purpose.SERVER_AUTH)
