@@ -50,6 +50,7 @@ SPECIAL = {
     4: "merging",
     19: "merging",
 }
+STREAM_COMMANDS = {"roll": 3}  # weights, besides the others, where a table has a stream
 READ_SECONDS = 30.0  # at most
 
 
@@ -201,7 +202,7 @@ class Run:
                 "change": 1,
             }
         if has_stream(seed):
-            self.commands.weights = {**self.commands.weights, "roll": 3}
+            self.commands.weights = {**self.commands.weights, **STREAM_COMMANDS}
         spared = set(cluster.may_fail) - set(cluster.identities) if scenario.only_storage else set()
         self.faults = Faults(
             self.world,

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from simulation import cluster_run
+from simulation import cluster_run, commands
 from simulation.world import SimulationFailed
 from stator_core import expiry
 from stator_node import cluster_expiries, hosted_partition
@@ -23,7 +23,11 @@ from stator_node.raft_commit import RaftCommit
 
 FIRST_SEED = 0
 STREAMED_SEEDS = [seed for seed in range(40) if cluster_run.has_stream(seed)]
-CUTTING_STREAMED = (55, 216, 676, 916, 1816)
+CUTTING_STREAMED = [
+    seed
+    for seed in range(400)
+    if cluster_run.has_stream(seed) and cluster_run.kind_of(seed) == "cutting"
+]
 TESTS = Path(__file__).resolve().parents[1]
 
 
@@ -127,10 +131,18 @@ def test_an_end_before_its_children_are_known_is_found_out(monkeypatch: pytest.M
 
 @pytest.mark.long
 def test_a_record_behind_the_end_of_its_shard_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Where a shard is rolled before the writes that were evaluated stand in the log."""
-    monkeypatch.setattr(hosted_partition, "CUTS_THE_FEED", frozenset())
+    """Where a shard is rolled before the writes that were evaluated stand in the log.
 
-    assert any(_fails(seed) for seed in CUTTING_STREAMED)
+    The moment is rare, so shards are rolled all the time: no lucky seed is needed.
+    """
+    monkeypatch.setattr(commands, "ROUND_SECONDS", 0.02)
+    monkeypatch.setitem(cluster_run.STREAM_COMMANDS, "roll", 300)
+    with monkeypatch.context() as planted:
+        planted.setattr(hosted_partition, "CUTS_THE_FEED", frozenset())
+        found = next(filter(_fails, CUTTING_STREAMED), None)
+
+    assert found is not None
+    cluster_run.run(found)  # It is the fault that fails it, not the many rolls.
 
 
 def _fails(seed: int) -> bool:
