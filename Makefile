@@ -87,8 +87,7 @@ simulate: setup ## seeds of the simulated cluster: SEEDS=20000 FIRST=0
 differential: setup $(DYNOXIDE_FOR_TESTS) ## the same requests to Stator and Dynoxide (EXAMPLES=... for more)
 	DYNOXIDE=$(DYNOXIDE_FOR_TESTS) $(PYTEST) $(PARALLEL) tests/differential
 
-fuzz: setup ## coverage-guided fuzzing of the parsers, bounded (SECONDS_EACH=30)
-	-$(BIN)/pip install --quiet --disable-pip-version-check -e '.[fuzz]'
+fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (SECONDS_EACH=30)
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 bench: setup peers ## Stator beside its peers; writes benchmarks/results.md
@@ -144,6 +143,9 @@ clean: ## remove what was built here (not the data)
 .venv/installed-development: pyproject.toml | .venv/bin/pip
 	$(BIN)/pip install --quiet --disable-pip-version-check -e '.[development]'
 	@touch $@ .venv/installed
+
+.venv/installed-fuzz: .venv/installed-development
+	-$(BIN)/pip install --quiet --disable-pip-version-check -e '.[fuzz]' && touch $@
 
 $(DYNOXIDE):
 	cargo install dynoxide-rs --version 3.2.0 --locked --root $(STATOR_CACHE)/dynoxide-3.2.0
