@@ -117,7 +117,9 @@ def test_items_of_cancelled_transactions_are_left_out_too() -> None:
     assert detail.items_omitted
 
 
-@given(st.text(st.characters(codec="utf-8"), min_size=1), st.integers(1, 2_000))
+@given(
+    st.text(st.characters(codec="utf-8", exclude_characters="…"), min_size=1), st.integers(1, 2_000)
+)
 def test_no_message_makes_the_headers_too_large(text: str, times: int) -> None:
     message = text * times
     _, short, details = pack(errors.ValidationException(message), "Query", DETAIL_BYTES_DEFAULT)
@@ -125,7 +127,17 @@ def test_no_message_makes_the_headers_too_large(text: str, times: int) -> None:
     assert len(short.encode()) <= TEXT_BYTES_MAX
     # The text is percent-encoded, the details travel as base64.
     assert len(short.encode()) * 3 + len(details) * 4 // 3 < HEADERS_BYTES_MAX
-    assert message.startswith(detail_of(details).message.removesuffix("…"))
+    beginning, _, end = detail_of(details).message.partition("…")
+    assert message.startswith(beginning)
+    assert message.endswith(end)
+
+
+def test_a_text_that_is_cut_keeps_the_rule_at_its_end() -> None:
+    error = errors.ValidationException(f"Value '{'x' * 9_000}' is too long")
+    _, short, details = pack(error, "BatchWriteItem", DETAIL_BYTES_DEFAULT)
+
+    for text in (short, detail_of(details).message):
+        assert text.replace("x", "") == "Value '…' is too long"
 
 
 @pytest.mark.parametrize("code", grpc.StatusCode)

@@ -161,8 +161,13 @@ def _class_of(reason: str) -> type[DynamoDBError]:
 
 
 def _cut(text: str, bytes_max: int) -> str:
-    """The text, or its beginning with an ellipsis, in at most so many bytes of UTF-8."""
+    """The text, or its two ends around an ellipsis, in at most so many bytes of UTF-8.
+
+    A text is long because it shows a value, and the rule that the value breaks stands behind it.
+    """
     encoded = text.encode()
     if len(encoded) <= bytes_max:
         return text
-    return encoded[: bytes_max - 3].decode(errors="ignore") + "…"
+    half = max(bytes_max - 3, 0) // 2
+    ends = encoded[:half], encoded[len(encoded) - half :]
+    return "…".join(end.decode(errors="ignore") for end in ends)
