@@ -49,6 +49,28 @@ def _cannot_be_empty(kind: str) -> str:
     return f"The AttributeValue for a key attribute cannot contain an empty {what} value."
 
 
+def index_key_mismatch(
+    index: Index, attribute: KeyAttribute, value: AttributeValue
+) -> ValidationException:
+    """The refusal of a value of another type than the key attribute has."""
+    return ValidationException(
+        f"{_INVALID}Type mismatch for Index Key {attribute.name} "
+        f"Expected: {attribute.type} Actual: {type_of(value)} IndexName: {index.name}"
+    )
+
+
+def empty_index_key(index: Index, attribute: KeyAttribute) -> ValidationException:
+    """The refusal of an empty value for the key attribute."""
+    return ValidationException(
+        f"{_NOT_VALID}{_INDEX_KEY}{_cannot_be_empty(attribute.type)} "
+        f"IndexName: {index.name}, IndexKey: {attribute.name}"
+    )
+
+
+def _updated_to_empty(attribute: KeyAttribute) -> ValidationException:
+    return ValidationException(_NOT_VALID + _UPDATED_INDEX_KEY + _cannot_be_empty(attribute.type))
+
+
 def check_key_value(attribute: KeyAttribute, value: AttributeValue, is_hash: bool) -> None:
     """A value of a table's key, of the right type: neither empty nor too long.
 
@@ -116,13 +138,17 @@ def check_key(table: Table, key: Item) -> None:
 def check_index_keys(table: Table, item: Item) -> None:
     """PutItem: an attribute that is an index key, if present, is a legal value for it.
 
-    Of several indexes that the item breaks, the first by name is told (captured 2026-10).
+    Of several indexes that the item breaks, global ones are told first, and then the first by name.
     """
     try:
         _check_index_keys(table.indexes, item)
     except ValidationException:
-        _check_index_keys(sorted(table.indexes, key=lambda index: index.name), item)
+        _check_index_keys(sorted(table.indexes, key=_rank), item)
         raise
+
+
+def _rank(index: Index) -> tuple[bool, str]:
+    return not index.is_global, index.name
 
 
 def _check_index_keys(indexes: Iterable[Index], item: Item) -> None:
@@ -132,17 +158,24 @@ def _check_index_keys(indexes: Iterable[Index], item: Item) -> None:
             if value is None or surely_fits(attribute, value):
                 continue
             if attribute.type not in value:
-                raise ValidationException(
-                    f"{_INVALID}Type mismatch for Index Key {attribute.name} "
-                    f"Expected: {attribute.type} Actual: {type_of(value)} IndexName: {index.name}"
-                )
+                raise index_key_mismatch(index, attribute, value)
             if not value[attribute.type]:
-                raise ValidationException(
-                    f"{_NOT_VALID}{_INDEX_KEY}{_cannot_be_empty(attribute.type)} "
-                    f"IndexName: {index.name}, IndexKey: {attribute.name}"
-                )
+                raise empty_index_key(index, attribute)
         if refusal := _too_large(index.key_schema, item):
             raise ValidationException(refusal)
+
+
+def check_given_index_keys(table: Table, given: Item) -> None:
+    """UpdateItem, before its condition: the request's own values for index keys."""
+    for index in sorted(table.indexes, key=_rank):
+        for attribute in index.key_schema.attributes:
+            value = given.get(attribute.name)
+            if value is None:
+                continue
+            if attribute.type not in value:
+                raise index_key_mismatch(index, attribute, value)
+            if not value[attribute.type]:
+                raise _updated_to_empty(attribute)
 
 
 def check_updated_index_keys(table: Table, before: Item | None, after: Item) -> None:
@@ -161,9 +194,7 @@ def check_updated_index_keys(table: Table, before: Item | None, after: Item) -> 
             if attribute.type not in value:
                 raise ValidationException(UPDATED_TO_UNSUPPORTED_TYPE)
             if not value[attribute.type]:
-                raise ValidationException(
-                    f"{_NOT_VALID}{_UPDATED_INDEX_KEY}{_cannot_be_empty(attribute.type)}"
-                )
+                raise _updated_to_empty(attribute)
         if changed and _too_large(index.key_schema, after):
             raise ValidationException(UPDATED_BEYOND_SIZE)
 

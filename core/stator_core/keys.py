@@ -29,6 +29,7 @@ from stator_core.key_format import segment_of as _segment_of_hash
 from stator_core.key_rules import (
     NO_MATCH,
     can_be_indexed,
+    check_given_index_keys,
     check_index_keys,
     check_item_key,
     check_key,
@@ -43,6 +44,7 @@ __all__ = [
     "KeyCondition",
     "bounds",
     "can_be_indexed",
+    "check_given_index_keys",
     "check_index_keys",
     "check_item_key",
     "check_key",

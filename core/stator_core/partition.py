@@ -114,7 +114,7 @@ def evaluate_write(
         answer["Attributes"] = evaluated.attributes
     if report:
         answer["ConsumedCapacity"] = capacity.consumed(
-            request.table_name,
+            request.sent_name or request.table_name,
             request.return_consumed_capacity,
             capacity.write_units(before_size, evaluated.size),
             *capacity.index_units(changes),
@@ -172,7 +172,7 @@ def answer_get(request: GetItem, key: bytes, stored: bytes | None) -> bytes:
     if request.return_consumed_capacity == "NONE":
         return b"{" + body + b"}"
     consumed = capacity.consumed(
-        request.table_name,
+        request.sent_name or request.table_name,
         request.return_consumed_capacity,
         capacity.read_units(size, request.consistent_read),
     )

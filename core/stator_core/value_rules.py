@@ -74,8 +74,7 @@ class Family(Enum):
     TWO_MEMBERS = auto()
 
 
-_NAMES_THE_PLACEHOLDER = frozenset((Family.EMPTY_SET, Family.EMPTY_VALUE, Family.TWO_MEMBERS))
-_BARE_ON_WRITES = frozenset((Family.EMPTY_VALUE, Family.TWO_MEMBERS))
+_NO_VALUE = frozenset((Family.EMPTY_VALUE, Family.TWO_MEMBERS))
 
 
 class ValueRefused(ValidationException):
@@ -104,12 +103,12 @@ class ValueRefused(ValidationException):
 
         The old layer says it of every refusal in ExpressionAttributeValues (captured 2026-10).
         """
-        return self.family in _NAMES_THE_PLACEHOLDER
+        return self.family in _NO_VALUE
 
     @property
     def enveloped_on_writes(self) -> bool:
         """Whether PutItem, UpdateItem, DeleteItem put `1 validation error detected: ` before it."""
-        return self.family not in _BARE_ON_WRITES and not self.old_layer
+        return self.family not in _NO_VALUE and not self.old_layer
 
 
 def _unread(value: Any, depth: int) -> Iterator[tuple[dict[str, Any], int]]:

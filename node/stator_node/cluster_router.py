@@ -193,8 +193,8 @@ class ClusterRouter:
     def _batch_get_item(self, body: Body) -> Pending[bytes]:
         request = batch_get_item.parse(body)
         entries: list[BatchEntry] = []
-        for wanted in request.tables:
-            table = self._view.serving(wanted.table_name)
+        tables = [self._view.serving(wanted.table_name) for wanted in request.tables]
+        for wanted, table in zip(request.tables, tables, strict=True):
             wanted.check(table)
             entries += [
                 BatchEntry(table, wanted.sent_name, keys.hash_place(table, key), key)
@@ -218,8 +218,8 @@ class ClusterRouter:
     def _batch_write_item(self, body: Body) -> Pending[bytes]:
         request = batch_write_item.parse(body)
         entries: list[BatchEntry] = []
-        for wanted in request.tables:
-            table = self._view.serving(wanted.table_name)
+        tables = [self._view.serving(wanted.table_name) for wanted in request.tables]
+        for wanted, table in zip(request.tables, tables, strict=True):
             wanted.check(table)
             entries += [
                 BatchEntry(table, wanted.sent_name, keys.hash_place(table, write.key_item()), sent)

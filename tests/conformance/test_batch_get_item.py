@@ -189,7 +189,9 @@ def test_request_items_are_required(table):
     assert refusal(table, {}) == member_errors(
         constraint_without_value("RequestItems", "have length greater than or equal to 1")
     )
-    assert refusal(table, None) == member_errors(constraint("requestItems", None, "not be null"))
+    assert refusal(table, None) == invalid(
+        "The requestItems parameter is required for BatchGetItem"
+    )
 
 
 def test_keys_are_required(table):

@@ -91,15 +91,25 @@ def test_units_are_written_with_a_fraction(table):
     assert b'"CapacityUnits":1.0' in answer.text
 
 
-def test_the_table_is_called_by_its_name_though_the_caller_used_its_arn(table):
-    """(unconfirmed)"""
+def test_the_table_is_called_by_its_arn_where_the_caller_did(table):
     arn = table.client.describe_table(TableName=table.name)["Table"]["TableArn"]
+    key, other = table.new_key(), table.new_key()
+    writes = [{"PutRequest": {"Item": key}}, {"DeleteRequest": {"Key": other}}]
 
-    answer = table.call(
-        "GetItem", TableName=arn, Key=table.new_key(), ReturnConsumedCapacity="TOTAL"
-    )
+    def consumed(operation, **members):
+        answer = table.send(operation, TableName=arn, ReturnConsumedCapacity="TOTAL", **members)
+        return answer.body["ConsumedCapacity"]
 
-    assert answer["ConsumedCapacity"]["TableName"] == table.name
+    figures = [
+        consumed("PutItem", Item=key),
+        *(consumed(operation, Key=key) for operation in ("GetItem", "UpdateItem", "DeleteItem")),
+        consumed("Scan", Limit=1),
+        *consumed("BatchGetItem", RequestItems={arn: {"Keys": [key, other]}}),
+        *consumed("BatchWriteItem", RequestItems={arn: writes}),
+        *consumed("BatchWriteItem", RequestItems={arn: writes[::-1]}),
+    ]
+
+    assert [each["TableName"] for each in figures] == [arn] * 8
 
 
 # ------------------------------------------------------------------------------------------ reads

@@ -112,14 +112,14 @@ def test_a_missing_table_is_reported_after_what_is_wrong_with_the_request(table)
         ),
         pytest.param(
             {
-                "TableName": None,
+                "TableName": "ab",
                 "ReturnConsumedCapacity": "x",
                 "ReturnValues": "x",
                 "ReturnItemCollectionMetrics": "x",
                 "ReturnValuesOnConditionCheckFailure": "x",
             },
             [
-                constraint("tableName", None, "not be null"),
+                constraint("tableName", "ab", "have length greater than or equal to 3"),
                 CONSUMED,
                 RETURN_VALUES,
                 METRICS,

@@ -174,11 +174,22 @@ def test_return_values_that_a_put_does_not_have_come_after_its_expressions(table
     assert refusal == enveloped("Invalid ConditionExpression: The expression can not be empty;")
 
 
-def test_the_size_of_a_put_is_found_before_the_table_is_looked_up(table):
+def test_the_size_of_a_put_is_found_after_the_table_and_the_key(table):
     item = table.new_key() | {"a": {"S": "x" * 409_600}}
 
-    assert table.refusal("PutItem", TableName="none", Item=item) == invalid(
+    assert table.refusal("PutItem", TableName="none", Item=item) == NOT_FOUND
+    assert "Size of hashkey" in table.refusal("PutItem", Item=item | {"pk": {"S": "x" * 2_049}})
+    assert table.refusal("PutItem", Item=item) == invalid(
         "Item size has exceeded the maximum allowed size"
+    )
+
+
+@pytest.mark.parametrize("operation", ["PutItem", "UpdateItem", "DeleteItem"])
+def test_conditional_operator_is_checked_before_values(table, operation):
+    members = {"Item" if operation == "PutItem" else "Key": {"pk": {"N": "x"}}}
+
+    assert table.refusal(operation, ConditionalOperator="AND", **members) == enveloped(
+        "ConditionalOperator cannot be used without Filter or Expected"
     )
 
 
@@ -220,7 +231,7 @@ def test_names_are_checked_before_values(table):
         ExpressionAttributeValues={"b": {"N": "x"}},
     )
 
-    assert refusal == invalid(
+    assert refusal == enveloped(
         'ExpressionAttributeNames contains invalid key: Syntax error; key: "a"'
     )
 

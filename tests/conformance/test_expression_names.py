@@ -233,25 +233,24 @@ def test_an_empty_name_is_refused_before_the_lack_of_an_expression(table, operat
 
 
 @pytest.mark.parametrize(
-    "member, placeholder, text",
+    "member, placeholder",
     [
-        ("ExpressionAttributeNames", "b", invalid),
-        ("ExpressionAttributeNames", ":b", invalid),
-        ("ExpressionAttributeNames", "#", enveloped),
-        ("ExpressionAttributeNames", "#a.b", enveloped),
-        ("ExpressionAttributeNames", "#a b", enveloped),
-        ("ExpressionAttributeNames", "#é", enveloped),
-        ("ExpressionAttributeValues", "b", invalid),
-        ("ExpressionAttributeValues", "#b", invalid),
-        ("ExpressionAttributeValues", ":b-c", enveloped),
+        ("ExpressionAttributeNames", "b"),
+        ("ExpressionAttributeNames", ":b"),
+        ("ExpressionAttributeNames", "#"),
+        ("ExpressionAttributeNames", "#a.b"),
+        ("ExpressionAttributeNames", "#a b"),
+        ("ExpressionAttributeNames", "#é"),
+        ("ExpressionAttributeValues", "b"),
+        ("ExpressionAttributeValues", "#b"),
+        ("ExpressionAttributeValues", ":b-c"),
     ],
 )
-def test_a_placeholder_must_look_like_one(table, member, placeholder, text):
-    """Without its sign it is refused bare, otherwise in the envelope."""
+def test_a_placeholder_must_look_like_one(table, member, placeholder):
     value = "b" if member == "ExpressionAttributeNames" else {"N": "1"}
     members = {"Key": table.new_key(), "ConditionExpression": "a = b", member: {placeholder: value}}
 
-    assert table.sent_refusal("DeleteItem", **members) == text(
+    assert table.sent_refusal("DeleteItem", **members) == enveloped(
         f'{member} contains invalid key: Syntax error; key: "{placeholder}"'
     )
 
@@ -285,9 +284,8 @@ def test_names_need_an_expression_in_reads_too(table):
     [
         pytest.param(
             {"SS": []},
-            "ExpressionAttributeValues contains invalid value: One or more parameter values were "
-            "invalid: An string set  may not be empty for key :v",
-            id="an empty set keeps the name of its placeholder",
+            "One or more parameter values were invalid: An string set  may not be empty",
+            id="an empty set loses it",
         ),
         pytest.param(
             {"N": "x"},
@@ -427,16 +425,11 @@ def test_a_path_has_32_elements_at_most(table):
 
 
 @pytest.mark.parametrize(
-    "sign, member, tail",
-    [
-        ("#", "ExpressionAttributeNames", " size of key: 256"),
-        (":", "ExpressionAttributeValues", ""),
-    ],
+    "sign, member",
+    [("#", "ExpressionAttributeNames"), (":", "ExpressionAttributeValues")],
     ids=["name", "value"],
 )
-def test_placeholders_have_255_bytes_at_most(table, sign, member, tail):
-    """(unconfirmed wording)"""
-
+def test_placeholders_have_255_bytes_at_most(table, sign, member):
     def refusal(size: int) -> str:
         placeholder = sign + "n" * (size - 1)
         value = "b" if sign == "#" else {"N": "1"}
@@ -445,7 +438,7 @@ def test_placeholders_have_255_bytes_at_most(table, sign, member, tail):
     assert refusal(255) == FAILED_CONDITION
     assert refusal(256) == enveloped(
         f"{member} contains invalid key: The expression attribute map contains a key that is too "
-        f"long;{tail}"
+        "long; size of key: 256"
     )
 
 

@@ -194,17 +194,18 @@ def test_entries_follow_their_item(make_table):
     assert [each["pk"]["S"] for each in found("m")] == ["y"]
 
 
-@pytest.mark.parametrize("attribute, value", [("kind", {"N": "1"}), ("score", {"S": "1"})])
-def test_an_update_may_not_give_a_key_another_type(indexed, attribute, value):
+@pytest.mark.parametrize("attribute, right, wrong", [("kind", "S", "N"), ("score", "N", "S")])
+def test_an_update_may_not_give_a_key_another_type(indexed, attribute, right, wrong):
     refusal = indexed.refusal(
         "UpdateItem",
         Key={"pk": {"S": "x"}},
         UpdateExpression=f"SET {attribute} = :v",
-        ExpressionAttributeValues={":v": value},
+        ExpressionAttributeValues={":v": {wrong: "1"}},
     )
 
     assert refusal == invalid(
-        "The update expression attempted to update the secondary index key to unsupported type"
+        f"{PARAMETER}Type mismatch for Index Key {attribute} Expected: {right} Actual: {wrong} "
+        "IndexName: all"
     )
 
 

@@ -14,7 +14,8 @@ import pytest
 from item_table import NOT_FOUND, PARAMETER, ItemTable, invalid
 
 INVALID = "Invalid KeyConditionExpression: "
-CONDITION = "Invalid condition in KeyConditionExpression: "
+OPERATOR = INVALID + "Invalid operator used in KeyConditionExpression"
+CONDITION = INVALID + "Invalid condition in KeyConditionExpression: "
 VALUES: dict[str, Any] = {
     ":p": {"S": "p"},
     ":a": {"S": "abc"},
@@ -187,34 +188,28 @@ def test_bytes_are_compared_unsigned(make_table):
         pytest.param(
             "pk = :p AND f(sk)", INVALID + "Invalid function name; function: f", id="function"
         ),
-        pytest.param(
-            "pk = :p OR sk = :a", "Invalid operator used in KeyConditionExpression: OR", id="OR"
-        ),
-        pytest.param(
-            "NOT pk = :p", "Invalid operator used in KeyConditionExpression: NOT", id="NOT"
-        ),
-        pytest.param(
-            "pk IN (:p, :a)", "Invalid operator used in KeyConditionExpression: IN", id="IN"
-        ),
-        pytest.param("pk <> :p", "Invalid operator used in KeyConditionExpression: <>", id="<>"),
+        pytest.param("pk = :p OR sk = :a", OPERATOR, id="OR"),
+        pytest.param("NOT pk = :p", OPERATOR, id="NOT"),
+        pytest.param("pk IN (:p, :a)", OPERATOR, id="IN"),
+        pytest.param("pk <> :p", OPERATOR, id="<>"),
         pytest.param(
             "attribute_exists(pk)",
-            "Invalid operator used in KeyConditionExpression: attribute_exists",
+            OPERATOR,
             id="attribute_exists",
         ),
         pytest.param(
             "pk = :p AND attribute_not_exists(sk)",
-            "Invalid operator used in KeyConditionExpression: attribute_not_exists",
+            OPERATOR,
             id="attribute_not_exists",
         ),
         pytest.param(
             "pk = :p AND contains(sk, :a)",
-            "Invalid operator used in KeyConditionExpression: contains",
+            OPERATOR,
             id="contains",
         ),
         pytest.param(
             "pk = :p AND attribute_type(sk, :type)",
-            "Invalid operator used in KeyConditionExpression: attribute_type",
+            OPERATOR,
             id="attribute_type",
         ),
         pytest.param(

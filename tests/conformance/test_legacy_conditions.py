@@ -134,7 +134,10 @@ def test_a_list_may_contain_a_boolean(table):
     key = table.stored(l={"L": [{"BOOL": True}]})
 
     assert holds(table, key, {"l": compared("CONTAINS", {"BOOL": True})})
-    assert not holds(table, key, {"l": compared("NOT_CONTAINS", {"BOOL": True})})
+    assert not holds(table, key, {"l": compared("CONTAINS", {"BOOL": False})})
+    assert refusal(table, {"l": compared("NOT_CONTAINS", {"BOOL": True})}) == enveloped(
+        PARAMETER + "ComparisonOperator NOT_CONTAINS is not valid for BOOL AttributeValue type"
+    )
 
 
 def test_conditions_are_joined_by_and_unless_told_otherwise(table, key):
@@ -242,8 +245,8 @@ def test_every_write_can_expect_something(table, operation):
         ),
         pytest.param(
             compared("IN", number("1"), {"NULL": True}),
-            "ComparisonOperator IN is not valid for NULL AttributeValue type",
-            id="IN looks at every value",
+            "AttributeValues inside AttributeValueList must be of same type",
+            id="two types before the one that IN does not take",
         ),
         pytest.param(compared("eq", number("1")), "Invalid comparison operator", id="lower case"),
         pytest.param(compared("FOO", number("1")), "Invalid comparison operator", id="unknown"),

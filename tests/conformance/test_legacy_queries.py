@@ -22,7 +22,7 @@ from item_table import (
 )
 
 Members = dict[str, Any]
-NOT_INDEXABLE = "Attempted conditional constraint is not an indexable operation"
+NOT_INDEXABLE = PARAMETER + "Attempted conditional constraint is not an indexable operation"
 NOTHING_TO_JOIN = "ConditionalOperator cannot be used without Filter or Expected"
 ONE_TO_JOIN = (
     "ConditionalOperator can only be used when Filter or Expected has two or more elements"
@@ -461,8 +461,8 @@ def test_the_missing_operator_is_listed_with_the_rest_in_the_old_words(ranged):
         ),
         pytest.param(
             condition("IN", {"S": "a"}, {"BOOL": True}),
-            "ComparisonOperator IN is not valid for BOOL AttributeValue type",
-            id="IN looks at every value",
+            "AttributeValues inside AttributeValueList must be of same type",
+            id="two types before the one that IN does not take",
         ),
         pytest.param(
             condition("IN", {"NULL": True}),
@@ -519,3 +519,21 @@ def test_the_values_of_a_scan_filter_may_be_nested_one_level_deeper(ranged):
     by_pk = {"KeyConditions": BY_PK}
     assert ranged.call("Query", QueryFilter={"a": nested(31)}, **by_pk)["Count"] == 0
     assert ranged.refusal("Query", QueryFilter={"a": nested(32)}, **by_pk) == too_deep
+
+
+def test_key_conditions_go_with_a_filter_and_a_projection_expression(ranged):
+    """AWS's Java mapper sends this."""
+    second = ranged.call("Query", KeyConditions=BY_PK)["Items"][1]
+    members = {
+        "KeyConditions": BY_PK,
+        "ProjectionExpression": "#s",
+        "FilterExpression": "n = :n",
+        "ExpressionAttributeNames": {"#s": "sk"},
+        "ExpressionAttributeValues": {":n": second["n"]},
+    }
+
+    assert ranged.call("Query", **members)["Items"] == [{"sk": second["sk"]}]
+    assert ranged.refusal("Query", AttributesToGet=["n"], **members).endswith(
+        "Non-expression parameters: {AttributesToGet} "
+        "Expression parameters: {ProjectionExpression, FilterExpression}"
+    )

@@ -202,7 +202,6 @@ def test_pages_of_a_scan_together_are_the_whole(indexed):
 
 
 def test_an_update_may_not_give_the_key_another_type(indexed):
-    """Put is refused with a text of its own; see test_put_item.py."""
     refusal = indexed.refusal(
         "UpdateItem",
         Key={"pk": {"S": "p"}, "sk": {"S": "x"}},
@@ -211,7 +210,7 @@ def test_an_update_may_not_give_the_key_another_type(indexed):
     )
 
     assert refusal == invalid(
-        "The update expression attempted to update the secondary index key to unsupported type"
+        PARAMETER + "Type mismatch for Index Key score Expected: N Actual: S IndexName: all"
     )
 
 

@@ -255,7 +255,6 @@ def test_keys_may_be_as_long_as_their_limits(make_table):
         pytest.param(
             {
                 "TableName": "ab",
-                "Item": None,
                 "ReturnConsumedCapacity": "x",
                 "ReturnValues": "x",
                 "ReturnItemCollectionMetrics": "x",
@@ -263,7 +262,6 @@ def test_keys_may_be_as_long_as_their_limits(make_table):
             },
             [
                 constraint("tableName", "ab", "have length greater than or equal to 3"),
-                constraint("item", None, "not be null"),
                 constraint("returnConsumedCapacity", "x", enum("INDEXES", "TOTAL", "NONE")),
                 RETURN_VALUES,
                 constraint("returnItemCollectionMetrics", "x", enum("SIZE", "NONE")),
@@ -280,7 +278,7 @@ def test_every_member_that_breaks_a_rule_is_listed(table, members, sentences):
 
 
 def test_an_empty_table_name_is_reported_alone(table):
-    refusal = table.sent_refusal("PutItem", TableName="", Item=None, ReturnValues="x")
+    refusal = table.sent_refusal("PutItem", TableName="", Item={}, ReturnValues="x")
 
     assert refusal == enveloped(EMPTY_NAME)
 

@@ -371,8 +371,7 @@ def test_the_first_of_two_mistakes_is_reported(ranged, first, text, second):
         ),
         pytest.param(
             {"ExpressionAttributeValues": {":a": {"S": "a"}}},
-            "ExpressionAttributeValues can only be specified when using expressions: "
-            "FilterExpression and KeyConditionExpression are null",
+            "ExpressionAttributeValues can only be specified when using expressions",
             id="values",
         ),
     ],

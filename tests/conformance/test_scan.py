@@ -23,7 +23,7 @@ from item_table import (
     member_errors,
 )
 
-LIMIT_BELOW_ONE = constraint_without_value("Limit", "have value greater than or equal to 1")
+LIMIT_BELOW_ONE = constraint("limit", 0, "have value greater than or equal to 1")
 CONSUMED = constraint("returnConsumedCapacity", "x", enum("INDEXES", "TOTAL", "NONE"))
 SELECT = constraint(
     "select",
@@ -142,6 +142,7 @@ def test_a_start_key_must_lie_in_its_segment(scanned):
     refusal = scanned.refusal("Scan", Segment=1, TotalSegments=2, ExclusiveStartKey=start)
 
     assert refusal == invalid(
+        "The provided starting key is invalid: "
         "Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment. "
         "TotalSegments: 2 Segment: 1"
     )
@@ -244,8 +245,8 @@ def test_a_cut_number_is_judged_in_the_old_words(scanned):
     refusal = scanned.sent_refusal("Scan", Segment=0, TotalSegments=4_294_967_296, Limit=0)
 
     assert refusal == member_errors(
-        constraint("limit", 0, "have value greater than or equal to 1"),
         constraint("totalSegments", 2_147_483_647, "have value less than or equal to 1000000"),
+        LIMIT_BELOW_ONE,
     )
 
 
@@ -336,8 +337,7 @@ def test_select_must_fit_the_projection(scanned, members, text):
          "ExpressionAttributeNames can only be specified when using expressions"),
         pytest.param(
             {"ExpressionAttributeValues": {":a": {"S": "a"}}},
-            "ExpressionAttributeValues can only be specified when using expressions: "
-            "FilterExpression is null",
+            "ExpressionAttributeValues can only be specified when using expressions",
         ),
     ],
     ids=["names", "values"],

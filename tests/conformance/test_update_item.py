@@ -234,13 +234,13 @@ def test_the_key_cannot_be_updated_not_even_to_its_own_value(ranged, members):
         pytest.param(
             "name",
             {"N": "1"},
-            "The update expression attempted to update the secondary index key to unsupported type",
+            PARAMETER + "Type mismatch for Index Key name Expected: S Actual: N IndexName: by-name",
             id="another type",
         ),
         pytest.param(
             "rank",
             {"S": "1"},
-            "The update expression attempted to update the secondary index key to unsupported type",
+            PARAMETER + "Type mismatch for Index Key rank Expected: N Actual: S IndexName: by-name",
             id="another type of the RANGE key",
         ),
         pytest.param(
@@ -552,3 +552,17 @@ def test_the_old_layer_names_the_value_that_it_refuses(table):
         "ExpressionAttributeValues contains invalid value: The parameter cannot be converted to a "
         "numeric value: x for key :b"
     )
+
+
+@pytest.mark.parametrize("side", ["pk", "if_not_exists(c, pk)", "if_not_exists(pk, :v)"])
+def test_operands_see_the_key_of_an_item_that_is_being_made_and_the_condition_does_not(table, side):
+    key, value = table.new_key(), {"S": "other"}
+
+    table.update(
+        key,
+        f"SET c = {side}, d = :v",
+        ConditionExpression="attribute_not_exists(pk)",
+        ExpressionAttributeValues={":v": value},
+    )
+
+    assert table.attributes(key) == {"c": key["pk"], "d": value}

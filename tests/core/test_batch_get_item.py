@@ -57,11 +57,7 @@ def test_each_table_has_its_own_settings() -> None:
 @pytest.mark.parametrize(
     "tables, message",
     [
-        (
-            None,
-            ENVELOPE + "Value null at 'requestItems' failed to satisfy constraint: "
-            "Member must not be null",
-        ),
+        (None, "The requestItems parameter is required for BatchGetItem"),
         (
             {},
             ENVELOPE + "Value at 'RequestItems' failed to satisfy constraint: "
@@ -140,8 +136,8 @@ def test_numbers_written_differently_are_no_duplicates_here() -> None:
 def test_a_bad_table_name_is_joined_with_a_bad_enum_and_hides_too_many_keys() -> None:
     many = {"Keys": [key(str(number)) for number in range(101)]}
     message = refusal({"a!": many}, ReturnConsumedCapacity="?") or ""
-    assert message.startswith("2 validation errors detected: Value '?' at 'returnConsumedCapacity'")
-    assert "Value '{a!=KeysAndAttributes}' at 'requestItems' failed" in message
+    assert message.startswith("""2 validation errors detected: Value '{"a!":{"Keys":[{"h":""")
+    assert "+]; Value '?' at 'returnConsumedCapacity' failed" in message
 
 
 def test_wrong_json_types_come_before_everything() -> None:

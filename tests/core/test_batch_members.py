@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from stator_core.requests.batch_members import check_table_names, is_table_name
-from stator_core.requests.constraints import Violations
+from stator_core.requests.constraints import Violations, echo
 
 ARN = "arn:aws:dynamodb:eu-west-1:123456789012:table/Music"
 
@@ -22,9 +22,9 @@ def test_other_texts_are_none(name: str) -> None:
 
 def test_any_bad_name_is_one_violation_of_the_map() -> None:
     violations = Violations()
-    check_table_names(violations, ["Music", ARN], "X")
+    check_table_names(violations, dict.fromkeys(["Music", ARN], "X"), echo)
     assert not violations
-    check_table_names(violations, ["Music", "a", "b"], "X")
+    check_table_names(violations, dict.fromkeys(["Music", "a", "b"], "X"), echo)
     assert violations.sentences == [
         (
             "Value '{Music=X, a=X, b=X}' at 'requestItems' failed to satisfy constraint: Map "

@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from sample_values import global_index, schema, table
 from stator_core.errors import DynamoDBError, SerializationException, ValidationException
 from stator_core.requests import batch_write_item
+from stator_core.requests.batch_echo import echo_writes
 from stator_core.requests.batch_write_item import BatchWriteAnswer, parse
 from stator_core.requests.delete_item import DeleteItem
 from stator_core.requests.put_item import PutItem
@@ -61,6 +62,9 @@ def test_puts_and_deletes_are_the_requests_of_the_single_operations() -> None:
     assert request.return_item_collection_metrics == "SIZE"
 
 
+TOO_MANY = {"Music": [put(str(number)) for number in range(26)]}
+
+
 @pytest.mark.parametrize(
     "tables, message",
     [
@@ -68,13 +72,13 @@ def test_puts_and_deletes_are_the_requests_of_the_single_operations() -> None:
         ({}, "The requestItems parameter is required for BatchWriteItem"),
         (
             {"Music": []},
-            ENVELOPE + "Value '{Music=[WriteRequest]}' at 'requestItems' failed to satisfy "
+            ENVELOPE + "Value '{Music=[]}' at 'requestItems' failed to satisfy "
             "constraint: Map value must satisfy constraint: [Member must have length less than or "
             "equal to 25, Member must have length greater than or equal to 1]",
         ),
         (
-            {"Music": [put(str(number)) for number in range(26)]},
-            ENVELOPE + "Value '{Music=[WriteRequest]}' at 'requestItems' failed to satisfy "
+            TOO_MANY,
+            ENVELOPE + f"Value '{echo_writes(TOO_MANY)}' at 'requestItems' failed to satisfy "
             "constraint: Map value must satisfy constraint: [Member must have length less than or "
             "equal to 25, Member must have length greater than or equal to 1]",
         ),
@@ -123,7 +127,7 @@ def test_lists_and_enum_members_are_joined_before_table_names() -> None:
         {"a!": []}, ReturnConsumedCapacity="?", ReturnItemCollectionMetrics="?"
     )  # fmt: skip
     assert joined is not None
-    assert joined.startswith("3 validation errors detected: Value '{a!=[WriteRequest]}'")
+    assert joined.startswith("3 validation errors detected: Value '{a!=[]}'")
     assert "Value '?' at 'returnConsumedCapacity'" in joined
     assert joined.endswith("Member must satisfy enum value set: [SIZE, NONE]")
 

@@ -96,22 +96,24 @@ def test_an_empty_text_is_refused() -> None:
 
 
 @pytest.mark.parametrize(
-    "text, operator",
+    "text",
     [
-        ("pk = :s OR sk = :n", "OR"),
-        ("pk = :s AND (sk = :n OR sk > :n)", "OR"),
-        ("NOT pk = :s", "NOT"),
-        ("pk <> :s", "<>"),
-        ("pk IN (:s)", "IN"),
-        ("attribute_exists(pk)", "attribute_exists"),
-        ("attribute_not_exists(pk)", "attribute_not_exists"),
-        ("attribute_type(pk, :t)", "attribute_type"),
-        ("contains(a.d, b)", "contains"),
-        ("a > b AND size(b) > c OR a > c", "OR"),
+        "pk = :s OR sk = :n",
+        "pk = :s AND (sk = :n OR sk > :n)",
+        "NOT pk = :s",
+        "pk <> :s",
+        "pk IN (:s)",
+        "attribute_exists(pk)",
+        "attribute_not_exists(pk)",
+        "attribute_type(pk, :t)",
+        "contains(a.d, b)",
+        "a > b AND size(b) > c OR a > c",
     ],
 )
-def test_operators_that_no_key_has_are_refused_by_name(text, operator) -> None:
-    assert refused(text) == f"Invalid operator used in KeyConditionExpression: {operator}"
+def test_operators_that_no_key_has_are_refused(text) -> None:
+    assert refused(text) == (
+        "Invalid KeyConditionExpression: Invalid operator used in KeyConditionExpression"
+    )
 
 
 @pytest.mark.parametrize(
@@ -154,7 +156,10 @@ def test_keys_are_whole_attributes(text) -> None:
     ],
 )
 def test_a_clause_compares_one_attribute_with_values(text, reason) -> None:
-    assert refused(text) == f"Invalid condition in KeyConditionExpression: {reason}"
+    assert (
+        refused(text)
+        == f"Invalid KeyConditionExpression: Invalid condition in KeyConditionExpression: {reason}"
+    )
 
 
 @pytest.mark.parametrize(
@@ -260,7 +265,10 @@ def test_values_must_be_values_that_a_key_can_have() -> None:
 
 @pytest.mark.parametrize("operator", ["<>", "CONTAINS", "NOT_CONTAINS", "IN", "NULL", "NOT_NULL"])
 def test_operators_that_only_the_older_form_can_name_are_not_indexable(operator) -> None:
-    not_indexable = "Attempted conditional constraint is not an indexable operation"
+    not_indexable = (
+        "One or more parameter values were invalid: "
+        "Attempted conditional constraint is not an indexable operation"
+    )
     on_hash = KeyConditionClauses({"pk": Clause(operator, (S,))})
     on_range = KeyConditionClauses({"pk": Clause("=", (S,)), "sk": Clause(operator, (N,))})
 

@@ -12,7 +12,9 @@ from stator_core.requests.member_rules import (
     RETURN_VALUES_NEW,
     Operation,
     check_members,
+    is_read_by_old_layer,
 )
+from stator_core.requests.shapes import Oddities
 
 KEY: dict[str, Any] = {"pk": {"S": "a"}}
 NAME_NULL = "Value null at 'tableName' failed to satisfy constraint: Member must not be null"
@@ -51,7 +53,8 @@ ALL_BAD = {
 OLD_OR_NOTHING_ONLY = "ReturnValues can only be ALL_OLD or NONE"
 
 
-def refusal(operation: Operation, body: dict[str, Any], *, old_layer: bool = False) -> str | None:
+def refusal(operation: Operation, body: dict[str, Any], **odd: bool) -> str | None:
+    old_layer = is_read_by_old_layer(operation, body, Oddities(**odd))
     with pytest.raises(ValidationException) as caught:
         check_members(operation, body, old_layer)
     return caught.value.message
@@ -69,12 +72,12 @@ def test_a_body_with_what_is_required_passes(operation: Operation, old_layer: bo
 
 
 def test_put_item_lists_everything_name_and_item_first() -> None:
-    expected = listed(NAME_SHORT, ITEM_NULL, CAPACITY, RETURN_VALUES_NEW, METRICS, ON_FAILURE)
+    expected = listed(NAME_SHORT, ITEM_NULL, CAPACITY, VALUES_OLD, METRICS, ON_FAILURE)
     assert refusal("PutItem", {"TableName": "ab", **ALL_BAD}) == expected
 
 
 def test_delete_item_lists_everything_name_and_key_first() -> None:
-    expected = listed(NAME_NULL, KEY_NULL, CAPACITY, RETURN_VALUES_NEW, METRICS, ON_FAILURE)
+    expected = listed(NAME_NULL, KEY_NULL, CAPACITY, VALUES_OLD, METRICS, ON_FAILURE)
     assert refusal("DeleteItem", ALL_BAD) == expected
 
 
@@ -111,11 +114,13 @@ def test_get_item_wants_at_least_one_attribute_and_no_null() -> None:
 
 @pytest.mark.parametrize("operation", sorted(OLD_LAYER))
 def test_an_empty_table_name_stands_alone_in_new_words(operation: Operation) -> None:
-    assert refusal(operation, {"TableName": "", **ALL_BAD}) == listed(NAME_EMPTY)
+    assert refusal(operation, {"TableName": "", "Item": KEY, "Key": KEY, **ALL_BAD}) == listed(
+        NAME_EMPTY
+    )
 
 
 def test_a_misspelt_table_name_of_update_item_stands_alone_pattern_first() -> None:
-    assert refusal("UpdateItem", {"TableName": "a!", **ALL_BAD}) == listed(
+    assert refusal("UpdateItem", {"TableName": "a!", "Key": KEY, **ALL_BAD}) == listed(
         "Value 'a!' at 'tableName' failed to satisfy constraint: "
         "Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+",
         "Value 'a!' at 'tableName' failed to satisfy constraint: "
@@ -141,8 +146,21 @@ def test_update_item_without_a_key_is_read_by_the_old_layer() -> None:
     )
 
 
-def test_update_item_joins_a_missing_table_name_with_bad_return_values_in_the_old_words() -> None:
-    assert refusal("UpdateItem", {"Key": KEY, **ALL_BAD}) == listed(NAME_NULL, VALUES_OLD)
+def test_update_item_without_a_table_name_is_read_by_the_old_layer() -> None:
+    operator = (
+        "Value 'X' at 'conditionalOperator' failed to satisfy constraint: "
+        "Member must satisfy enum value set: [OR, AND]"
+    )
+    assert refusal("UpdateItem", {"Key": KEY, "ConditionalOperator": "X", **ALL_BAD}) == listed(
+        CAPACITY, NAME_NULL, VALUES_OLD, operator, ON_FAILURE, METRICS
+    )
+
+
+def test_the_old_layer_tells_a_short_name_of_update_item_after_all_else() -> None:
+    assert refusal("UpdateItem", {"TableName": "ab"}) == listed(KEY_NULL)
+    assert refusal("UpdateItem", {"TableName": "ab", "Key": KEY}, deep_value=True) == listed(
+        NAME_SHORT
+    )
 
 
 @pytest.mark.parametrize("operation", ["PutItem", "UpdateItem", "DeleteItem"])
@@ -151,16 +169,13 @@ def test_beside_a_value_of_great_depth_return_values_are_named_in_the_old_words(
 ) -> None:
     body = {"TableName": "Music", "Item": KEY, "Key": KEY, "ReturnValues": "X"}
 
-    with pytest.raises(ValidationException) as caught:
-        check_members(operation, body, old_layer=False, deep_value=True)
-
-    assert caught.value.message == listed(VALUES_OLD)
+    assert refusal(operation, body, deep_value=True) == listed(VALUES_OLD)
 
 
 def test_the_old_layer_prints_every_value() -> None:
     body = {"TableName": "", "Item": KEY, "ReturnValues": "X", "ConditionalOperator": "X"}
 
-    assert refusal("PutItem", body, old_layer=True) == listed(
+    assert refusal("PutItem", body, string_boolean=True) == listed(
         "Value '' at 'tableName' failed to satisfy constraint: "
         "Member must have length greater than or equal to 1",
         VALUES_OLD,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from stator_core.errors import ValidationException
+from stator_core.expressions.projection import Projection
 from stator_core.requests.nested_keys import check_nested_keys
 from stator_core.table import Index, IndexProjection, KeyAttribute, KeySchema, Table
 
@@ -21,6 +22,10 @@ TABLE = Table(
 )
 
 
+def reaching_into(names):
+    return Projection([(name, 0) for name in names])
+
+
 @pytest.mark.parametrize(
     "names, refused",
     [({"a", "sk"}, "Key: sk"), ({"c"}, "IndexKey: c"), ({"c", "pk"}, "Key: pk")],
@@ -29,7 +34,7 @@ def test_a_key_that_is_reached_into_is_named_table_keys_first(
     names: set[str], refused: str
 ) -> None:
     with pytest.raises(ValidationException) as caught:
-        check_nested_keys(TABLE, frozenset(names))
+        check_nested_keys(TABLE, None, reaching_into(names))
 
     assert caught.value.message == (
         "Key attributes must be scalars; list random access '[]' and map lookup '.' are not "
@@ -38,4 +43,4 @@ def test_a_key_that_is_reached_into_is_named_table_keys_first(
 
 
 def test_other_attributes_may_be_reached_into() -> None:
-    check_nested_keys(TABLE, frozenset(("a", "b")))
+    check_nested_keys(TABLE, reaching_into(("a", "b")))

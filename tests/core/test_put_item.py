@@ -166,10 +166,6 @@ def test_a_table_arn_names_its_table() -> None:
             "[ALL, OR]",
         ),
         ({"ReturnValues": "ALL_NEW"}, ENVELOPE + "ReturnValues can only be ALL_OLD or NONE"),
-        (
-            {"Item": {"a": {"S": "x" * 409_600}}},
-            "Item size has exceeded the maximum allowed size",
-        ),
     ],
 )
 def test_refusals_by_themselves_are_enveloped_or_bare_as_captured(
@@ -383,7 +379,7 @@ def test_the_fast_lane_and_the_slow_lane_agree(request_body: dict[str, Any]) -> 
 def test_an_item_over_the_limit_is_looked_at_once() -> None:
     """Its size is all that is wrong: the ordered checks have nothing to add. Counted in calls."""
     values = [{"S": "x" * 20} for _ in range(20_000)]
-    body = {"TableName": "things", "Item": {"pk": {"S": "a"}, "values": {"L": values}}}
+    body = {"TableName": "things", "Item": {**ITEM, "values": {"L": values}}}
     calls = 0
 
     def count(_frame: Any, event: str, _argument: Any) -> None:
@@ -393,7 +389,7 @@ def test_an_item_over_the_limit_is_looked_at_once() -> None:
     sys.setprofile(count)
     try:
         with pytest.raises(ValidationException) as refused:
-            parse(body)
+            parse(body).check(TABLE)
     finally:
         sys.setprofile(None)
     assert refused.value.message == "Item size has exceeded the maximum allowed size"

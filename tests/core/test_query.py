@@ -177,12 +177,12 @@ def test_a_start_key_need_not_exist() -> None:
     assert rows(backwards) == [-2, -3]
 
 
-def test_a_hash_only_table_restarts_behind_its_one_item() -> None:
-    stored = StoredTable(HASH_ONLY, {"h": {"S": "a"}})
-    first = stored.query(**body(Limit=1))
-    assert first["LastEvaluatedKey"] == {"h": {"S": "a"}}
-    second = stored.query(**body(ExclusiveStartKey={"h": {"S": "a"}}))
-    assert second == {"Count": 0, "ScannedCount": 0, "Items": []}
+def test_a_hash_only_table_neither_hands_out_nor_takes_a_start_key() -> None:
+    key = {"h": {"S": "a"}}
+    stored = StoredTable(HASH_ONLY, key)
+    assert stored.query(**body(Limit=1)) == {"Count": 1, "ScannedCount": 1, "Items": [key]}
+    with pytest.raises(ValidationException, match="The provided exclusive start key is invalid"):
+        stored.query(**body(ExclusiveStartKey=key))
 
 
 @pytest.mark.parametrize(
@@ -492,3 +492,8 @@ def test_what_a_partition_query_reads_is_what_any_query_of_it_reads() -> None:
         assert isinstance(parse(body()), query.PartitionQuery)
         assert isinstance(usual, query.Query)
         assert parse(body()).bind(to) == usual.bind(to)
+
+
+def test_conditional_operator_is_told_before_select() -> None:
+    with pytest.raises(ValidationException, match="ConditionalOperator cannot be used without"):
+        parse({"TableName": "Table", "Select": "SOME", "ConditionalOperator": "AND"})

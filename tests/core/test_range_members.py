@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -92,8 +93,8 @@ def test_ranges_are_listed_before_names() -> None:
     assert refusal("Scan", TableName="ab", Limit=0, Segment=1_000_000) == (
         False,
         (
-            "2 validation errors detected: Value at 'Limit' failed to satisfy constraint: Member "
-            "must "
+            "2 validation errors detected: Value '0' at 'limit' failed to satisfy constraint: "
+            "Member must "
             "have value greater than or equal to 1; Value at 'Segment' failed to satisfy "
             "constraint: "
             "Member must have value less than or equal to 999999"
@@ -111,7 +112,7 @@ def test_ranges_are_listed_before_names() -> None:
 
 
 def test_an_index_name_is_a_name_and_attributes_to_get_are_not_none() -> None:
-    assert refusal("Query", TableName="Table", IndexName="a!", AttributesToGet=[]) == (
+    assert refusal("Scan", TableName="Table", IndexName="a!", AttributesToGet=[]) == (
         False,
         (
             "3 validation errors detected: Value 'a!' at 'indexName' failed to satisfy constraint: "
@@ -154,3 +155,28 @@ def test_the_fast_lane_reads_options_with_their_defaults() -> None:
         "ReturnConsumedCapacity": "TOTAL",
     }
     assert usual_options(body) == tuple(body.values())
+
+
+def told(operation, **members):
+    return re.findall(r"Value (.*?) failed", refusal(operation, **members)[1])
+
+
+def test_query_tells_no_attributes_to_get_among_the_ranges_and_without_the_value() -> None:
+    assert told("Query", TableName="a!", AttributesToGet=[]) == ["at 'AttributesToGet'"]
+    assert told("Query", TableName="", AttributesToGet=[], Limit=0) == [
+        "at 'Limit'",
+        "at 'AttributesToGet'",
+        "at 'TableName'",
+    ]
+
+
+@pytest.mark.parametrize("operation", ["Query", "Scan"])
+def test_beside_a_cut_limit_all_members_are_told_at_once(operation) -> None:
+    wrong = {"TableName": "", "Limit": 0.5, "Select": "?", "ConditionalOperator": "?"}
+
+    assert told(operation, **wrong) == [
+        "'?' at 'select'",
+        "'' at 'tableName'",
+        "'?' at 'conditionalOperator'",
+        "'0' at 'limit'",
+    ]

@@ -14,7 +14,7 @@ from stator_core import keys
 from stator_core.errors import ValidationException
 from stator_core.indexes import projected
 from stator_core.requests import scan
-from stator_core.requests.range_read import RangeRead, after, check_nested_keys, find_index
+from stator_core.requests.range_read import RangeRead, after, find_index
 
 LOCAL = local_index(schema("S", "S", names="hx"), identifier=30, name="local")
 GLOBAL = global_index(schema("S", names="x_"), name="global")
@@ -120,9 +120,8 @@ def test_an_index_that_comes_or_goes_is_not_read() -> None:
     assert find_index(updating, "global", False) is not None
 
 
-def test_keys_of_the_index_are_scalars_only_where_it_is_read() -> None:
-    body = {"TableName": "Table", "ProjectionExpression": "x.y"}
-    projection = scan.parse(body).projection
-    check_nested_keys(TABLE, None, projection, None)
+@pytest.mark.parametrize("index", [{}, {"IndexName": LOCAL.name}])
+def test_keys_of_an_index_are_scalars_whatever_is_read(index) -> None:
+    request = scan.parse({"TableName": "Table", "ProjectionExpression": "x.y", **index})
     with pytest.raises(ValidationException, match="IndexKey: x"):
-        check_nested_keys(TABLE, LOCAL, projection)
+        request.bind(TABLE)

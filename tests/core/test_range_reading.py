@@ -85,18 +85,12 @@ def test_mixed_parameters_are_listed_in_dynamodbs_order() -> None:
         (
             "Query",
             {"ExpressionAttributeValues": {}, "ProjectionExpression": "a"},
-            (
-                "ExpressionAttributeValues can only be specified when using expressions: "
-                "FilterExpression and KeyConditionExpression are null"
-            ),
+            "ExpressionAttributeValues can only be specified when using expressions",
         ),
         (
             "Scan",
             {"ExpressionAttributeValues": {}},
-            (
-                "ExpressionAttributeValues can only be specified when using expressions: "
-                "FilterExpression is null"
-            ),
+            "ExpressionAttributeValues can only be specified when using expressions",
         ),
     ],
 )

@@ -143,13 +143,13 @@ def test_a_filter_may_name_keys_and_what_the_index_does_not_hold() -> None:
     [
         (
             {"Limit": 0},
-            ENVELOPE + "Value at 'Limit' failed to satisfy constraint: "
+            ENVELOPE + "Value '0' at 'limit' failed to satisfy constraint: "
             "Member must have value greater than or equal to 1",
         ),
         (
             {"Limit": 0, "Segment": -1, "TotalSegments": 1_000_001, "TableName": ""},
             (
-                "4 validation errors detected: Value at 'Limit' failed to satisfy constraint: "
+                "4 validation errors detected: Value '0' at 'limit' failed to satisfy constraint: "
                 "Member "
                 "must have value greater than or equal to 1; Value at 'Segment' failed to satisfy "
                 "constraint: Member must have value greater than or equal to 0; Value at "
@@ -183,10 +183,7 @@ def test_a_filter_may_name_keys_and_what_the_index_does_not_hold() -> None:
         ),
         (
             {"ExpressionAttributeValues": {":a": {"S": "a"}}},
-            (
-                "ExpressionAttributeValues can only be specified when using expressions: "
-                "FilterExpression is null"
-            ),
+            "ExpressionAttributeValues can only be specified when using expressions",
         ),
         ({"IndexName": "absent"}, "The table does not have the specified index: absent"),
         (
@@ -228,6 +225,7 @@ def test_a_start_key_must_come_from_the_same_segment() -> None:
     whole = {segment: STORED.scan(Segment=segment, TotalSegments=2) for segment in (0, 1)}
     start = {name: whole[1]["Items"][0][name] for name in ("h", "r")}
     assert refusal(ExclusiveStartKey=start, Segment=0, TotalSegments=2) == (
+        "The provided starting key is invalid: "
         "Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment. "
         "TotalSegments: 2 Segment: 0"
     )
@@ -246,7 +244,7 @@ def test_checks_come_in_dynamodbs_order() -> None:
         ({"ScanFilter": {}}, "Can not use both expression and non-expression parameters"),
         ({"AttributesToGet": [""]}, "Empty attribute name"),
         ({"ReturnConsumedCapacity": "?"}, ENVELOPE + "Value '?' at 'returnConsumedCapacity'"),
-        ({"Limit": 0}, ENVELOPE + "Value at 'Limit'"),
+        ({"Limit": 0}, ENVELOPE + "Value '0' at 'limit'"),
     ]
     members: dict[str, Any] = {}
     for fault, message in steps:

@@ -84,7 +84,7 @@ def test_a_key_value_is_neither_empty_nor_too_long() -> None:
     with pytest.raises(ValidationException) as caught:
         check_schema({"h": {"S": ""}, "r": {"N": "1"}}, PLAIN, None, "Query")
     assert caught.value.message == (
-        f"{INVALID_START}: One or more parameter values are not valid. The AttributeValue for a "
+        "One or more parameter values are not valid. The AttributeValue for a "
         "key attribute cannot contain an empty string value. Key: h"
     )
     with pytest.raises(ValidationException, match="hashkey has exceeded"):

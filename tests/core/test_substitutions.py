@@ -65,10 +65,10 @@ def test_a_value_placeholder_is_a_colon_and_letters_digits_or_underscores(key) -
     )
 
 
-def test_a_key_without_its_sign_is_refused_bare_even_where_others_are_enveloped() -> None:
+def test_a_key_without_its_sign_is_refused_as_any_malformed_one() -> None:
     lead = "ExpressionAttributeNames contains invalid key: Syntax error; key: "
 
-    assert refusal(of_names, {"a": "x"}, Layer.NEW_ENVELOPED) == lead + '"a"'
+    assert refusal(of_names, {"a": "x"}, Layer.NEW_ENVELOPED) == ENVELOPE + lead + '"a"'
     assert refusal(of_names, {"#é": "x"}, Layer.NEW_ENVELOPED) == ENVELOPE + lead + '"#é"'
 
 
@@ -111,8 +111,9 @@ NOT_A_NUMBER = "The parameter cannot be converted to a numeric value: x"
         ({}, Layer.NEW, wrapped(EMPTY)),
         ({}, Layer.NEW_ENVELOPED, wrapped(EMPTY)),
         ({}, Layer.OLD, wrapped(EMPTY)),
-        ({"SS": []}, Layer.NEW, wrapped(EMPTY_SET)),
-        ({"SS": []}, Layer.NEW_ENVELOPED, ENVELOPE + wrapped(EMPTY_SET)),
+        ({"SS": []}, Layer.OLD, wrapped(EMPTY_SET)),
+        ({"L": [{"SS": []}]}, Layer.NEW, EMPTY_SET),
+        ({"SS": []}, Layer.NEW_ENVELOPED, ENVELOPE + EMPTY_SET),
         ({"N": "x"}, Layer.NEW, NOT_A_NUMBER),
         ({"N": "x"}, Layer.NEW_ENVELOPED, ENVELOPE + NOT_A_NUMBER),
         ({"N": "x"}, Layer.OLD, wrapped(NOT_A_NUMBER)),
@@ -170,3 +171,16 @@ def test_values_over_two_megabytes_together_are_refused_at_the_first_beyond() ->
         Substitutions.parse({"ExpressionAttributeValues": values}, Layer.NEW)
     assert refused.value.message == "ExpressionAttributeValues exceeds max size"
     assert Substitutions.parse({"ExpressionAttributeValues": {":a": half, ":b": half}}, Layer.NEW)
+
+
+def test_a_placeholder_is_measured_in_bytes_before_its_characters_are_read() -> None:
+    assert refusal(of_names, {"#" + "é" * 128: "x"}, Layer.NEW).endswith("size of key: 257")
+
+
+def test_the_names_together_have_two_megabytes_at_most() -> None:
+    names = {f"#{number}": "é" * 16_384 for number in range(64)}
+
+    of_names(names, Layer.NEW)
+    assert refusal(of_names, names | {"#a": "a"}, Layer.NEW) == (
+        "ExpressionAttributeNames exceeds max size"
+    )

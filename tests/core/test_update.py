@@ -194,7 +194,7 @@ def test_an_absent_item_is_made_unless_the_update_only_takes_away() -> None:
     assert applied("REMOVE a.b", None) is None
     assert applied("DELETE a :v", None, v={"SS": ["a"]}) is None
     assert refused("SET a.b = :v", None, v=ONE) == INVALID_PATH
-    assert refused("SET a = pk", None, v=ONE) == MISSING_ATTRIBUTE
+    assert refused("SET a = b", None, v=ONE) == MISSING_ATTRIBUTE
 
 
 def test_the_item_before_is_shared_where_no_path_went_through() -> None:

@@ -292,7 +292,8 @@ def test_an_index_key_is_checked_when_it_changes_and_only_then() -> None:
     request = parse(body(UpdateExpression="SET i = :one", ExpressionAttributeValues=ONE))
 
     assert refusal_of_write(request, STORED) == (
-        "The update expression attempted to update the secondary index key to unsupported type"
+        "One or more parameter values were invalid: "
+        "Type mismatch for Index Key i Expected: S Actual: N IndexName: x"
     )
     misfit: Item = {**STORED, "i": {"N": "1"}}
     parse(counting()).evaluate(TABLE, misfit, item_size(misfit))

@@ -26,7 +26,8 @@ def refused(text: str) -> str:
         ("SET a = b - c", Arithmetic("-", B, C)),
         ("SET a = (b - :v)", Arithmetic("-", B, V)),
         ("SET a = (b)", B),
-        ("SET a = (b - :v) + :w", Arithmetic("+", Arithmetic("-", B, V), W)),
+        ("SET a = ((b) - (:v))", Arithmetic("-", B, V)),
+        ("SET a = (list_append((b), (c)))", Call("list_append", (B, C))),
         ("SET a = if_not_exists(b, :v)", Call("if_not_exists", (B, V))),
         ("SET a = list_append(:v, (b))", Call("list_append", (V, B))),
         (
@@ -146,3 +147,19 @@ def test_whatever_the_text_the_answer_is_a_tree_or_a_validation_exception(text) 
     parsed, message = outcome(parse_update, text)
 
     assert parsed is not None or message.startswith("Invalid UpdateExpression: ")
+
+
+@pytest.mark.parametrize(
+    "side, reason",
+    [
+        ("((:v))", "The expression has redundant parentheses;"),
+        ("((b + :v))", "The expression has redundant parentheses;"),
+        ("b + ((:v))", "The expression has redundant parentheses;"),
+        ("list_append(((b)), :v)", "The expression has redundant parentheses;"),
+        ("((:v)) c", 'Syntax error; token: "c", near: ") c"'),
+        ("(b + :v) - :w", 'Syntax error; token: "-", near: ") - :w"'),
+        ("b + (:v - :w)", 'Syntax error; token: "-", near: ":v - :w"'),
+    ],
+)
+def test_parentheses_are_not_doubled_and_make_no_operand_of_a_sum(side, reason) -> None:
+    assert refusal(parse_update, f"SET a = {side}") == f"Invalid UpdateExpression: {reason}"

@@ -81,7 +81,7 @@ def test_add_and_delete_spell_out_the_type_they_refuse(text, operator, kind) -> 
         ("SET a = :bool - :n", "-", "BOOL"),
         ("SET a = list_append(a, :map)", "list_append", "M"),
         ("SET a = list_append(:ss, a)", "list_append", "SS"),
-        ("SET a = (b - :ss) + :n", "-", "SS"),
+        ("SET a = (b - :ss)", "-", "SS"),
     ],
 )
 def test_arithmetic_and_list_append_use_short_codes(text, operator, kind) -> None:

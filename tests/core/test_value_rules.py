@@ -137,7 +137,7 @@ def test_a_refusal_says_when_the_old_layer_reads_the_request(value, old_layer) -
 def test_a_refusal_says_how_it_is_wrapped() -> None:
     empty_set, number, empty = refusal_of({"SS": []}), refusal_of({"N": "x"}), refusal_of({})
 
-    assert empty_set.names_the_placeholder
+    assert not empty_set.names_the_placeholder
     assert empty.names_the_placeholder
     assert not number.names_the_placeholder
     assert empty_set.enveloped_on_writes

@@ -42,6 +42,7 @@ from stator_core.table import KeyAttribute, KeySchema
 
 PARAMETER: Final = "KeyConditionExpression"
 _KEY_OPERATORS: Final = frozenset(("=", "<", "<=", ">", ">=", "BETWEEN", "begins_with"))
+_NO_KEY_OPERATOR: Final = f"Invalid operator used in {PARAMETER}"
 _TURNED: Final = {"=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
 
@@ -141,7 +142,10 @@ class KeyConditionClauses:
 def _check_operator(operator: str) -> None:
     """KeyConditions can name operators that an expression cannot."""
     if operator not in _KEY_OPERATORS:
-        raise ValidationException("Attempted conditional constraint is not an indexable operation")
+        raise ValidationException(
+            "One or more parameter values were invalid: "
+            "Attempted conditional constraint is not an indexable operation"
+        )
 
 
 def _check_gaps(key_schema: KeySchema, clauses: Mapping[str, Clause], last: KeyAttribute) -> None:
@@ -263,27 +267,21 @@ def _clauses_of(tree: ConditionTree) -> Iterator[Leaf]:
         case And(conditions):
             for condition in conditions:
                 yield from _clauses_of(condition)
-        case Or():
-            raise _no_key_operator("OR")
-        case Not():
-            raise _no_key_operator("NOT")
+        case Or() | Not():
+            raise invalid(PARAMETER, _NO_KEY_OPERATOR)
         case _:
             yield tree
 
 
-def _no_key_operator(operator: str) -> ValidationException:
-    return ValidationException(f"Invalid operator used in {PARAMETER}: {operator}")
-
-
 def _invalid_condition(reason: str) -> ValidationException:
-    return ValidationException(f"Invalid condition in {PARAMETER}: {reason}")
+    return invalid(PARAMETER, f"Invalid condition in {PARAMETER}: {reason}")
 
 
 def _clause(leaf: Leaf) -> tuple[str, str, tuple[str, ...]]:
     """Attribute, operator and placeholders of one condition, names resolved."""
     operator = operator_of(leaf)
     if operator not in _KEY_OPERATORS:
-        raise _no_key_operator(operator)
+        raise invalid(PARAMETER, _NO_KEY_OPERATOR)
     operands = operands_of(leaf)
     if operator in ("BETWEEN", "begins_with") and not isinstance(operands[0], Path):
         raise _invalid_condition(

@@ -51,7 +51,6 @@ _ARGUMENTS: Final[dict[str, tuple[int, int | None]]] = {
     "IN": (1, None),
 }
 _ORDERED: Final = frozenset(("S", "N", "B"))
-_SCALARS: Final = frozenset(("S", "N", "B", "BOOL", "NULL"))
 # The types that an operator takes; all, where it is not listed.
 _TYPES: Final = {
     "LE": _ORDERED,
@@ -61,8 +60,8 @@ _TYPES: Final = {
     "BETWEEN": _ORDERED,
     "IN": _ORDERED,
     "BEGINS_WITH": frozenset(("S", "B")),
-    "CONTAINS": _SCALARS,
-    "NOT_CONTAINS": _SCALARS,
+    "CONTAINS": _ORDERED | {"BOOL"},
+    "NOT_CONTAINS": _ORDERED,
 }
 _COMPARISONS: Final = {"EQ": "=", "NE": "<>", "LE": "<=", "LT": "<", "GE": ">=", "GT": ">"}
 _ACTIONS: Final = frozenset(("ADD", "DELETE", "PUT"))
@@ -230,15 +229,11 @@ def _check_arguments(operator: str, arguments: list[AttributeValue] | None) -> N
     least, most = _ARGUMENTS[operator]
     if len(arguments) < least or (most is not None and len(arguments) > most):
         raise _invalid(f"Invalid number of argument(s) for the {operator} ComparisonOperator")
-    kinds = [type_of(argument) for argument in arguments]
-    # IN looks at every argument before it asks whether they are of one type; others at the first.
-    for kind in kinds if operator == "IN" else kinds[:1]:
-        if operator in _TYPES and kind not in _TYPES[operator]:
-            raise _invalid(
-                f"ComparisonOperator {operator} is not valid for {kind} AttributeValue type"
-            )
-    if len(set(kinds)) > 1:
+    kinds = {type_of(argument) for argument in arguments}
+    if len(kinds) > 1:
         raise _invalid("AttributeValues inside AttributeValueList must be of same type")
+    if operator in _TYPES and (kind := kinds.pop()) not in _TYPES[operator]:
+        raise _invalid(f"ComparisonOperator {operator} is not valid for {kind} AttributeValue type")
     if operator == "BETWEEN" and compare(arguments[0], arguments[1]) == 1:
         raise ValidationException(
             "The BETWEEN condition was provided a range where the lower bound is greater than "

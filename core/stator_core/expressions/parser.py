@@ -40,6 +40,7 @@ from stator_core.expressions.tokens import (
     VALUE_PLACEHOLDER,
     check_operator_count,
     invalid,
+    redundant_parentheses,
 )
 
 CONDITION_KEYWORDS = frozenset(("AND", "OR", "NOT", "BETWEEN", "IN"))
@@ -272,7 +273,7 @@ def parse_condition(parameter: str, text: str) -> ParsedCondition:
     parser = _ConditionParser(parameter, text)
     root = parser.parse()
     if parser.redundant_parentheses:
-        raise invalid(parameter, "The expression has redundant parentheses;")
+        raise redundant_parentheses(parameter)
     check_operator_count(parameter, parser.operators)
     if parser.unknown_function is not None:
         raise unknown_function(parameter, parser.unknown_function)

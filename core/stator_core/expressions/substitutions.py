@@ -17,7 +17,7 @@ from typing import Any
 
 from stator_core.errors import SerializationException, ValidationException
 from stator_core.expressions.recent import Recent
-from stator_core.item import EMPTY_NAME, AttributeValue, ValueRefused, validate_value
+from stator_core.item import EMPTY_NAME, AttributeValue, ValueRefused, utf8_length, validate_value
 from stator_core.limits import (
     ATTRIBUTE_NAME_BYTES_MAX,
     SUBSTITUTION_BYTES_MAX,
@@ -28,12 +28,12 @@ from stator_core.value_rules import LONG_NAME
 ENVELOPE = "1 validation error detected: "
 NAMES = "ExpressionAttributeNames"
 VALUES = "ExpressionAttributeValues"
-# The limit is AWS's, the words are ours (UNCONFIRMED).
 TOO_LARGE = f"{VALUES} exceeds max size"
 
 _NAME_PLACEHOLDER = re.compile(r"#[A-Za-z0-9_]+", re.ASCII)
 _VALUE_PLACEHOLDER = re.compile(r":[A-Za-z0-9_]+", re.ASCII)
 _SURELY_SHORT = ATTRIBUTE_NAME_BYTES_MAX // 4  # characters: no name this short is too long
+_SURELY_FEW = SUBSTITUTIONS_TOTAL_BYTES_MAX // ATTRIBUTE_NAME_BYTES_MAX  # names, of any length
 _NOTHING_USED: frozenset[str] = frozenset()
 _NO_NAMES: dict[str, str] = {}
 _NO_VALUES: dict[str, AttributeValue] = {}
@@ -122,6 +122,11 @@ def _check_names(names: Any, layer: Layer) -> None:
             raise SerializationException("Unexpected value type in payload")
         if not name or len(name) > _SURELY_SHORT:
             _check_name(name, placeholder, layer)
+    if (
+        len(names) > _SURELY_FEW
+        and sum(map(utf8_length, names.values())) > SUBSTITUTIONS_TOTAL_BYTES_MAX
+    ):
+        raise layer.refused(f"{NAMES} exceeds max size")
 
 
 def refuse_empty_names(body: dict[str, Any], layer: Layer) -> None:
@@ -155,17 +160,15 @@ def _check_placeholders(
         return
     matches = pattern.fullmatch
     for placeholder in substitutions:
-        if len(placeholder) > SUBSTITUTION_BYTES_MAX:
-            size = f" size of key: {len(placeholder)}" if parameter == NAMES else ""
+        if (size := utf8_length(placeholder)) > SUBSTITUTION_BYTES_MAX:
             raise layer.refused(
                 f"{parameter} contains invalid key: "
-                f"The expression attribute map contains a key that is too long;{size}"
+                f"The expression attribute map contains a key that is too long; size of key: {size}"
             )
         if matches(placeholder) is None:
-            text = f'{parameter} contains invalid key: Syntax error; key: "{placeholder}"'
-            if placeholder[:1] != pattern.pattern[0]:
-                raise ValidationException(text)  # Without its sign it is refused bare everywhere.
-            raise layer.refused(text)
+            raise layer.refused(
+                f'{parameter} contains invalid key: Syntax error; key: "{placeholder}"'
+            )
     well_formed.put(key, None, sum(map(len, key)))
 
 

@@ -97,6 +97,11 @@ def syntax_error(
     return invalid(parameter, f'Syntax error; token: "{offender.text}", near: "{near}"')
 
 
+def redundant_parentheses(parameter: str) -> ValidationException:
+    """The error of two pairs of parentheses around the same thing."""
+    return invalid(parameter, "The expression has redundant parentheses;")
+
+
 def check_operator_count(parameter: str, operators: int) -> None:
     """AWS: at most 300 operators and functions in one expression."""
     if operators > EXPRESSION_OPERATORS_MAX:

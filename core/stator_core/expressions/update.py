@@ -82,6 +82,7 @@ class Template:
     targets: Projection
     target_names: frozenset[str]
     nested_names: frozenset[str]
+    given: Mapping[str, str]  # attribute -> the placeholder that stands for its whole value
     checks: tuple[Check, ...]
     charge: Charge
     used_names: frozenset[str] = _NOTHING_USED
@@ -114,6 +115,11 @@ class Update:
                     f"Cannot update attribute {name}. This attribute is part of the key"
                 )
 
+    def given(self) -> Item:
+        """The values that the request itself, not the stored item, holds for whole attributes."""
+        values = self._values
+        return {name: values[each] for name, each in self._template.given.items()}
+
     def request_charge(self) -> int:
         """Bytes that DynamoDB charges this request against the limit on items (400 KB).
 
@@ -131,18 +137,18 @@ class Update:
     def apply(self, before: Item | None, key: Item) -> Item | None:
         """The item after, which shares untouched parts with `before`; None if none is made.
 
-        `key` holds the key attributes that a new item begins with. Raises ValidationException where
-        the update does not fit what is stored.
+        `key` holds the key attributes that a new item begins with, and operands read them. Raises
+        ValidationException where the update does not fit what is stored.
         """
         template = self._template
         if before is None and not template.creates:
             return None
-        source: Item = {} if before is None else before
+        source = key if before is None else before
         values = self._values
         if not template.flat:
             outcomes = [action.outcome(source, values) for action in template.actions]
             return self._apply_nested(before, key, outcomes)
-        after = dict(key if before is None else before)
+        after = dict(source)
         for action in template.actions:
             outcome = action.outcome(source, values)
             if outcome is _REMOVED:
@@ -262,11 +268,25 @@ def template_of(
         targets=Projection(paths),
         target_names=frozenset(action.name for action in compiled),
         nested_names=frozenset(str(path[0]) for path in nested),
+        given=_given(ordered),
         checks=tuple(update_checks(ordered)),
         charge=charge_of(ordered),
         used_names=used_names,
         used_values=used_values,
     )
+
+
+def _given(actions: Iterable[Action]) -> dict[str, str]:
+    """`a` and `:v` of `SET a = :v`, `SET a = if_not_exists(b, :v)` and `ADD a :v`."""
+    given = {}
+    for action in actions:
+        name, *steps = action.target.elements
+        operand = action.operand
+        while isinstance(operand, Call) and operand.name == "if_not_exists":
+            operand = operand.arguments[1]
+        if isinstance(operand, Value) and action.clause != "DELETE" and not steps:
+            given[str(name)] = operand.placeholder
+    return given
 
 
 def _resolved(action: Action, names: Mapping[str, str]) -> Action:

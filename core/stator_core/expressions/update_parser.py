@@ -2,8 +2,8 @@
 
 In: the text. Out: a `ParsedUpdate`, or the ValidationException that DynamoDB answers with. Called
 by `update.py`, which caches what comes out by text. Like the condition parser it keeps a stack of
-its own, and raises what ranks below a syntax error in DynamoDB's order: operator count, reserved
-word, unknown function, repeated section, path depth.
+its own, and raises what ranks below a syntax error in DynamoDB's order: redundant parentheses,
+operator count, reserved word, unknown function, repeated section, path depth.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from stator_core.expressions.tokens import (
     VALUE_PLACEHOLDER,
     check_operator_count,
     invalid,
+    redundant_parentheses,
 )
 
 PARAMETER = "UpdateExpression"
@@ -44,7 +45,7 @@ class _Frame:
     current: Operand | None = None
     operator: str | None = None
     left: Operand | None = None
-    calculated: bool = False  # `current` is a sum or difference; a second one may not follow
+    grouped: bool = False  # `current` is all that a pair of parentheses held
 
 
 class _UpdateParser:
@@ -52,6 +53,7 @@ class _UpdateParser:
         self.cursor = Cursor(PARAMETER, text, SECTIONS)
         self.actions: list[Action] = []
         self.operators = 0
+        self.redundant_parentheses = False
         self.unknown_function: str | None = None
         self.repeated_section: str | None = None
 
@@ -102,7 +104,8 @@ class _UpdateParser:
         while True:
             if cursor.at("("):
                 cursor.advance()
-                frames.append(_Frame("group", frames[-1].operand_only))
+                outer = frames[-1]
+                frames.append(_Frame("group", outer.operand_only or outer.operator is not None))
             elif cursor.at_call():
                 name = cursor.advance().text
                 cursor.advance()
@@ -120,7 +123,7 @@ class _UpdateParser:
         cursor, frame = self.cursor, frames[-1]
         assert frame.current is not None
         if cursor.at("+") or cursor.at("-"):
-            if frame.operand_only or frame.calculated:
+            if frame.operand_only or isinstance(frame.current, Arithmetic):
                 raise cursor.error()
             frame.operator = cursor.advance().text
             frame.left, frame.current = frame.current, None
@@ -137,19 +140,21 @@ class _UpdateParser:
         whole: Operand = frame.current
         if frame.kind == "call":
             whole = Call(frame.name, (*frame.arguments, frame.current))
+        elif frame.grouped:
+            self.redundant_parentheses = True
         frames.pop()
-        _take(frames[-1], whole)
+        _take(frames[-1], whole, grouped=frame.kind == "group")
         return True
 
 
-def _take(frame: _Frame, operand: Operand) -> None:
+def _take(frame: _Frame, operand: Operand, *, grouped: bool = False) -> None:
+    frame.grouped = grouped and frame.operator is None
     if frame.operator is None:
         frame.current = operand
         return
     assert frame.left is not None
     frame.current = Arithmetic(frame.operator, frame.left, operand)
     frame.operator = None
-    frame.calculated = True
 
 
 def parse_update(text: str) -> ParsedUpdate:
@@ -159,6 +164,8 @@ def parse_update(text: str) -> ParsedUpdate:
     """
     parser = _UpdateParser(text)
     parser.parse()
+    if parser.redundant_parentheses:
+        raise redundant_parentheses(PARAMETER)
     check_operator_count(PARAMETER, parser.operators)
     parser.cursor.raise_reserved()
     if parser.unknown_function is not None:

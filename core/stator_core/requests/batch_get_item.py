@@ -25,6 +25,7 @@ from stator_core.expressions.projection import (
 from stator_core.expressions.substitutions import Layer, Substitutions, refuse_empty_names
 from stator_core.item import EMPTY_NAME, Item, ValueRefused, check_names, validate_item
 from stator_core.limits import BATCH_GET_ANSWER_BYTES_MAX, BATCH_GET_KEYS_MAX
+from stator_core.requests.batch_echo import echo_reads
 from stator_core.requests.batch_members import check_table_names
 from stator_core.requests.constraints import (
     RETURN_CONSUMED_CAPACITY,
@@ -35,7 +36,7 @@ from stator_core.requests.constraints import (
     table_name_of,
 )
 from stator_core.requests.layers import plain_values
-from stator_core.requests.range_read import check_nested_keys
+from stator_core.requests.nested_keys import check_nested_keys
 from stator_core.requests.return_values import NONE
 from stator_core.requests.shapes import (
     ATTRIBUTE_MAP,
@@ -76,6 +77,7 @@ MIXED = (
     "Non-expression parameters: {AttributesToGet} Expression parameters: {ProjectionExpression}"
 )
 NAMES_WITHOUT_EXPRESSION = "ExpressionAttributeNames can only be specified when using expressions"
+REQUIRED = "The requestItems parameter is required for BatchGetItem"
 DUPLICATES = "Provided list of item keys contains duplicates"
 TOO_MANY = "Too many items requested for the BatchGetItem call"
 
@@ -99,7 +101,7 @@ class TableKeys:
         """Every key against the schema, and the projection against nested use of keys."""
         for key in self.keys:
             keys.check_key(table, key)
-        check_nested_keys(table, None, self.projection)
+        check_nested_keys(table, self.projection)
 
     def project(self, payload: bytes) -> bytes:
         """The JSON of a found item as the caller asked for it."""
@@ -154,7 +156,7 @@ class BatchGetAnswer:
         """One entry per table; None if the caller did not ask. Each item is rounded by itself."""
         mode = self._request.return_consumed_capacity
         entries = [
-            capacity.consumed(wanted.table_name, mode, units)
+            capacity.consumed(wanted.sent_name, mode, units)
             for wanted, units in zip(self._request.tables, self._units, strict=True)
         ]
         return [entry for entry in entries if entry is not None] or None
@@ -250,18 +252,16 @@ def _check_members(body: dict[str, Any]) -> None:
     violations = Violations()
     tables: dict[str, dict[str, Any]] | None = body.get("RequestItems")
     if tables is None:
-        _consumed_capacity(body, violations)
-        violations.require("requestItems", None)
-        violations.raise_any()
-        return
+        raise ValidationException(REQUIRED)
     if not tables:
         violations.add_without_value("RequestItems", length_at_least(1))
     for name, wanted in tables.items():
         if wanted.get("Keys") == []:
             violations.add_without_value(f"RequestItems.{name}.member.Keys", length_at_least(1))
     violations.raise_any()
-    _consumed_capacity(body, violations)
-    check_table_names(violations, tables, "KeysAndAttributes")
+    check_table_names(violations, tables, echo_reads)
+    mode = body.get("ReturnConsumedCapacity")
+    violations.enum("returnConsumedCapacity", mode, RETURN_CONSUMED_CAPACITY)
     for name, wanted in tables.items():
         path = f"requestItems.{name}.member"
         violations.require(f"{path}.keys", wanted.get("Keys"))
@@ -275,11 +275,6 @@ def _check_members(body: dict[str, Any]) -> None:
                 f"RequestItems.{name}.member.Keys", length_at_most(BATCH_GET_KEYS_MAX)
             )
     violations.raise_any()
-
-
-def _consumed_capacity(body: dict[str, Any], violations: Violations) -> None:
-    member = body.get("ReturnConsumedCapacity")
-    violations.enum("returnConsumedCapacity", member, RETURN_CONSUMED_CAPACITY)
 
 
 def _refuse_empty_names(wanted: dict[str, Any], layer: Layer) -> None:

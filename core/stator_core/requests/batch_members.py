@@ -5,8 +5,8 @@ Called by `batch_get_item.py` and `batch_write_item.py` among their member const
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Callable
+from typing import Any, Final
 
 from stator_core.requests.constraints import TABLE_ARN, TABLE_NAME, Violations
 
@@ -17,14 +17,12 @@ TABLE_NAMES: Final = (
 )
 
 
-def check_table_names(violations: Violations, names: Iterable[str], element: str) -> None:
-    """One violation if any name is misspelt. `element` names what stands under each, for the echo.
-
-    DynamoDB echoes the whole map, in a form that varies by host; the names are enough here.
-    """
-    names = list(names)
-    if not all(is_table_name(name) for name in names):
-        add_map_violation(violations, names, element, TABLE_NAMES)
+def check_table_names(
+    violations: Violations, tables: dict[str, Any], echo: Callable[[dict[str, Any]], str]
+) -> None:
+    """One violation if any name is misspelt. `echo` shows the map as the operation does."""
+    if not all(is_table_name(name) for name in tables):
+        add_map_violation(violations, echo(tables), TABLE_NAMES)
 
 
 def is_table_name(name: str) -> bool:
@@ -32,11 +30,8 @@ def is_table_name(name: str) -> bool:
     return TABLE_NAME.fullmatch(name) is not None or TABLE_ARN.fullmatch(name) is not None
 
 
-def add_map_violation(
-    violations: Violations, names: Iterable[str], element: str, rule: str
-) -> None:
+def add_map_violation(violations: Violations, shown: str, rule: str) -> None:
     """A violation of RequestItems as a map: of its keys or of its values."""
-    echo = ", ".join(f"{name}={element}" for name in names)
     violations.add_sentence(
-        f"Value '{{{echo}}}' at 'requestItems' failed to satisfy constraint: {rule}"
+        f"Value '{shown}' at 'requestItems' failed to satisfy constraint: {rule}"
     )

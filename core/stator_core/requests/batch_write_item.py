@@ -20,6 +20,7 @@ from stator_core import keys
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.item import TOO_LARGE, Item, ValueRefused, check_names, validate_item
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX, ITEM_SIZE_BYTES_MAX
+from stator_core.requests.batch_echo import echo_writes
 from stator_core.requests.batch_members import add_map_violation, check_table_names
 from stator_core.requests.constraints import (
     RETURN_CONSUMED_CAPACITY,
@@ -29,6 +30,7 @@ from stator_core.requests.constraints import (
     table_name_of,
 )
 from stator_core.requests.delete_item import DeleteItem
+from stator_core.requests.evaluated import is_too_large
 from stator_core.requests.put_item import PutItem
 from stator_core.requests.return_values import NONE
 from stator_core.requests.shapes import ATTRIBUTE_MAP, STRING, List, Map, Structure, check
@@ -77,7 +79,7 @@ class TableWrites:
     sent: list[dict[str, Any]]
 
     def check(self, table: Table) -> None:
-        """Every key against the schema, then index keys, then that no item is written twice.
+        """Keys and index keys, that no item is written twice, sizes with local index entries.
 
         A batch has one sentence for every misfit of a put's key. Numbers are compared by value.
         """
@@ -93,6 +95,10 @@ class TableWrites:
             written.add(tuple([item[each.name][each.type] for each in attributes]))
         if len(written) < len(self.writes):
             raise ValidationException(DUPLICATES)
+        if table.local_indexes:
+            for write in self.writes:
+                if isinstance(write, PutItem) and is_too_large(table, write.item, write.item_size):
+                    raise ValidationException(TOO_LARGE)
 
 
 @dataclass(slots=True)
@@ -209,7 +215,7 @@ def _check_members(body: dict[str, Any]) -> None:
         raise ValidationException(REQUIRED)
     violations = Violations()
     if not all(0 < len(writes) <= BATCH_WRITE_REQUESTS_MAX for writes in tables.values()):
-        add_map_violation(violations, tables, "[WriteRequest]", LIST_LENGTHS)
+        add_map_violation(violations, echo_writes(tables), LIST_LENGTHS)
     violations.enum(
         "returnConsumedCapacity", body.get("ReturnConsumedCapacity"), RETURN_CONSUMED_CAPACITY
     )
@@ -222,7 +228,7 @@ def _check_members(body: dict[str, Any]) -> None:
         for position, sent in enumerate(writes, start=1):
             _require_contents(violations, f"requestItems.{name}.member.{position}.member", sent)
     violations.raise_any()
-    check_table_names(violations, tables, "[WriteRequest]")
+    check_table_names(violations, tables, echo_writes)
     violations.raise_any()
 
 
@@ -260,14 +266,14 @@ def _request(body: dict[str, Any], tables: dict[str, list[dict[str, Any]]]) -> B
             TableWrites(
                 table_name=table_name,
                 sent_name=name,
-                writes=[_write(table_name, sent, mode, metrics) for sent in writes],
+                writes=[_write(table_name, name, sent, mode, metrics) for sent in writes],
                 sent=writes,
             )
         )
     return BatchWriteItem(read, mode, metrics)
 
 
-def _write(table_name: str, sent: dict[str, Any], mode: str, metrics: str) -> Write:
+def _write(table_name: str, sent_name: str, sent: dict[str, Any], mode: str, metrics: str) -> Write:
     """One put or delete as the request of the single operation, its values canonical."""
     put = sent.get("PutRequest")
     attributes: Item = sent["DeleteRequest"]["Key"] if put is None else put["Item"]
@@ -281,6 +287,7 @@ def _write(table_name: str, sent: dict[str, Any], mode: str, metrics: str) -> Wr
             attributes,
             return_consumed_capacity=mode,
             return_item_collection_metrics=metrics,
+            sent_name=sent_name,
         )
     if size > ITEM_SIZE_BYTES_MAX:
         raise ValidationException(TOO_LARGE)
@@ -290,4 +297,5 @@ def _write(table_name: str, sent: dict[str, Any], mode: str, metrics: str) -> Wr
         size,
         return_consumed_capacity=mode,
         return_item_collection_metrics=metrics,
+        sent_name=sent_name,
     )

@@ -7,7 +7,7 @@ client may repeat it. AWS: API reference, DeleteItem. The two lanes are those of
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core import keys
@@ -60,12 +60,13 @@ class DeleteItem:
     return_values_on_condition_check_failure: str = NONE
     return_consumed_capacity: str = NONE
     return_item_collection_metrics: str = NONE
+    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
 
     def check(self, table: Table) -> None:
         """The key against the table's schema. Raises ValidationException."""
         keys.check_key(table, self.key)
         if self.condition is not None and self.condition.nested_names:
-            check_nested_keys(table, self.condition.nested_names)
+            check_nested_keys(table, self.condition)
 
     def key_item(self) -> Item:
         """An item that holds the key attributes."""
@@ -131,11 +132,17 @@ def _parse_in_order(body: dict[str, Any]) -> DeleteItem:
     body = reading.body
     reading.refuse_empty_names()
     reading.refuse_mixing()
+    check_conditional_operator(reading)
     substitutions = reading.substitutions()
     reading.values_of("Key")
-    check_conditional_operator(reading)
     condition = expected_condition(reading) or expression_condition(reading, substitutions)
     reading.refuse_unused(substitutions)
     if body.get("ReturnValues", NONE) not in OLD_OR_NOTHING:
         raise reading.refused(OLD_OR_NOTHING_ONLY)  # The new layer said so among the members.
-    return DeleteItem(table_name_of(body["TableName"]), body["Key"], condition, *reading.options())
+    return DeleteItem(
+        table_name_of(body["TableName"]),
+        body["Key"],
+        condition,
+        *reading.options(),
+        body["TableName"],
+    )

@@ -7,7 +7,7 @@ and nobody decodes it. AWS: API reference, GetItem. The two lanes are those of `
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core import keys
@@ -58,12 +58,13 @@ class GetItem:
     projection: Projection | None = None
     consistent_read: bool = False
     return_consumed_capacity: str = NONE
+    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
 
     def check(self, table: Table) -> None:
         """The key against the table's schema. Raises ValidationException."""
         keys.check_key(table, self.key)
         if self.projection is not None and self.projection.nested_names:
-            check_nested_keys(table, self.projection.nested_names)
+            check_nested_keys(table, self.projection)
 
     def key_item(self) -> Item:
         """An item that holds the key attributes."""
@@ -138,6 +139,7 @@ def _parse_in_order(body: dict[str, Any]) -> GetItem:
         projection,
         body.get("ConsistentRead", False),
         body.get("ReturnConsumedCapacity", NONE),
+        body["TableName"],
     )
 
 

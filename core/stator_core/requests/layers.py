@@ -17,7 +17,7 @@ from typing import Any, Final, ParamSpec, TypeVar
 from stator_core.errors import ValidationException
 from stator_core.expressions.substitutions import Layer, Substitutions, refuse_empty_names
 from stator_core.item import EMPTY_NAME, ValueRefused, check_names, validate_item
-from stator_core.requests.member_rules import Operation, check_members
+from stator_core.requests.member_rules import Operation, check_members, is_read_by_old_layer
 from stator_core.requests.return_values import NONE, Options
 from stator_core.requests.shapes import Oddities, Structure, check, note_oddities
 
@@ -59,10 +59,11 @@ class Reading:
         Raises SerializationException, then the collected ValidationException.
         """
         oddities = check(body, shape)
+        old_layer = is_read_by_old_layer(operation, body, oddities)
         self.operation = operation
-        self.layer = Layer.OLD if oddities.old_layer else LAYERS[operation]
+        self.layer = Layer.OLD if old_layer else LAYERS[operation]
         self.body = {name: member for name, member in body.items() if name in shape.members}
-        check_members(operation, self.body, oddities.old_layer, deep_value=oddities.deep_value)
+        check_members(operation, self.body, old_layer)
 
     def step(
         self,

@@ -27,6 +27,7 @@ from stator_core.requests.constraints import (
     length_at_least,
 )
 from stator_core.requests.return_values import OLD_OR_NOTHING
+from stator_core.requests.shapes import Oddities
 
 Operation = Literal["PutItem", "UpdateItem", "DeleteItem", "GetItem"]
 Body = dict[str, Any]
@@ -50,6 +51,11 @@ def _table_name_in_old_layer(body: Body, violations: Violations) -> None:
         violations.add("tableName", name, length_at_least(1))
     else:
         check_table_name(violations, name)
+
+
+def _no_table_name_in_old_layer(body: Body, violations: Violations) -> None:
+    if not body.get("TableName"):
+        _table_name_in_old_layer(body, violations)
 
 
 def _item(body: Body, violations: Violations) -> None:
@@ -100,14 +106,13 @@ def _attributes_to_get(body: Body, violations: Violations) -> None:
 def _old_or_nothing(body: Body, violations: Violations) -> None:
     """DeleteItem counts ReturnValues that suit only UpdateItem among its member errors."""
     value = body.get("ReturnValues", "NONE")
-    if value in RETURN_VALUES and value not in OLD_OR_NOTHING and "Key" in body:
+    if value in RETURN_VALUES and value not in OLD_OR_NOTHING:
         violations.add_sentence(OLD_OR_NOTHING_ONLY)
 
 
 NEW_LAYER: Final[dict[Operation, tuple[Rule, ...]]] = {
     "PutItem": (
         _table_name,
-        _item,
         _consumed_capacity,
         _return_values,
         _collection_metrics,
@@ -115,7 +120,6 @@ NEW_LAYER: Final[dict[Operation, tuple[Rule, ...]]] = {
     ),
     "DeleteItem": (
         _table_name,
-        _key,
         _consumed_capacity,
         _return_values,
         _collection_metrics,
@@ -136,12 +140,12 @@ OLD_LAYER: Final[dict[Operation, tuple[Rule, ...]]] = {
     ),
     "UpdateItem": (
         _consumed_capacity,
-        _table_name_in_old_layer,
+        _no_table_name_in_old_layer,
         _return_values_in_old_layer,
+        _conditional_operator_in_old_layer,
         _on_failure,
         _collection_metrics,
         _key,
-        _conditional_operator_in_old_layer,
     ),
     "DeleteItem": (
         _table_name_in_old_layer,
@@ -164,37 +168,30 @@ UPDATE_ITEM_ENUMS: Final[tuple[tuple[Rule, bool], ...]] = (
 )
 
 
-def check_members(
-    operation: Operation, body: Body, old_layer: bool, *, deep_value: bool = False
-) -> None:
-    """Every member by itself. Raises ValidationException for what DynamoDB would list.
+def is_read_by_old_layer(operation: Operation, body: Body, oddities: Oddities) -> bool:
+    """Oddly written values send any request there; a missing member or great depth a write."""
+    if operation == "GetItem":
+        return oddities.old_layer
+    required = {"TableName", "Item" if operation == "PutItem" else "Key"}
+    return oddities.old_layer or oddities.deep_value or not required <= body.keys()
 
-    `deep_value`: the body holds a value too deep for the new layer, which then names ReturnValues
-    in the old words (captured 2026-10).
-    """
-    if not old_layer:
-        _stop_at(_empty_table_name, body)
-        if operation == "UpdateItem":
-            _stop_at(_misspelt_table_name, body)
-            # UpdateItem without its Key is read by the old layer in all Regions.
-            old_layer = "Key" not in body
-    if operation == "UpdateItem" and not old_layer:
-        _check_update_item(body, deep_value)
-        return
+
+def check_members(operation: Operation, body: Body, old_layer: bool) -> None:
+    """Every member by itself. Raises ValidationException for what DynamoDB would list."""
+    if old_layer:
+        _stop_at(body, *OLD_LAYER[operation])
+    else:
+        _stop_at(body, _empty_table_name)
+    if operation == "UpdateItem":
+        _check_update_item(body)
+    elif not old_layer:
+        _stop_at(body, *NEW_LAYER[operation])
+
+
+def _stop_at(body: Body, *rules: Rule) -> None:
     violations = Violations()
-    for rule in (OLD_LAYER if old_layer else NEW_LAYER)[operation]:
-        _worded(rule, deep_value)(body, violations)
-    violations.raise_any()
-
-
-def _worded(rule: Rule, deep_value: bool) -> Rule:
-    """The rule in the words that suit a body with or without a value of great depth."""
-    return _return_values_in_old_layer if deep_value and rule is _return_values else rule
-
-
-def _stop_at(rule: Rule, body: Body) -> None:
-    violations = Violations()
-    rule(body, violations)
+    for rule in rules:
+        rule(body, violations)
     violations.raise_any()
 
 
@@ -202,20 +199,12 @@ def _empty_table_name(body: Body, violations: Violations) -> None:
     check_empty_table_name(violations, body.get("TableName"))
 
 
-def _misspelt_table_name(body: Body, violations: Violations) -> None:
-    if "TableName" in body:
-        check_table_name(violations, body["TableName"], both=True)
-
-
-def _check_update_item(body: Body, deep_value: bool) -> None:
+def _check_update_item(body: Body) -> None:
     violations = Violations()
-    if "TableName" not in body:
-        # Without its table name it is the old layer that looks at ReturnValues.
-        _table_name(body, violations)
-        _return_values_in_old_layer(body, violations)
-        violations.raise_any()
+    check_table_name(violations, body["TableName"], both=True)
+    violations.raise_any()
     for rule, enveloped in UPDATE_ITEM_ENUMS:
-        _worded(rule, deep_value)(body, violations)
+        rule(body, violations)
         if violations and not enveloped:
             raise ValidationException(violations.sentences[0])
         violations.raise_any()

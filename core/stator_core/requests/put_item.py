@@ -11,7 +11,7 @@ them together.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core import keys
@@ -66,14 +66,18 @@ class PutItem:
     return_values_on_condition_check_failure: str = NONE
     return_consumed_capacity: str = NONE
     return_item_collection_metrics: str = NONE
+    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
 
     def check(self, table: Table) -> None:
-        """The item against the keys and local indexes of the table. Raises ValidationException."""
+        """The item against the keys of the table, then its size. Raises ValidationException."""
         keys.check_item_key(table, self.item)
-        if table.local_indexes and is_too_large(table, self.item, self.item_size):
+        size = self.item_size
+        if size > ITEM_SIZE_BYTES_MAX or (
+            table.local_indexes and is_too_large(table, self.item, size)
+        ):
             raise ValidationException(TOO_LARGE)
         if self.condition is not None and self.condition.nested_names:
-            check_nested_keys(table, self.condition.nested_names)
+            check_nested_keys(table, self.condition)
 
     def key_item(self) -> Item:
         """An item that holds the key attributes."""
@@ -102,11 +106,7 @@ def parse(body: dict[str, Any]) -> PutItem:
         request = _parse_usual(body)
     except DynamoDBError:
         request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
-    if request is None:
-        return _parse_in_order(body)
-    if request.item_size > ITEM_SIZE_BYTES_MAX:
-        raise ValidationException(TOO_LARGE)  # Of all checks the last: nothing else is wrong.
-    return request
+    return request or _parse_in_order(body)
 
 
 def _parse_usual(body: dict[str, Any]) -> PutItem | None:
@@ -145,16 +145,19 @@ def _parse_in_order(body: dict[str, Any]) -> PutItem:
     reading = Reading("PutItem", body, SHAPE)
     body = reading.body
     reading.refuse_empty_names()
-    size = reading.values_of("Item")
     reading.refuse_mixing()
-    substitutions = reading.substitutions()
     check_conditional_operator(reading)
+    substitutions = reading.substitutions()
+    size = reading.values_of("Item")
     condition = expected_condition(reading) or expression_condition(reading, substitutions)
     reading.refuse_unused(substitutions)
     if body.get("ReturnValues", NONE) not in OLD_OR_NOTHING:
         raise reading.refused(OLD_OR_NOTHING_ONLY)
-    if size > ITEM_SIZE_BYTES_MAX:
-        raise ValidationException(TOO_LARGE)
     return PutItem(
-        table_name_of(body["TableName"]), body["Item"], size, condition, *reading.options()
+        table_name_of(body["TableName"]),
+        body["Item"],
+        size,
+        condition,
+        *reading.options(),
+        body["TableName"],
     )

@@ -11,7 +11,7 @@ that most queries have, of a text that the fast lane has taken before.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, ClassVar, Final
 
 from stator_core import keys
@@ -31,14 +31,9 @@ from stator_core.limits import HASH_KEY_BYTES_MAX
 from stator_core.requests import selection, start_key
 from stator_core.requests.constraints import is_table_name, table_name_of
 from stator_core.requests.layers import plain_values
+from stator_core.requests.nested_keys import check_nested_keys
 from stator_core.requests.range_members import NO_OPTIONS, check_select_member, usual_options
-from stator_core.requests.range_read import (
-    KeyRange,
-    RangeRead,
-    after,
-    check_nested_keys,
-    find_index,
-)
+from stator_core.requests.range_read import KeyRange, RangeRead, after, find_index
 from stator_core.requests.range_reading import RangeReading
 from stator_core.requests.return_values import NONE
 from stator_core.requests.shapes import (
@@ -78,6 +73,7 @@ SHAPE = Structure(
 NO_KEY_CONDITION: Final = (
     "Either the KeyConditions or KeyConditionExpression parameter must be specified in the request."
 )
+NO_RESTART: Final = "The query can return at most one row and cannot be restarted"
 _LEGACY = frozenset(("AttributesToGet", "KeyConditions", "QueryFilter", "ConditionalOperator"))
 _USUAL = SHAPE.members.keys() - _LEGACY
 
@@ -98,6 +94,7 @@ class Query:
     scan_index_forward: bool = True
     consistent_read: bool = False
     return_consumed_capacity: str = NONE
+    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
 
     def bind(self, table: Table) -> RangeRead:
         """The read of this table. Raises ValidationException for what does not fit its schema."""
@@ -110,20 +107,22 @@ class Query:
         fetch_base = False
         if self.filter is not None:
             self._check_filter(key_schema.names, self.filter)
-        if self.filter is not None or self.projection is not None:
-            check_nested_keys(table, index, self.filter, self.projection)
-        if index is not None:
+        if self.select is not None:
             selection.check_all_attributes(self.select, index)
+        if self.filter is not None or self.projection is not None:
+            check_nested_keys(table, self.filter, self.projection)
+        if index is not None:
             fetch_base = selection.check_projection(table, index, self.select, self.projection)
             if not fetch_base:
                 selection.check_filter(table, index, self.filter)
         read = RangeRead(
             table=table,
-            table_name=self.table_name,
+            table_name=self.sent_name or self.table_name,
             index=index,
             ranges=ranges,
             reverse=not self.scan_index_forward,
-            limit=self.limit,
+            # Without a sort key the one item is the end: no key is handed out that `_rest` refuses.
+            limit=None if index is None and not key_schema.range else self.limit,
             filter=self.filter,
             projection=self.projection,
             select=self.select,
@@ -145,6 +144,8 @@ class Query:
     ) -> list[KeyRange]:
         """What the page reads behind its start key, which must lie within the key condition."""
         start_key.check_schema(start, table, index, "Query")
+        if index is None and not table.key_schema.range:
+            raise ValidationException("The provided exclusive start key is invalid")
         position = keys.position_after(table, index, start)
         rest = after(ranges, position, not self.scan_index_forward)
         if rest is None:
@@ -159,21 +160,19 @@ class Query:
         start: Item,
         position: bytes,
     ) -> ValidationException:
-        """Why a start key is outside: a broken sort condition first, then another partition."""
+        """Why a start key is outside: HASH attributes but the last, the sort key, then that one."""
         key_schema = table.key_schema if index is None else index.key_schema
         has_sort_condition = bool(condition.range_equals) or condition.operator is not None
         hash_values = tuple(start[attribute.name] for attribute in key_schema.hash)
+        if hash_values[:-1] != condition.hash_values[:-1]:
+            return ValidationException(NO_RESTART)
         first, end = keys.bounds(table, index, replace(condition, hash_values=hash_values))
         if has_sort_condition and not first <= position < end:
             return ValidationException(
                 "The provided starting key does not match the range key predicate"
             )
         if has_sort_condition:
-            return ValidationException(
-                "The query can return at most one row and cannot be restarted"
-            )
-        if index is None and not key_schema.range:
-            return ValidationException("The provided exclusive start key is invalid")
+            return ValidationException(NO_RESTART)
         return ValidationException(
             "The provided starting key is outside query boundaries based on provided conditions"
         )
@@ -301,8 +300,8 @@ def _parse_in_order(body: dict[str, Any]) -> Query:
     body = reading.body
     reading.refuse_empty_names()
     reading.refuse_mixing()
-    check_select_member(body)
     reading.check_conditional_operator()
+    check_select_member(body)
     condition = reading.legacy_filter()
     key_condition = _legacy_key_condition(reading)
     projection = reading.attributes_to_get()
@@ -318,6 +317,7 @@ def _parse_in_order(body: dict[str, Any]) -> Query:
         raise ValidationException(NO_KEY_CONDITION)
     return Query(
         table_name=table_name_of(body["TableName"]),
+        sent_name=body["TableName"],
         key_condition=key_condition,
         index_name=body.get("IndexName"),
         filter=condition,

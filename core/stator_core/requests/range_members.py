@@ -90,7 +90,7 @@ def is_index_name(text: Any) -> bool:
 
 def check_members(operation: Operation, body: Body, old_layer: bool) -> None:
     """Every member by itself. Raises ValidationException."""
-    rounds = (OLD_LAYER[operation],) if old_layer else NEW_LAYER[operation]
+    rounds = ((*OLD_LAYER, _operators_of(operation)),) if old_layer else NEW_LAYER[operation]
     for rules in rounds:
         violations = Violations()
         for rule in rules:
@@ -175,6 +175,11 @@ def _attributes_to_get(body: Body, violations: Violations) -> None:
         violations.require(f"attributesToGet.{position}.member", name)
 
 
+def _no_attributes_to_get(body: Body, violations: Violations) -> None:
+    if body.get("AttributesToGet") == []:
+        violations.add_without_value("AttributesToGet", length_at_least(1))
+
+
 def _conditional_operator(body: Body, violations: Violations) -> None:
     violations.enum("conditionalOperator", body.get("ConditionalOperator"), CONDITIONAL_OPERATOR)
 
@@ -189,12 +194,12 @@ def _operators_of(operation: Operation) -> Rule:
 
 NEW_LAYER: Final[dict[Operation, tuple[tuple[Rule, ...], ...]]] = {
     "Query": (
-        (_ranges("Limit", 1), _empty_table_name),
+        (_ranges("Limit", 1), _no_attributes_to_get, _empty_table_name),
         (_table_name, _consumed_capacity, _index_name, _attributes_to_get),
     ),
     "Scan": (
         (
-            _ranges("Limit", 1),
+            _ranges_with_value("Limit", 1),
             _ranges("Segment", 0, SEGMENT_MAX),
             _ranges("TotalSegments", 1, TOTAL_SEGMENTS_MAX),
             _empty_table_name,
@@ -202,27 +207,14 @@ NEW_LAYER: Final[dict[Operation, tuple[tuple[Rule, ...], ...]]] = {
         (_table_name, _consumed_capacity, _index_name, _attributes_to_get),
     ),
 }
-OLD_LAYER: Final[dict[Operation, tuple[Rule, ...]]] = {
-    "Query": (
-        _select,
-        _consumed_capacity,
-        _table_name_in_old_layer,
-        _ranges_with_value("Limit", 1),
-        _index_name,
-        _attributes_to_get,
-        _operators_of("Query"),
-        _conditional_operator,
-    ),
-    "Scan": (
-        _select,
-        _consumed_capacity,
-        _table_name_in_old_layer,
-        _ranges_with_value("Limit", 1),
-        _ranges_with_value("Segment", 0, SEGMENT_MAX),
-        _ranges_with_value("TotalSegments", 1, TOTAL_SEGMENTS_MAX),
-        _index_name,
-        _attributes_to_get,
-        _operators_of("Scan"),
-        _conditional_operator,
-    ),
-}
+OLD_LAYER: Final[tuple[Rule, ...]] = (
+    _select,
+    _ranges_with_value("TotalSegments", 1, TOTAL_SEGMENTS_MAX),
+    _consumed_capacity,
+    _table_name_in_old_layer,
+    _conditional_operator,
+    _ranges_with_value("Segment", 0, SEGMENT_MAX),
+    _ranges_with_value("Limit", 1),
+    _index_name,
+    _attributes_to_get,
+)

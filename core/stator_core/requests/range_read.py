@@ -22,7 +22,6 @@ import orjson
 from stator_core import capacity, keys
 from stator_core.errors import ValidationException
 from stator_core.expressions.evaluate import Condition
-from stator_core.expressions.paths import check_scalar_keys
 from stator_core.expressions.projection import Projection
 from stator_core.key_format import (
     HASH_SPACE,
@@ -145,16 +144,6 @@ def find_index(table: Table, name: str | None, consistent_read: bool) -> Index |
     if consistent_read and index.is_global:
         raise ValidationException("Consistent reads are not supported on global secondary indexes")
     return index
-
-
-def check_nested_keys(
-    table: Table, index: Index | None, *expressions: Condition | Projection | None
-) -> None:
-    """Refuse a filter or a projection that reaches into a key of the table or the index read."""
-    for expression in expressions:
-        if expression is not None and expression.nested_names:
-            index_key_names = () if index is None else index.key_schema.names
-            check_scalar_keys(expression.nested_names, table.key_names, index_key_names)
 
 
 def after(ranges: list[KeyRange], position: bytes, reverse: bool) -> list[KeyRange] | None:

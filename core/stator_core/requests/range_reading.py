@@ -48,11 +48,6 @@ EXPRESSIONS: Final[dict[Operation, tuple[str, ...]]] = {
     "Query": ("ProjectionExpression", "FilterExpression", "KeyConditionExpression"),
     "Scan": ("ProjectionExpression", "FilterExpression"),
 }
-# What the refusal of unwanted ExpressionAttributeValues says.
-MISSING_EXPRESSIONS: Final[dict[Operation, str]] = {
-    "Query": "FilterExpression and KeyConditionExpression are null",
-    "Scan": "FilterExpression is null",
-}
 FILTER: Final[dict[Operation, str]] = {"Query": "QueryFilter", "Scan": "ScanFilter"}
 
 
@@ -110,6 +105,8 @@ class RangeReading:
         body = self.body
         expressions = [name for name in EXPRESSIONS[self.operation] if name in body]
         legacy = [name for name in LEGACY[self.operation] if name in body]
+        if "KeyConditions" in legacy and "KeyConditionExpression" not in body:
+            legacy.remove("KeyConditions")  # AWS's Java mapper sends it beside the other two.
         if expressions and legacy:
             raise ValidationException(
                 "Can not use both expression and non-expression parameters in the same request: "
@@ -124,8 +121,7 @@ class RangeReading:
         takes_values = [name for name in expressions if name != "ProjectionExpression"]
         if "ExpressionAttributeValues" in body and not takes_values:
             raise ValidationException(
-                "ExpressionAttributeValues can only be specified when using expressions: "
-                + MISSING_EXPRESSIONS[self.operation]
+                "ExpressionAttributeValues can only be specified when using expressions"
             )
 
     def check_conditional_operator(self) -> None:

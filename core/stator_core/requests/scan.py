@@ -11,7 +11,7 @@ client pages through.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core import keys
@@ -23,14 +23,9 @@ from stator_core.item import Item, validate_item
 from stator_core.requests import selection, start_key
 from stator_core.requests.constraints import is_table_name, table_name_of
 from stator_core.requests.layers import plain_values
+from stator_core.requests.nested_keys import check_nested_keys
 from stator_core.requests.range_members import check_select_member, usual_options
-from stator_core.requests.range_read import (
-    KeyRange,
-    RangeRead,
-    after,
-    check_nested_keys,
-    find_index,
-)
+from stator_core.requests.range_read import KeyRange, RangeRead, after, find_index
 from stator_core.requests.range_reading import RangeReading
 from stator_core.requests.return_values import NONE
 from stator_core.requests.shapes import (
@@ -91,6 +86,7 @@ class Scan:
     return_consumed_capacity: str = NONE
     segment: int = 0
     total_segments: int = 1
+    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
 
     def bind(self, table: Table) -> RangeRead:
         """The read of this table. Raises ValidationException for what does not fit its schema."""
@@ -99,10 +95,10 @@ class Scan:
         ranges = keys.scan_bounds(table, index, self.segment, self.total_segments)
         if self.exclusive_start_key is not None:
             ranges = self._rest(table, index, ranges, self.exclusive_start_key)
-        check_nested_keys(table, index, self.filter, self.projection)
+        check_nested_keys(table, self.filter, self.projection)
         read = RangeRead(
             table=table,
-            table_name=self.table_name,
+            table_name=self.sent_name or self.table_name,
             index=index,
             ranges=ranges,
             reverse=False,
@@ -126,6 +122,7 @@ class Scan:
         rest = after(ranges, keys.position_after(table, index, start), reverse=False)
         if rest is None:
             raise ValidationException(
+                f"{start_key.INVALID_START}: "
                 "Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment. "
                 f"TotalSegments: {self.total_segments} Segment: {self.segment}"
             )
@@ -203,6 +200,7 @@ def _parse_in_order(body: dict[str, Any]) -> Scan:
     segment, total_segments = _segments(body)
     return Scan(
         table_name=table_name_of(body["TableName"]),
+        sent_name=body["TableName"],
         index_name=body.get("IndexName"),
         filter=condition,
         projection=projection,

@@ -43,7 +43,7 @@ class Oddities:
     string_boolean: bool = False  # a BOOL, NULL or Exists written as a string
     second_member: bool = False  # an AttributeValue with two members
     cut_integer: bool = False  # an Integer that was saturated or lost a fraction
-    deep_value: bool = False  # an AttributeValue too deep for the new layer: some old words
+    deep_value: bool = False  # an AttributeValue too deep for the new layer of the writes
 
     @property
     def old_layer(self) -> bool:

@@ -10,12 +10,11 @@ from __future__ import annotations
 from typing import Literal
 
 from stator_core.errors import ValidationException
-from stator_core.item import Family, Item, ValueRefused, type_of, validate_value
-from stator_core.key_rules import check_key_value
-from stator_core.table import Index, KeyAttribute, Table
+from stator_core.item import Family, Item, ValueRefused, validate_value
+from stator_core.key_rules import check_key_value, empty_index_key, index_key_mismatch
+from stator_core.table import Index, Table
 
 INVALID_START = "The provided starting key is invalid"
-INVALID = "One or more parameter values were invalid: "
 
 Operation = Literal["Query", "Scan"]
 
@@ -36,17 +35,22 @@ def check_schema(start_key: Item, table: Table, index: Index | None, operation: 
         attributes.update((key.name, key) for key in index.key_schema.attributes)
     if start_key.keys() != attributes.keys():
         raise ValidationException(INVALID_START)
+    # A Scan names an index, if the table has one, even for an attribute that is no key of it.
+    named = (index or table.indexes[0]) if operation == "Scan" and table.indexes else None
     for name, attribute in attributes.items():
-        found = type_of(start_key[name])
-        if found != attribute.type:
-            raise _wrong_type(attribute, found, table, index, operation)
+        if attribute.type not in start_key[name]:
+            if named is None:
+                raise ValidationException(INVALID_START)
+            raise index_key_mismatch(named, attribute, start_key[name])
     hash_names = {key.name for key in table.key_schema.hash + (index or table).key_schema.hash}
     for name, attribute in attributes.items():
         try:
             check_key_value(attribute, start_key[name], name in hash_names)
         except ValidationException as refused:
-            # No answer of DynamoDB is known for this (UNCONFIRMED).
-            raise ValidationException(f"{INVALID_START}: {refused.message}") from None
+            if start_key[name][attribute.type]:
+                # Too long: no answer of DynamoDB is known for this (UNCONFIRMED).
+                raise ValidationException(f"{INVALID_START}: {refused.message}") from None
+            raise (refused if named is None else empty_index_key(named, attribute)) from None
 
 
 def _refusal(refused: ValueRefused, operation: Operation, old_layer: bool) -> ValidationException:
@@ -56,16 +60,3 @@ def _refusal(refused: ValueRefused, operation: Operation, old_layer: bool) -> Va
     if no_value or (operation == "Scan" and refused.family is not Family.EMPTY_NAME):
         message = f"{INVALID_START}: {message}"
     return ValidationException(message)
-
-
-def _wrong_type(
-    attribute: KeyAttribute, found: str, table: Table, index: Index | None, operation: Operation
-) -> ValidationException:
-    """Query says only that the key is invalid; Scan names an index, if the table has one."""
-    if operation == "Query" or not table.indexes:
-        return ValidationException(INVALID_START)
-    named = index or table.indexes[0]
-    return ValidationException(
-        f"{INVALID}Type mismatch for Index Key {attribute.name} Expected: {attribute.type}"
-        f" Actual: {found} IndexName: {named.name}"
-    )

@@ -9,7 +9,7 @@ UpdateItem. The two lanes are those of `put_item.py`.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core import keys
@@ -102,9 +102,10 @@ class UpdateItem:
     return_consumed_capacity: str = NONE
     return_item_collection_metrics: str = NONE
     request_charge: int = 0
+    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
 
     def check(self, table: Table) -> None:
-        """Key and paths against the table, and the size that the request alone comes to.
+        """Keys and paths against the table, and the size that the request alone comes to.
 
         Raises ValidationException.
         """
@@ -112,10 +113,12 @@ class UpdateItem:
         update, condition = self.update, self.condition
         if update is not None:
             update.check_keys(table.key_names)
+            if table.indexes and not update.target_names.isdisjoint(table.index_key_names):
+                keys.check_given_index_keys(table, update.given())
             if update.nested_names:
-                check_nested_keys(table, update.nested_names)
+                check_nested_keys(table, update)
         if condition is not None and condition.nested_names:
-            check_nested_keys(table, condition.nested_names)
+            check_nested_keys(table, condition)
         if self.request_charge > ITEM_SIZE_BYTES_MAX:
             raise ValidationException(UPDATE_TOO_LARGE)
 
@@ -153,7 +156,7 @@ class UpdateItem:
             size = _size_after(before, before_size, after, update.target_names)
         if size > ITEM_SIZE_BYTES_MAX or (table.local_indexes and is_too_large(table, after, size)):
             raise ValidationException(UPDATE_TOO_LARGE)
-        if table.indexes:
+        if table.indexes and not update.target_names.isdisjoint(table.index_key_names):
             keys.check_updated_index_keys(table, before, after)
         if self.return_values == NONE:
             return Evaluated(after, size)
@@ -262,9 +265,9 @@ def _parse_in_order(body: dict[str, Any]) -> UpdateItem:
     body = reading.body
     reading.refuse_empty_names()
     reading.refuse_mixing()
+    check_conditional_operator(reading)
     substitutions = reading.substitutions()
     reading.values_of("Key")
-    check_conditional_operator(reading)
     update = _attribute_updates(reading)
     condition = expected_condition(reading)
     if body.get("ConditionExpression") == "":  # Found before an empty update.
@@ -282,6 +285,7 @@ def _parse_in_order(body: dict[str, Any]) -> UpdateItem:
         condition,
         *reading.options(),
         charge,
+        body["TableName"],
     )
 
 
