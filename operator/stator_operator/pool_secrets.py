@@ -123,6 +123,11 @@ def new_access_key() -> str:
     return f"{ACCESS_KEY_ID_PREFIX}{''.join(letters)} {secrets.token_urlsafe(_SECRET_BYTES)}\n"
 
 
+def _has_lines(text: bytes) -> bool:
+    """Whether there is more than blanks and comments."""
+    return any(line.strip()[:1] not in (b"", b"#") for line in text.splitlines())
+
+
 def _plan_access_keys(
     pool: Pool,
     found: dict[str, Object],
@@ -134,12 +139,12 @@ def _plan_access_keys(
     if present is None:
         text = f"# The first administrator's key of pool {pool.name}.\n{new_access_key()}"
         actions.append(Create(access_keys_secret(pool, text)))
-    elif ACCESS_KEYS_KEY not in (present.get("data") or {}):
+    elif not _has_lines(_data(present).get(ACCESS_KEYS_KEY, b"")):
         waiting.append(
             Waiting(
                 Reason.ACCESS_KEYS_MISSING,
-                f"Secret {name} has no `{ACCESS_KEYS_KEY}`, so gateways cannot start: put lines of"
-                " `access_key_id secret_access_key` there, or delete it to get a new key",
+                f"Secret {name} has no key in `{ACCESS_KEYS_KEY}`, so gateways cannot start: put"
+                " lines of `access_key_id secret_access_key` there, or delete it to get a new key",
             )
         )
 

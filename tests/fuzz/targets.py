@@ -29,7 +29,8 @@ from stator_core.item import validate_item
 from stator_core.item_format import Damaged, read
 from stator_core.limits import NESTING_LEVELS_MAX
 from stator_core.table import KeyAttribute, KeySchema
-from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused, parse_file
+from stator_node.gateway.access_key_forms import parse_file
+from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.grpc_convert import (
     JSON,
     OPERATIONS,

@@ -17,7 +17,7 @@ from typing import Any
 from blackbox import boto3_client, wait_for, wait_until_active
 from history_doors import Boto3Door, GrpcDoor
 from history_load import Load, judged_load
-from stator_node.gateway.access_keys import parse_file
+from stator_node.gateway.access_key_forms import parse_file
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl

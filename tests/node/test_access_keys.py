@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from stator_node.gateway.access_key_forms import ENVIRONMENT_VARIABLE
 from stator_node.gateway.access_keys import (
-    ENVIRONMENT_VARIABLE,
     AccessKey,
     AccessKeys,
     AccessKeysRefused,
@@ -74,6 +74,10 @@ def test_a_file_goes_before_the_environment_and_without_both_any_key_is_taken(pa
         ("AKIA1 one two\n", "line 1: not `access_key_id secret_access_key`"),
         ("AKIA1 one\nAKIA1 two\n", "line 2: AKIA1 is there twice"),
         ("a/b one\n", "line 1: an access key id has no slashes, commas or blanks"),
+        ("", "is empty"),
+        ("# nobody\n", "holds no access key"),
+        ("[]", "holds no access key"),
+        ("A\0 \0s\0", "not UTF-8"),
         ("[1]", "entry 1: not an object"),
         ("[", "not JSON"),
         ('{"AccessKeyId":"A"}', "entry 1: SecretAccessKey is not a string"),
@@ -147,3 +151,32 @@ def test_a_secret_never_shows_in_a_printed_key() -> None:
     key = AccessKey("AKIA1", "very secret", "very token")
 
     assert "very" not in repr(key)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
+def test_a_byte_order_mark_is_no_part_of_a_key(path, encoding):
+    path.write_bytes("\ufeffAKIA1 one\r\n".encode(encoding))
+
+    assert AccessKeys.from_file(path).find("AKIA1") == AccessKey("AKIA1", "one")
+
+
+@pytest.mark.parametrize("text", ['""', ","])
+def test_a_variable_that_is_set_and_holds_no_key_is_refused(text):
+    with pytest.raises(AccessKeysRefused, match="holds no access key"):
+        AccessKeys.load(None, {ENVIRONMENT_VARIABLE: text})
+
+
+def test_an_emptied_file_keeps_the_keys_and_a_comment_revokes_the_last(path, caplog):
+    path.write_text("AKIA1 one\n")
+    keys = AccessKeys.from_file(path)
+
+    change(path, "")
+    keys.reload()
+    assert keys.find("AKIA1") is not None
+    assert "access keys unchanged" in caplog.text
+
+    change(path, "# AKIA1 one\n")
+    keys.reload()
+    assert keys.find("AKIA1") is None
+    assert not keys.accepts_any
+    assert "every request is refused" in caplog.text

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from sample_pool import BODY, SETTINGS, a_pool
-from stator_node.gateway.access_keys import parse_file
+from stator_node.gateway.access_key_forms import parse_file
 from stator_operator.certificates import bundle_parts
 from stator_operator.pool_actions import Apply
 from stator_operator.pool_secrets import (
@@ -115,8 +115,13 @@ def test_keys_outlive_their_pool_and_certificates_do_not(kubernetes: Kubernetes)
     assert kubernetes.secrets[AUTHORITY]["metadata"]["ownerReferences"]
 
 
-def test_a_secret_without_keys_is_said_to_have_none(kubernetes: Kubernetes) -> None:
-    kubernetes.secrets[KEYS] = {"metadata": {"name": KEYS}, "data": {"keys": ""}}
+@pytest.mark.parametrize(
+    "data",
+    [{"keys": ""}, {"access-keys": ""}, {"access-keys": "IyBhCg=="}],
+    ids=["other", "empty", "comment"],
+)
+def test_a_secret_without_keys_is_said_to_have_none(kubernetes: Kubernetes, data) -> None:
+    kubernetes.secrets[KEYS] = {"metadata": {"name": KEYS}, "data": data}
 
     plan = kubernetes.reconcile(NOW + 60)
 
