@@ -7,6 +7,7 @@ as DynamoDB answers (captured 2013 to 2026).
 
 from __future__ import annotations
 
+import base64
 import datetime as dt
 import hashlib
 import hmac
@@ -241,10 +242,8 @@ def test_one_signature_is_enough(signed_url, signed_connection):
     path, headers = presigned(signed_url)
     headers["Authorization"] = signed(signed_url)["Authorization"]
 
-    assert ask(signed_connection, headers, path) == (
-        f"{INVALID}Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as "
-        "HTTP header."
-    )
+    answer = signed_connection.send("POST", path, b"{}", headers)
+    assert answer.text == b'{"__type":"com.amazon.coral.service#InvalidSignatureException"}'
 
 
 def test_every_missing_part_is_named(signed_url, signed_connection):
@@ -256,17 +255,19 @@ def test_every_missing_part_is_named(signed_url, signed_connection):
         f"{INCOMPLETE}Authorization header requires 'Credential' parameter. Authorization header "
         "requires 'Signature' parameter. Authorization header requires 'SignedHeaders' parameter. "
         "Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header. "
-        "Authorization=AWS4-HMAC-SHA256 x=y"
+        "(Hashed with SHA-256 and encoded with Base64) "
+        "Authorization=mQXVx1+N/4HG5cKNcdLEynI3JawDVw4fqc/ymeW9X8Q="
     )
 
 
 @pytest.mark.parametrize("part", ["Credential", "Signature", "SignedHeaders"])
 def test_each_missing_part_is_named(signed_url, signed_connection, part):
     headers = authorization(signed(signed_url), part + "=", "Other=")
+    hashed = base64.b64encode(hashlib.sha256(headers["Authorization"].encode()).digest()).decode()
 
     assert ask(signed_connection, headers) == (
         f"{INCOMPLETE}Authorization header requires '{part}' parameter. "
-        f"Authorization={headers['Authorization']}"
+        f"(Hashed with SHA-256 and encoded with Base64) Authorization={hashed}"
     )
 
 
@@ -358,7 +359,7 @@ def test_all_that_is_wrong_with_the_scope_is_said(signed_url, signed_connection)
     )
 
     assert ask(signed_connection, headers) == (
-        f"{INVALID}Credential should be scoped to a valid region, not 'MARS'. "
+        f"{INVALID}Credential should be scoped to a valid region. "
         "Credential should be scoped to correct service: 'dynamodb'. "
         "Credential should be scoped with a valid terminator: 'aws4_request', not 'aws5'. "
         "Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date from "
@@ -417,7 +418,7 @@ def test_a_signature_is_for_one_service_region_and_day(signed_url, signed_connec
 def test_a_temporary_key_needs_its_own_token(signed_url, signed_connection, token):
     credentials = Credentials(TEMPORARY.access_key, TEMPORARY.secret_key, token)
 
-    assert ask(signed_connection, signed(signed_url, credentials)) == UNKNOWN
+    assert ask(signed_connection, signed(signed_url, credentials)) == UNKNOWN.removesuffix(".")
 
 
 def test_a_temporary_key_ends(signed_url, signed_connection):

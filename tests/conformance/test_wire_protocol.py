@@ -229,7 +229,8 @@ def test_sixteen_megabytes_are_the_most(raw):
 
     answer = raw.answer()
 
-    assert answer.status == 413
+    assert (answer.status, answer.text) == (413, b"")
+    assert "content-type" not in answer.headers
     assert raw.ended()
 
 
@@ -308,7 +309,7 @@ def test_a_request_may_be_compressed(table):
 def test_a_compressed_request_must_be_whole_and_small_enough(connection):
     half = gzip.compress(b"{}" + b" " * 1_000)[:-9]
     answer = sent(connection, half, Content_Encoding="gzip")
-    assert answer.error == "SerializationException"
+    assert answer.status == 500
 
     bomb = gzip.compress(b"{}" + b" " * 16 * 1_048_576)
     assert sent(connection, bomb, Content_Encoding="gzip").status == 413

@@ -1,8 +1,7 @@
-"""Answers as bytes: headers, CRC, gzip in both directions."""
+"""Answers as bytes: headers, CRC."""
 
 from __future__ import annotations
 
-import gzip as stdlib_gzip
 import zlib
 
 import pytest
@@ -11,11 +10,7 @@ from stator_core.errors import ConditionalCheckFailedException, SerializationExc
 from stator_node.gateway.http_answer import (
     Answer,
     Answers,
-    InflatedTooLarge,
-    accepts_gzip,
     error_body,
-    gzip,
-    inflate,
 )
 
 
@@ -66,52 +61,3 @@ def test_an_error_has_its_type_its_text_and_its_members() -> None:
     assert error_body(SerializationException()) == (
         b'{"__type":"com.amazon.coral.service#SerializationException"}'
     )
-
-
-@pytest.mark.parametrize(
-    "header, accepted",
-    [
-        (b"gzip", True),
-        (b"identity", False),
-        (b"deflate, GZIP;q=0.5", True),
-        (b"gzip;q=0", False),
-        (b"gzip; q=0.000", False),
-        (b"x-gzip-like", False),
-        (b"*", False),
-        (b"", False),
-        (None, False),
-    ],
-)
-def test_gzip_is_used_only_where_it_is_asked_for(header: bytes | None, accepted: bool) -> None:
-    assert accepts_gzip(header) is accepted
-
-
-def test_gzip_is_readable_by_everybody_and_shorter() -> None:
-    body = b'{"Items":[' + b'{"a":{"S":"b"}},' * 1_000 + b"]}"
-
-    assert stdlib_gzip.decompress(gzip(body)) == body
-    assert len(gzip(body)) < len(body) // 10
-
-
-def test_inflating_returns_what_was_compressed_up_to_the_very_bound() -> None:
-    body = bytes(range(256)) * 40
-
-    assert inflate(gzip(body), len(body)) == body
-    with pytest.raises(InflatedTooLarge):
-        inflate(gzip(body), len(body) - 1)
-
-
-def test_a_bomb_is_stopped_at_the_bound() -> None:
-    bomb = stdlib_gzip.compress(bytes(50_000_000))
-
-    with pytest.raises(InflatedTooLarge):
-        inflate(bomb, 1_000)
-
-
-@pytest.mark.parametrize(
-    "broken",
-    [b"", b"{}", gzip(b"{}")[:-1], gzip(b"{}") + b"x", gzip(b"{}") * 2],
-)
-def test_what_is_not_one_whole_gzip_member_is_refused(broken: bytes) -> None:
-    with pytest.raises(ValueError):
-        inflate(broken, 1_000)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gzip
 import logging
 from typing import Any
 
@@ -12,7 +13,6 @@ from hypothesis import strategies as st
 
 from http_wire import NEVER, Held, RawClient, ScriptedExecutor, Served, request, run, serving, until
 from stator_core.errors import ConditionalCheckFailedException, ServiceUnavailable
-from stator_node.gateway.http_answer import gzip, inflate
 from stator_node.gateway.http_limits import GZIP_IN_THREAD_BYTES, PARSE_SLICE_BYTES, HttpLimits
 from stator_node.pending import Pending
 
@@ -264,7 +264,8 @@ def test_leave_to_send_is_given_at_once_and_a_large_body_is_refused_without_it()
             assert (await client.ask(b"{}")).status == 200
 
             large = request(body=b"", content_length="16777217", expect="100-continue")
-            assert (await client.ask(large)).error[:2] == (413, "RequestEntityTooLargeException")
+            reply = await client.ask(large)
+            assert (reply.status, reply.body) == (413, b"")
 
     run(scenario())
 
@@ -297,7 +298,7 @@ def test_a_client_that_sends_too_much_reads_why_and_only_then_is_cut_off() -> No
             await client.send(head, *[chunk] * 20)
 
             reply = await client.reply()
-            assert reply.error[:2] == (413, "RequestEntityTooLargeException")
+            assert (reply.status, reply.body) == (413, b"")
             assert reply.headers["connection"] == "close"
             assert await client.ended()
             served.after(6.0)
@@ -483,7 +484,7 @@ def test_waiting_requests_are_bounded_by_their_bytes_too() -> None:
     run(scenario())
 
 
-@pytest.mark.parametrize("body_bytes", [1_400, GZIP_IN_THREAD_BYTES - 1, GZIP_IN_THREAD_BYTES])
+@pytest.mark.parametrize("body_bytes", [4_096, GZIP_IN_THREAD_BYTES - 1, GZIP_IN_THREAD_BYTES])
 def test_large_answers_are_compressed_where_the_client_takes_it(body_bytes: int) -> None:
     """Small ones on the loop, large ones in a thread; the CRC is that of the bytes sent."""
 
@@ -495,7 +496,7 @@ def test_large_answers_are_compressed_where_the_client_takes_it(body_bytes: int)
             replies = [await client.ask(asked + request("PutItem")), await client.reply()]
 
             assert replies[0].headers["content-encoding"] == "gzip"
-            assert inflate(replies[0].body, body_bytes) == body
+            assert gzip.decompress(replies[0].body) == body
             assert replies[1].body == b"{}"
             plain = await client.ask(request("Scan"))
             assert plain.body == body
@@ -509,7 +510,7 @@ def test_a_compressed_request_is_read() -> None:
         executor = ScriptedExecutor()
         async with serving(executor) as served:
             client = await served.connect()
-            compressed = request(body=gzip(b'{"a":1}'), content_encoding="gzip")
+            compressed = request(body=gzip.compress(b'{"a":1}'), content_encoding="gzip")
 
             assert (await client.ask(compressed)).status == 200
             assert executor.calls[0][1] == {"a": 1}

@@ -128,12 +128,28 @@ def test_a_header_block_that_never_ends_is_refused_while_it_comes() -> None:
         b"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
         b"POST / HTTP/1.1\r\nno colon\r\n\r\n",
         b"POST / HTTP/1.1\r\na: b\0c\r\n\r\n",
-        request(connection="Upgrade", upgrade="h2c"),
+        b"GET / HTTP/1.1\r\nHost: a\r\nhost: a\r\n\r\n",
+        b"CONNECT host:80 HTTP/1.1\r\nConnection: upgrade\r\nUpgrade: h2c\r\n\r\n",
         b"CONNECT host:80 HTTP/1.1\r\n\r\n",
     ],
 )
 def test_what_is_not_plain_http_1_is_a_bad_request(wire: bytes) -> None:
     assert refusal(wire) == 400
+
+
+@pytest.mark.parametrize("slice_bytes", [1, 7, PARSE_SLICE_BYTES])
+@pytest.mark.parametrize("connection", [b"Upgrade, HTTP2-Settings", b"keep-alive"])
+@pytest.mark.parametrize(
+    "wire",
+    [request(body=request()), chunked(b"{", b"}"), b"GET /?a HTTP/1.1\r\n\r\n"],
+    ids=["a body that looks like a request", "chunks", "no body"],
+)
+def test_an_offer_of_another_protocol_changes_nothing(wire, connection, slice_bytes):
+    offering = wire.replace(b"\r\n", b"\r\nUpgrade: h2c\r\nConnection: %b\r\n" % connection, 1)
+    (plain,) = feed(wire).requests
+    offered = (*plain[:2], {**plain[2], b"upgrade": b"h2c", b"connection": connection}, *plain[3:])
+
+    assert feed(offering * 2 + wire, slice_bytes=slice_bytes).requests == [offered, offered, plain]
 
 
 def test_leave_to_send_is_asked_for_before_the_body() -> None:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import gzip
 from collections.abc import Callable
 
 import pytest
 
 from stator_core.errors import DynamoDBError, MissingAuthenticationTokenException
 from stator_node.doors import Caller
-from stator_node.gateway.http_answer import Answer, gzip
+from stator_node.gateway.http_answer import Answer
 from stator_node.gateway.http_limits import VERIFY_FIRST_BODY_BYTES, HttpLimits
 from stator_node.gateway.http_request import NotAnOperation, RequestReader
 
@@ -157,15 +158,17 @@ def test_the_last_of_two_equal_json_keys_counts() -> None:
 def test_a_compressed_body_is_inflated() -> None:
     headers = {**PUT, b"content-encoding": b"GZIP"}
 
-    assert reader().read(b"POST", b"/", headers, gzip(b'{"a":1}'))[1] == {"a": 1}
+    assert reader().read(b"POST", b"/", headers, gzip.compress(b'{"a":1}'))[1] == {"a": 1}
 
 
-def test_a_bomb_is_too_large_and_a_broken_stream_is_no_json() -> None:
+def test_a_bomb_is_too_large_and_a_broken_stream_is_no_operation() -> None:
     headers = {**PUT, b"content-encoding": b"gzip"}
 
-    bomb = gzip(bytes(LIMITS.body_bytes_max + 1))
+    bomb = gzip.compress(bytes(LIMITS.body_bytes_max + 1))
     assert refusal(headers, bomb)[0] == "RequestEntityTooLargeException"
-    assert refusal(headers, b"{}") == ("SerializationException", None)
+    with pytest.raises(NotAnOperation) as refused:
+        reader().read(b"POST", b"/", headers, b"{}")
+    assert refused.value.answer.status == 500
 
 
 @pytest.mark.parametrize(
@@ -205,7 +208,6 @@ def test_a_browsers_question_is_answered_with_what_it_asked_for() -> None:
     assert refused.value.answer.status == 200
     assert refused.value.answer.body == b""
     assert refused.value.answer.headers == (
-        b"Access-Control-Allow-Origin: *\r\n"
         b"Access-Control-Max-Age: 172800\r\n"
         b"Access-Control-Allow-Headers: a, b\r\n"
         b"Access-Control-Allow-Methods: POST\r\n"
@@ -232,7 +234,10 @@ def test_a_body_of_too_many_values_is_refused_before_anything_is_built_of_it() -
 def test_a_compressed_body_of_too_many_values_is_refused_too() -> None:
     headers = {**PUT, b"content-encoding": b"gzip"}
 
-    assert refusal(headers, gzip(list_of_values(213_000)))[0] == "RequestEntityTooLargeException"
+    assert (
+        refusal(headers, gzip.compress(list_of_values(213_000)))[0]
+        == "RequestEntityTooLargeException"
+    )
 
 
 def test_a_body_of_an_operation_without_items_may_have_fewer_values() -> None:

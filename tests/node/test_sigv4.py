@@ -25,6 +25,7 @@ from stator_node.memory import ManualClock
 
 CALLER = Caller(ACCESS_KEY, "111122223333", REGION)
 UNKNOWN = "The security token included in the request is invalid."
+WRONG_TOKEN = UNKNOWN.removesuffix(".")
 MISMATCH = (
     "The request signature we calculated does not match the signature you provided. Check your AWS "
     "Secret Access Key and signing method. Consult the service documentation for details."
@@ -214,7 +215,7 @@ def test_every_wrong_element_of_the_scope_is_named_in_order() -> None:
     assert refusal(verifier(), request) == (
         "InvalidSignatureException",
         (
-            "Credential should be scoped to a valid region, not 'EU'. "
+            "Credential should be scoped to a valid region. "
             "Credential should be scoped to correct service: 'dynamodb'. "
             "Credential should be scoped with a valid terminator: 'aws4_request', not 'aws4'. "
             "Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date from "
@@ -228,7 +229,7 @@ def test_a_door_of_one_region_takes_no_other() -> None:
 
     assert verifier().verify(*request).region == "us-east-1"
     assert refusal(verifier(region=REGION), request)[1] == (
-        "Credential should be scoped to a valid region, not 'us-east-1'. "
+        "Credential should be scoped to a valid region. "
     )
 
 
@@ -264,9 +265,9 @@ def test_a_token_must_be_the_keys_own_and_only_temporary_keys_have_one() -> None
 
     for _ in range(2):
         assert door.verify(*own) == CALLER
-        assert refusal(door, other) == ("UnrecognizedClientException", UNKNOWN)
-        assert refusal(door, none) == ("UnrecognizedClientException", UNKNOWN)
-    assert refusal(verifier(), own) == ("UnrecognizedClientException", UNKNOWN)
+        assert refusal(door, other) == ("UnrecognizedClientException", WRONG_TOKEN)
+        assert refusal(door, none) == ("UnrecognizedClientException", WRONG_TOKEN)
+    assert refusal(verifier(), own) == ("UnrecognizedClientException", WRONG_TOKEN)
 
 
 def test_a_temporary_key_ends_when_it_says_so_also_on_the_quick_lane() -> None:

@@ -59,7 +59,7 @@ def test_without_a_signature_the_token_is_missing(headers: dict[bytes, bytes]) -
 def test_two_signatures_are_one_too_many() -> None:
     assert refusal({b"authorization": WHOLE, **DATE}, QUERY) == (
         "InvalidSignatureException",
-        "Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as HTTP header.",
+        None,
     )
 
 
@@ -71,7 +71,8 @@ def test_every_missing_part_of_the_header_is_named_in_order() -> None:
             "Authorization header requires 'Signature' parameter. "
             "Authorization header requires 'SignedHeaders' parameter. "
             "Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header. "
-            "Authorization=AWS4-"
+            "(Hashed with SHA-256 and encoded with Base64) "
+            "Authorization=JYgSZISbb+IceCTPYFPItoz618G3XCO+tvXHRyzn7Bo="
         ),
     )
 
@@ -80,7 +81,9 @@ def test_an_empty_part_is_a_missing_part() -> None:
     header = b"AWS4-HMAC-SHA256 Credential=a, SignedHeaders=b, Signature="
 
     assert refusal({b"authorization": header, **DATE})[1] == (
-        "Authorization header requires 'Signature' parameter. Authorization=" + header.decode()
+        "Authorization header requires 'Signature' parameter. "
+        "(Hashed with SHA-256 and encoded with Base64) "
+        "Authorization=MMKdD/D9T5mgfde9Ws2WmVfPnI1YnkzE6/GumfSd338="
     )
 
 

@@ -16,18 +16,16 @@ from http import HTTPStatus
 import orjson
 
 from stator_core.errors import DynamoDBError
-from stator_node.gateway.http_limits import GZIP_LEVEL
 
 JSON_TYPE = b"application/x-amz-json-1.0"
+PLAIN_JSON_TYPE = b"application/json"
 TEXT_TYPE = b"text/plain"
 CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
-GZIP_HEADER = b"Content-Encoding: gzip\r\n"
 # Browsers hide all other headers of an answer from scripts.
 CORS_HEADERS = (
     b"Access-Control-Allow-Origin: *\r\n"
     b"Access-Control-Expose-Headers: x-amzn-RequestId,x-amz-crc32,Content-Length,Date\r\n"
 )
-_GZIP_WINDOW_BITS = 31  # zlib: 15 bits of window, 16 for the gzip wrapper
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,20 +46,22 @@ class Answers:
     def __init__(self, request_id: Callable[[], bytes]) -> None:
         self._request_id = request_id
         self._date = b""
-        self._usual = b""
+        self._usual: dict[bytes | None, bytes] = {}  # by content type
 
     def set_date(self, now: float) -> None:
         """Date every following answer `now`, in seconds since the epoch."""
         self._date = email.utils.formatdate(now, usegmt=True).encode()
-        self._usual = (
-            b"HTTP/1.1 200 OK\r\nServer: Server\r\nDate: %b\r\nContent-Type: %b\r\n"
-            b"Content-Length: %%d\r\nConnection: keep-alive\r\nx-amzn-RequestId: %%b\r\n"
-            b"x-amz-crc32: %%d\r\n\r\n%%b" % (self._date, JSON_TYPE)
-        )
+        for content_type in (JSON_TYPE, PLAIN_JSON_TYPE):
+            self._usual[content_type] = (
+                b"HTTP/1.1 200 OK\r\nServer: Server\r\nDate: %b\r\nContent-Type: %b\r\n"
+                b"Content-Length: %%d\r\nConnection: keep-alive\r\nx-amzn-RequestId: %%b\r\n"
+                b"x-amz-crc32: %%d\r\n\r\n%%b" % (self._date, content_type)
+            )
 
-    def usual(self, body: bytes) -> bytes:
-        """A result on a connection that stays open."""
-        return self._usual % (len(body), self._request_id(), zlib.crc32(body), body)
+    def usual(self, body: bytes, asked_in: bytes | None = JSON_TYPE) -> bytes:
+        """A result on a connection that stays open, for a request of this content type."""
+        form = self._usual.get(asked_in) or self._usual[json_type(asked_in)]
+        return form % (len(body), self._request_id(), zlib.crc32(body), body)
 
     def write(self, answer: Answer, request_id: bytes | None = None) -> bytes:
         """Any other answer."""
@@ -93,39 +93,7 @@ def error_body(error: DynamoDBError) -> bytes:
     return orjson.dumps(error.body())
 
 
-def accepts_gzip(accept_encoding: bytes | None) -> bool:
-    """Whether an Accept-Encoding header asks for gzip (RFC 9110, 12.5.3); `*` does not."""
-    if accept_encoding is None or accept_encoding == b"identity":
-        return False
-    for coding in accept_encoding.lower().split(b","):
-        name, _, weight = coding.partition(b";")
-        if name.strip() == b"gzip":
-            quality = weight.partition(b"=")[2].strip()
-            return quality.strip(b"0.") != b"" or not quality
-    return False
-
-
-def gzip(body: bytes) -> bytes:
-    """`body` compressed, as Content-Encoding gzip has it."""
-    return zlib.compress(body, GZIP_LEVEL, _GZIP_WINDOW_BITS)
-
-
-class InflatedTooLarge(Exception):
-    """The compressed body holds more than the bound."""
-
-
-def inflate(body: bytes | bytearray, bytes_max: int) -> bytes:
-    """A gzip body decompressed, never more than `bytes_max`.
-
-    Raises InflatedTooLarge, or ValueError for what is not one whole gzip member.
-    """
-    decompressor = zlib.decompressobj(_GZIP_WINDOW_BITS)
-    try:
-        inflated = decompressor.decompress(body, bytes_max + 1)
-    except zlib.error as error:
-        raise ValueError(str(error)) from None
-    if len(inflated) > bytes_max:
-        raise InflatedTooLarge
-    if not decompressor.eof or decompressor.unused_data:
-        raise ValueError("not one whole gzip member")
-    return inflated
+def json_type(asked_in: bytes | None) -> bytes:
+    """The content type of a JSON answer: that of its request."""
+    is_plain = asked_in is not None and asked_in.lower().startswith(PLAIN_JSON_TYPE)
+    return PLAIN_JSON_TYPE if is_plain else JSON_TYPE

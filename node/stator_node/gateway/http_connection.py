@@ -20,12 +20,12 @@ from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavai
 from stator_node.gateway.http_answer import (
     CONTINUE,
     CORS_HEADERS,
-    GZIP_HEADER,
+    JSON_TYPE,
     Answer,
-    accepts_gzip,
     error_body,
-    gzip,
+    json_type,
 )
+from stator_node.gateway.http_codings import accepted_coding, compress
 from stator_node.gateway.http_limits import (
     GZIP_ANSWER_BYTES_MIN,
     GZIP_IN_THREAD_BYTES,
@@ -33,7 +33,7 @@ from stator_node.gateway.http_limits import (
     QUEUED_REQUEST_BYTES,
 )
 from stator_node.gateway.http_parser import Phase, Refused, RequestParser
-from stator_node.gateway.http_request import Body, NotAnOperation
+from stator_node.gateway.http_request import STREAMS_TARGET_PREFIX, Body, NotAnOperation
 from stator_node.gateway.sigv4_claim import Headers
 from stator_node.pending import Pending
 
@@ -245,13 +245,11 @@ class HttpConnection(asyncio.Protocol):
             transport is None
             or self._closing
             or b"origin" in headers
-            or (
-                len(body) >= GZIP_ANSWER_BYTES_MIN and accepts_gzip(headers.get(b"accept-encoding"))
-            )
+            or (len(body) >= GZIP_ANSWER_BYTES_MIN and _coding_of_answer(headers))
         ):
             self._answer(Answer(200, body))
             return
-        transport.write(self._door.answers.usual(body))
+        transport.write(self._door.answers.usual(body, headers.get(b"content-type")))
         self._since = self._door.tick
 
     def _fail(self, error: BaseException, operation: str) -> None:
@@ -264,23 +262,31 @@ class HttpConnection(asyncio.Protocol):
         request_id = self._door.answers.new_request_id()
         log.error("request %s, %s, failed", request_id.decode(), operation, exc_info=error)
         internal = InternalServerError("Internal server error")
-        self._write(Answer(internal.http_status, error_body(internal)), request_id)
+        self._write(self._as_asked(Answer(internal.http_status, error_body(internal))), request_id)
 
-    def _answer(self, answer: Answer) -> None:
+    def _as_asked(self, answer: Answer) -> Answer:
+        """With the headers that follow from those of the request."""
         headers = self._headers
         if b"origin" in headers:
             answer = replace(answer, headers=answer.headers + CORS_HEADERS)
-        if len(answer.body) < GZIP_ANSWER_BYTES_MIN or not accepts_gzip(
-            headers.get(b"accept-encoding")
-        ):
+        asked_in = headers.get(b"content-type")
+        if answer.content_type == JSON_TYPE and asked_in != JSON_TYPE:
+            answer = replace(answer, content_type=json_type(asked_in))
+        return answer
+
+    def _answer(self, answer: Answer) -> None:
+        answer = self._as_asked(answer)
+        body = answer.body
+        coding = _coding_of_answer(self._headers) if len(body) >= GZIP_ANSWER_BYTES_MIN else None
+        if coding is None:
             self._write(answer)
             return
-        answer = replace(answer, headers=answer.headers + GZIP_HEADER)
-        if len(answer.body) < GZIP_IN_THREAD_BYTES:
-            self._write(replace(answer, body=gzip(answer.body)))
+        answer = replace(answer, headers=answer.headers + b"Content-Encoding: %b\r\n" % coding)
+        if len(body) < GZIP_IN_THREAD_BYTES:
+            self._write(replace(answer, body=compress(body, coding)))
             return
         self._busy = True
-        compressing = asyncio.get_running_loop().run_in_executor(None, gzip, answer.body)
+        compressing = asyncio.get_running_loop().run_in_executor(None, compress, body, coding)
         compressing.add_done_callback(partial(self._compressed, answer))
 
     def _compressed(self, answer: Answer, compressing: asyncio.Future[bytes]) -> None:
@@ -405,3 +411,11 @@ class HttpConnection(asyncio.Protocol):
                 self._refuse(TOO_SLOW)
         elif waited > limits.idle_seconds_max:
             self.stop()
+
+
+def _coding_of_answer(headers: Headers) -> bytes | None:
+    """How a large answer to this request is compressed, if at all."""
+    coding = accepted_coding(headers.get(b"accept-encoding"))
+    if coding and headers.get(b"x-amz-target", b"").startswith(STREAMS_TARGET_PREFIX.encode()):
+        return None  # The Java SDK's check of the CRC-32 fails on compressed answers of streams.
+    return coding

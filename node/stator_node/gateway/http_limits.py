@@ -20,12 +20,14 @@ PARSE_SLICE_BYTES: Final = 16 * 1024
 # What a waiting request costs beside its body: its headers and the objects that hold them.
 QUEUED_REQUEST_BYTES: Final = 2_048
 
-# Answers below this size gain nothing from gzip: they fit into one packet either way.
-GZIP_ANSWER_BYTES_MIN: Final = 1_400
+# DynamoDB compresses no smaller answer. This and the next two hold for deflate as well.
+GZIP_ANSWER_BYTES_MIN: Final = 4_096
 # From this size on gzip runs in a thread (zlib lets go of the GIL); below, it costs a millisecond.
 GZIP_IN_THREAD_BYTES: Final = 64 * 1024
 # The fastest level: the answer waits for it.
 GZIP_LEVEL: Final = 1
+# Of one request. Each costs a decompressor, and 16 MB have room for 800,000 empty ones.
+GZIP_MEMBERS_MAX: Final = 4_096
 
 # A body over this size, or a compressed one, is parsed only after its signature was verified, so
 # that a stranger cannot make the door build large objects. DynamoDB parses first; the order shows

@@ -3,7 +3,8 @@
 Fed by `http_connection.py`, which is called back through `RequestSink` for every complete request.
 What is not HTTP, or too large, ends in `Refused` with the answer that says so; after that nothing
 more may be fed. Invariants: what is held for one request stays under about twice `body_bytes_max`;
-a trailer never becomes a header; repeated headers are joined, none is lost.
+a trailer never becomes a header; repeated headers are joined, none is lost; an offer of another
+protocol changes nothing.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from typing import Protocol
 
 import httptools
 
-from stator_core.errors import RequestEntityTooLargeException, SerializationException
+from stator_core.errors import SerializationException
 from stator_node.gateway.http_answer import Answer, error_body
 from stator_node.gateway.http_limits import HttpLimits
 from stator_node.gateway.sigv4_claim import Headers
@@ -22,7 +23,9 @@ from stator_node.gateway.sigv4_claim import Headers
 Body = bytes | bytearray
 
 BAD_REQUEST = Answer(400, error_body(SerializationException()))
-TOO_LARGE = Answer(413, error_body(RequestEntityTooLargeException()))
+TOO_LARGE = Answer(413, content_type=b"")
+# What says where a request ends, and whether another follows.
+_FRAMING = (b"connection", b"content-length", b"transfer-encoding")
 
 log = logging.getLogger(__name__)
 
@@ -65,6 +68,7 @@ class RequestParser:
         "_headers",
         "_limits",
         "_next_headers",
+        "_offering",
         "_parser",
         "_safe_digits",
         "_sink",
@@ -84,16 +88,20 @@ class RequestParser:
         self._next_headers: Headers = {}  # being received: headers, or the trailer after a body
         self._headers: Headers = {}  # complete
         self._body: Body = b""
+        self._offering = False  # the request offers another protocol: see `_decline`
         self._parser = httptools.HttpRequestParser(self)
 
     def feed(self, data: bytes | memoryview) -> None:
         """Parse one slice of at most PARSE_SLICE_BYTES. Raises Refused."""
-        try:
-            self._parser.feed_data(data)
-        except httptools.HttpParserUpgrade:
-            raise Refused(BAD_REQUEST) from None
-        except httptools.HttpParserError as error:
-            raise _refusal(error) from None
+        rest = data
+        while True:
+            try:
+                self._parser.feed_data(rest)
+                break
+            except httptools.HttpParserUpgrade as stopped:
+                rest = self._decline() + rest[stopped.args[0] :]
+            except httptools.HttpParserError as error:
+                raise _refusal(error) from None
         if self.phase is not _NOTHING:
             self.received_bytes += len(data)
             self._check_unfinished()
@@ -101,6 +109,23 @@ class RequestParser:
     def close(self) -> None:
         """Let go of llhttp, which refers back here. Nothing may be fed after that."""
         del self._parser
+
+    def _decline(self) -> bytes:
+        """Go on in HTTP/1 behind the head of a request that offers another protocol.
+
+        llhttp ends such a request there. So a new llhttp reads its body, led to it by the head
+        that is returned, which has the framing of the real one and no offer. Raises Refused.
+        """
+        if not self._offering:
+            raise Refused(BAD_REQUEST)  # CONNECT
+        parser, headers = self._parser, self._headers
+        lines = [
+            b"%b %b HTTP/%b" % (parser.get_method(), self._url, parser.get_http_version().encode())
+        ]
+        lines += [b"%b: %b" % (name, headers[name]) for name in _FRAMING if name in headers]
+        self._url = b""
+        self._parser = httptools.HttpRequestParser(self)
+        return b"\r\n".join(lines) + b"\r\n\r\n"
 
     def _check_unfinished(self) -> None:
         limits = self._limits
@@ -122,19 +147,23 @@ class RequestParser:
         name = name.lower()
         headers = self._next_headers
         if name in headers:
+            if name == b"host":
+                raise Refused(BAD_REQUEST)  # RFC 9112, 3.2
             value = headers[name].rstrip() + b"," + value.strip()
         headers[name] = value
 
     def on_headers_complete(self) -> None:
         self.phase = _BODY
-        headers = self._headers = self._next_headers
-        self._next_headers = {}
+        headers, self._next_headers = self._next_headers, {}
+        if self._offering:
+            self._offering = False  # This head is `_decline`'s; the real one counts.
+            return
+        self._headers = headers
         # A header block that came in one slice cannot be too large.
         if self.received_bytes and self._header_bytes() > self._limits.header_bytes_max:
             raise Refused(BAD_REQUEST)
         if b"upgrade" in headers:
-            # llhttp would not read the body of a request that asks for another protocol.
-            raise Refused(BAD_REQUEST)
+            self._offering = self._parser.should_upgrade()
         length = headers.get(b"content-length")
         if length is not None and len(length) > self._safe_digits and self._is_too_long(length):
             raise Refused(TOO_LARGE)
@@ -155,6 +184,8 @@ class RequestParser:
             raise Refused(TOO_LARGE)
 
     def on_message_complete(self) -> None:
+        if self._offering:
+            return
         url, headers, body = self._url, self._headers, self._body
         self._url = self._body = b""
         self.phase = _NOTHING

@@ -2,7 +2,7 @@
 
 Called by `http_connection.py` for each complete request; what it returns goes to the `Executor`.
 The order is DynamoDB's: body size, content type, JSON, target, signature, empty body. Raises
-`DynamoDBError`, or `NotAnOperation` with an answer that is no JSON.
+`DynamoDBError`, or `NotAnOperation` with the answer to what is no request of the JSON protocol.
 """
 
 from __future__ import annotations
@@ -14,13 +14,21 @@ from typing import Any
 import orjson
 
 from stator_core.errors import (
+    InternalServerError,
     RequestEntityTooLargeException,
     SerializationException,
     UnknownOperationException,
 )
 from stator_node.doors import Caller
 from stator_node.gateway import json_tokens
-from stator_node.gateway.http_answer import TEXT_TYPE, Answer, InflatedTooLarge, inflate
+from stator_node.gateway.http_answer import (
+    JSON_TYPE,
+    PLAIN_JSON_TYPE,
+    TEXT_TYPE,
+    Answer,
+    error_body,
+)
+from stator_node.gateway.http_codings import InflatedTooLarge, inflate
 from stator_node.gateway.http_limits import VERIFY_FIRST_BODY_BYTES, HttpLimits
 from stator_node.gateway.sigv4_claim import Headers, split_target
 
@@ -28,7 +36,7 @@ Body = bytes | bytearray
 Verify = Callable[[bytes, bytes, Headers, Body], Caller]  # method, url, headers, body
 SideDoor = Callable[[bytes, Body], Answer]  # method, body
 
-CONTENT_TYPES = frozenset({b"application/x-amz-json-1.0", b"application/json"})
+CONTENT_TYPES = frozenset({JSON_TYPE, PLAIN_JSON_TYPE})
 TARGET_PREFIX = "DynamoDB_20120810."
 STREAMS_TARGET_PREFIX = "DynamoDBStreams_20120810."
 # The one operation that answers by which name the client found this server.
@@ -105,14 +113,16 @@ class RequestReader:
         return operation, document, caller
 
     def _decoded(self, body: Body, encoding: bytes | None) -> Body:
-        if encoding is None or encoding.strip().lower() != b"gzip":
+        if encoding is None:
             return body
         try:
-            return inflate(body, self._limits.body_bytes_max)
+            return inflate(body, encoding, self._limits.body_bytes_max)
         except InflatedTooLarge:
             raise RequestEntityTooLargeException from None
-        except ValueError:
-            raise SerializationException from None
+        except ValueError as cause:
+            # DynamoDB answers 500, though the fault is the client's.
+            error = InternalServerError(f"The body's Content-Encoding cannot be read: {cause}")
+            raise NotAnOperation(Answer(error.http_status, error_body(error))) from None
 
     def _check_tokens(self, headers: Headers, body: Body) -> None:
         """Refuse a body of too many values: building them all would stall everybody else."""
@@ -141,8 +151,13 @@ def _check_content_type(content_type: bytes) -> None:
 
 
 def preflight(headers: Headers) -> Answer:
-    """The answer to a browser's question whether it may call: yes, with what it asked for."""
-    lines = [b"Access-Control-Allow-Origin: *\r\n", _PREFLIGHT_MAX_AGE]
+    """The answer to a browser's question whether it may call: yes, with what it asked for.
+
+    The origin is allowed where it is for every answer: in `http_connection.py`.
+    """
+    if b"origin" not in headers:
+        return Answer(200, content_type=TEXT_TYPE)
+    lines = [_PREFLIGHT_MAX_AGE]
     for asked, allowed in (
         (b"access-control-request-headers", b"Access-Control-Allow-Headers"),
         (b"access-control-request-method", b"Access-Control-Allow-Methods"),

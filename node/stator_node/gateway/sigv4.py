@@ -54,6 +54,7 @@ AUTHORIZATION_BYTES_MAX: Final = 1_024  # of a header that is prepared for; usua
 _SIGNATURE_CHARACTERS: Final = 64
 _BLOCK_BYTES: Final = 64
 _REGION: Final = re.compile(rb"[a-z0-9-]{1,64}")
+_INVALID_TOKEN: Final = "The security token included in the request is invalid"
 _MISMATCH: Final = (
     "The request signature we calculated does not match the signature you provided. Check your AWS "
     "Secret Access Key and signing method. Consult the service documentation for details."
@@ -222,7 +223,7 @@ class SignatureVerifier:
         self._check_scope(credential, date)
         access_key = self._access_keys.find(credential.access_key)
         if access_key is None:
-            raise _unknown_token()
+            raise UnrecognizedClientException(f"{_INVALID_TOKEN}.")
         key = self._signing_key(access_key, credential)
         canonical = canonical_request(method, path, pairs, headers, claim.signed_headers, body)
         to_sign = b"\n".join(
@@ -238,8 +239,7 @@ class SignatureVerifier:
     def _check_scope(self, credential: Credential, date: bytes) -> None:
         message = ""
         if not _is_region(credential.region) or self._region not in (None, credential.region):
-            region = text(credential.region)
-            message += f"Credential should be scoped to a valid region, not '{region}'. "
+            message += "Credential should be scoped to a valid region. "
         if credential.service != SERVICE:
             message += f"Credential should be scoped to correct service: '{text(SERVICE)}'. "
         if credential.terminator != TERMINATOR:
@@ -347,13 +347,9 @@ def _check_time(claim: Claim, date: bytes, seconds: float, now: float) -> None:
 def _check_token(access_key: AccessKey, claim: Claim, now: float) -> None:
     expected = access_key.session_token
     if not _same_token(claim.security_token, expected.encode() if expected else None):
-        raise _unknown_token()
+        raise UnrecognizedClientException(_INVALID_TOKEN)
     if access_key.expiration is not None and now >= access_key.expiration:
         raise ExpiredTokenException("The security token included in the request is expired")
-
-
-def _unknown_token() -> UnrecognizedClientException:
-    return UnrecognizedClientException("The security token included in the request is invalid.")
 
 
 def _same_token(given: bytes | None, expected: bytes | None) -> bool:

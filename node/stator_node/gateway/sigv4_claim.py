@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import email.utils
 import re
+from base64 import b64encode
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from hashlib import sha256
 from urllib.parse import quote, unquote_to_bytes
 
 from stator_core.errors import (
@@ -96,10 +98,7 @@ def read_claim(headers: Headers, pairs: QueryPairs) -> Claim:
         query.setdefault(name, value)
     in_query = b"X-Amz-Algorithm" in query
     if authorization and in_query:
-        raise InvalidSignatureException(
-            "Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as HTTP "
-            "header."
-        )
+        raise InvalidSignatureException
     if in_query:
         return _query_claim(query)
     if not authorization or not authorization.strip().startswith(b"AWS4-"):
@@ -123,7 +122,10 @@ def _header_claim(authorization: bytes, headers: Headers) -> Claim:
             "Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header. "
         )
     if message or not date:
-        raise IncompleteSignatureException(f"{message}Authorization={text(authorization)}")
+        hashed = text(b64encode(sha256(authorization.strip()).digest()))
+        raise IncompleteSignatureException(
+            f"{message}(Hashed with SHA-256 and encoded with Base64) Authorization={hashed}"
+        )
     return Claim(
         algorithm=algorithm,
         credential=parameters[b"Credential"],
