@@ -6,6 +6,7 @@ import logging
 import sys
 
 from stator_node import cli
+from stator_node.printing import escape_what_cannot_be_printed
 
 
 def main() -> None:
@@ -13,6 +14,7 @@ def main() -> None:
     logging.basicConfig(
         level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s"
     )
+    escape_what_cannot_be_printed()
     settings = cli.parse(sys.argv[1:])
     # Imported late: `stator verify` needs no server, and a server no verifier.
     if isinstance(settings, cli.VerifySettings):

@@ -25,6 +25,7 @@ from stator_node.clock import SystemClock
 from stator_node.cluster_file import ClusterFile, ClusterFileRefused
 from stator_node.operation_codes import OperationCode
 from stator_node.pending import wait
+from stator_node.printing import host_and_port
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.links import Address, Answer, Links
 from stator_node.transport.tls_files import TlsRefused, for_connecting
@@ -77,7 +78,7 @@ async def _ask(content: ClusterFile, settings: ClusterSettings) -> Any:
     place = content.supervisor
     links.connect(place.name, Address(place.host, place.port))
     try:
-        await _connected(links, place.name, f"{place.host}:{place.port}")
+        await _connected(links, place.name, host_and_port(place.host, place.port))
         members = {
             "node": settings.node,
             "subject": settings.subject,

@@ -19,6 +19,7 @@ from stator_node.gateway.grpc import GrpcDoor
 from stator_node.gateway.http import HttpDoor
 from stator_node.gateway.http_request import SideDoor
 from stator_node.gateway.sigv4 import SignatureVerifier
+from stator_node.printing import announce, host_and_port
 from stator_node.process import CannotStart
 
 DRAIN_SECONDS = 10.0
@@ -89,12 +90,12 @@ class FrontDoors:
         """Print the line that people read and scripts wait for. `where` the data is, in words."""
         host, port = self.settings.host, self.http.port
         scheme = "http" if self.settings.https is None else "https"
+        url = f"{scheme}://{host_and_port(host, port)}"
         keys = "any access key is taken" if self.accepts_any else "signatures are verified"
-        print(
-            f"Stator is ready: {scheme}://{host}:{port} (gRPC {host}:{self.grpc_port}), "
+        announce(
+            f"Stator is ready: {url} (gRPC {host_and_port(host, self.grpc_port)}), "
             f"{where}, {keys}.\n"
-            f"Try: aws dynamodb list-tables --endpoint-url {scheme}://{host}:{port}",
-            flush=True,
+            f"Try: aws dynamodb list-tables --endpoint-url {url}"
         )
 
     async def close(self) -> None:
@@ -114,6 +115,6 @@ def _certificate(files: DoorFiles | None) -> DoorCertificate | None:
 
 def _cannot_listen(host: str, port: int, option: str, error: Exception) -> CannotStart:
     return CannotStart(
-        f"cannot listen on {host}:{port}: {error}. "
+        f"cannot listen on {host_and_port(host, port)}: {error}. "
         f"Another server may be using the port; choose one with {option}"
     )

@@ -26,6 +26,7 @@ from stator_node.fence import Fence
 from stator_node.health import Health
 from stator_node.movable_clock import MovableClock
 from stator_node.node import Node, build
+from stator_node.printing import announce, host_and_port
 from stator_node.process import CannotStart
 from stator_node.storage import node_identity
 from stator_node.storage.folder import DataFolder, FolderRefused
@@ -96,7 +97,8 @@ async def _serve_folder(
     except StorageFailed as error:
         raise CannotStart(f"the disk refuses: {error}") from error
     except OSError as error:
-        raise CannotStart(f"cannot listen on {settings.host}:{settings.port}: {error}") from error
+        where = host_and_port(settings.host, settings.port)
+        raise CannotStart(f"cannot listen on {where}: {error}") from error
     finally:
         store.close()
         folder.close()
@@ -149,9 +151,9 @@ async def _serve_until(
     process.settle()
     health.catches_up(node.hand_over, lambda: storage_families(node.requests.report()))
     node.background.append(loop.create_task(_become_ready(node, health)))
-    print(
-        f"Stator node {links.hello.sender_id} is ready on {settings.host}:{node.server.port}",
-        flush=True,
+    announce(
+        f"Stator node {links.hello.sender_id} is ready "
+        f"on {host_and_port(settings.host, node.server.port)}"
     )
     await _first(node.ended.wait(), stopped.wait(), fence.goes_up())
     health.ends()

@@ -24,7 +24,7 @@ from stator_node.transport.tls_files import TlsFiles
 
 logger = logging.getLogger(__name__)
 
-READY = re.compile(r"Stator node (\S+) is ready on (\S+):(\d+)")
+READY = re.compile(r"Stator node (\S+) is ready on \[?([^\s\]]+)\]?:(\d+)")
 HOST = "127.0.0.1"
 START_SECONDS = 10.0  # for the last of them, once most have started
 RESTART_SECONDS_MIN = 0.2

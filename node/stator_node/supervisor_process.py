@@ -31,6 +31,7 @@ from stator_node.health import Health
 from stator_node.operator_door import OperatorDoor
 from stator_node.operator_requests import OperatorRequests
 from stator_node.operator_tables import OperatorTables
+from stator_node.printing import announce, host_and_port
 from stator_node.process import CannotStart
 from stator_node.storage.folder import DataFolder, FolderRefused
 from stator_node.storage.rocksdb import RocksItemStore
@@ -146,7 +147,7 @@ async def _steer_on(
     if kept is not None:
         background.append(asyncio.create_task(wanted.run()))
     health.has_caught_up()
-    print(f"Stator supervisor is ready on {settings.host}:{server.port}", flush=True)
+    announce(f"Stator supervisor is ready on {host_and_port(settings.host, server.port)}")
     await stopped.wait()
     health.ends()
     for task in background:
@@ -166,7 +167,8 @@ async def _listen(settings: SupervisorSettings, server: FrameServer, door: Opera
             port = settings.operator_port
             await door.start(settings.host, port)
     except OSError as error:
-        raise CannotStart(f"cannot listen on {settings.host}:{port}: {error}") from error
+        where = host_and_port(settings.host, port)
+        raise CannotStart(f"cannot listen on {where}: {error}") from error
 
 
 def _say_where(settings: SupervisorSettings, hello: Hello, port: int) -> None:

@@ -60,6 +60,8 @@ def test_both_doors_open_on_ports_of_their_own_and_close(
         ready = capsys.readouterr().out
         assert ready.startswith(f"Stator is ready: http://127.0.0.1:{doors.http.port} (gRPC ")
         assert f"gRPC 127.0.0.1:{doors.grpc_port}), data in a folder, any access key" in ready
+        replace(doors, settings=replace(settings(), host="::1")).say_ready("data in a folder")
+        assert f"http://[::1]:{doors.http.port} (gRPC [::1]:" in capsys.readouterr().out
 
     asyncio.run(run())
 

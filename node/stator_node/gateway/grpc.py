@@ -47,6 +47,7 @@ from stator_node.gateway.grpc_convert import (
     TooManyValues,
 )
 from stator_node.pending import Pending, wait
+from stator_node.printing import host_and_port
 
 # For answers that have left our hands and not yet the machine, when the door stops.
 FLUSH_SECONDS = 0.2
@@ -74,6 +75,9 @@ class GrpcLimits:
     keepalive_seconds: float = 60.0  # how often we ask a silent connection whether it lives
     keepalive_timeout_seconds: float = 20.0
     idle_seconds_max: float = 900.0  # a connection without requests
+    # Then a client is asked to connect anew, so that gateways that came later get their share.
+    age_seconds_max: float = 300.0
+    age_grace_seconds: float = 120.0  # for the calls that are under way at that moment
 
     def options(self) -> list[tuple[str, int]]:
         """The same, as gRPC's channel arguments."""
@@ -90,6 +94,8 @@ class GrpcLimits:
             ("grpc.keepalive_time_ms", _ms(self.keepalive_seconds)),
             ("grpc.keepalive_timeout_ms", _ms(self.keepalive_timeout_seconds)),
             ("grpc.max_connection_idle_ms", _ms(self.idle_seconds_max)),
+            ("grpc.max_connection_age_ms", _ms(self.age_seconds_max)),
+            ("grpc.max_connection_age_grace_ms", _ms(self.age_grace_seconds)),
             # Two servers that share a port by accident would each get half of the requests.
             ("grpc.so_reuseport", 0),
         ]
@@ -145,9 +151,8 @@ class GrpcDoor:
         reflection.enable_server_reflection(
             (SERVICE.full_name, health.SERVICE_NAME, reflection.SERVICE_NAME), server
         )
-        host = f"[{host}]" if ":" in host else host
-        bound = self._listen(server, f"{host}:{port}")
-        self._address = f"{host}:{bound}"
+        bound = self._listen(server, host_and_port(host, port))
+        self._address = host_and_port(host, bound)
         await self._health.set(SERVICE.full_name, health_pb2.HealthCheckResponse.SERVING)
         await server.start()
         self._server = server

@@ -18,12 +18,14 @@ from stator_node.plugin.kubectl import Kubectl, KubectlFailed
 from stator_node.plugin.pool_view import NoSuchPod, describe, describe_partitions, of_table
 from stator_node.plugin.pools import NoSuchPool, ask, find_pool, find_pools, with_cluster
 from stator_node.plugin.report import write_report
+from stator_node.printing import escape_what_cannot_be_printed
 
 REPLACE_ANNOTATION = "stator.dev/replace"
 
 
 def main() -> None:
     """The entry point of `kubectl-stator`."""
+    escape_what_cannot_be_printed()
     sys.exit(run(parse(sys.argv[1:]), sys.stdout))
 
 

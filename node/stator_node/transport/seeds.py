@@ -15,6 +15,7 @@ import socket
 import ssl
 from collections.abc import Callable, Sequence
 
+from stator_node.printing import host_and_port
 from stator_node.transport.complaints import Complaints
 from stator_node.transport.connection import FrameConnection
 from stator_node.transport.frame_format import (
@@ -87,7 +88,7 @@ class Seeds:
         met = self._met.get(address)
         if met is not None and self._is_linked(met):
             return True
-        name = f"{address.host}:{address.port}"
+        name = host_and_port(address.host, address.port)
         try:
             hello = await shake_hands(address, self._hello, self._tls())
         except ConnectionError as error:

@@ -1,0 +1,36 @@
+"""What commands print for people and scripts.
+
+Used by the entry points and by every process that says that it is ready. Invariant: printing never
+stops a server, whatever the encoding of its output is and whether or not anybody reads it.
+"""
+
+from __future__ import annotations
+
+import io
+import logging
+import os
+import sys
+
+log = logging.getLogger(__name__)
+
+
+def escape_what_cannot_be_printed() -> None:
+    """Have standard output write an escape for what its encoding lacks, as standard error does."""
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(errors="backslashreplace")
+
+
+def announce(text: str) -> None:
+    """Print a server's line now; into the log where standard output takes nothing."""
+    try:
+        print(text, flush=True)
+    except OSError as error:
+        log.warning("cannot print (%s): %s", error.strerror, text)
+        # The text is still in the buffer, and would fail again at the end, as exit code 120.
+        with open(os.devnull, "wb") as nowhere:
+            os.dup2(nowhere.fileno(), sys.stdout.fileno())
+
+
+def host_and_port(host: str, port: int) -> str:
+    """As a URL has them: an IPv6 address stands in brackets."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
