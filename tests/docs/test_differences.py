@@ -295,6 +295,13 @@ def test_of_a_large_body_the_signature_is_verified_first(connection: Connection)
         assert str(answer.error).startswith(error)
 
 
+def test_a_very_deep_value_is_no_json(connection: Connection) -> None:
+    value = b'{"L":[' * 600 + b"]}" * 600
+    body = b'{"TableName":"things","Item":{"pk":{"S":"a"},"l":%b}}' % value
+
+    assert connection.call("PutItem", body).error == "SerializationException"
+
+
 def test_a_body_of_too_many_values_is_refused(connection: Connection) -> None:
     values = b",".join([b'{"S":""}'] * 213_000)
     body = b'{"TableName":"things","Item":{"pk":{"S":"a"},"l":{"L":[' + values + b"]}}}"
