@@ -30,6 +30,7 @@ def test_the_variable_may_have_quotes_lines_and_blanks(text):
             '{"Version": 1, "AccessKeyId": "B", "SecretAccessKey": "t"}]'
         ),
         f"{HEADER}A,s/+=\r\n,\r\n{HEADER}B,t\r\n",
+        "Secret access key\tAccess key ID\ns/+=\tA\nt\tB",
         'User name;Password;Access key ID;Secret access key;Link\nu;"p;q";A;s/+=;l\n;;B;t;l',
         (
             "; mine\n[default]\naws_access_key_id = A\naws_secret_access_key = s/+= # new\n"
@@ -38,7 +39,7 @@ def test_the_variable_may_have_quotes_lines_and_blanks(text):
             "[b again]\naws_secret_access_key=t\naws_access_key_id=B\n"
         ),
     ],
-    ids=["lines", "iam", "console", "spreadsheet", "credentials"],
+    ids=["lines", "iam", "console", "reordered", "spreadsheet", "credentials"],
 )
 def test_every_form_of_a_file_gives_the_same_keys(text):
     assert parse_file(text, "keys") == BOTH

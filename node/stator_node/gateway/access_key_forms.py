@@ -23,7 +23,7 @@ _INVISIBLE: Final = re.compile("[\ufeff\u200b]")
 _PROFILE: Final = re.compile(r'\[\s*[^\s\[\]{"][^\[\]{]*\]\s*([#;].*)?')
 _SETTING: Final = re.compile(r"(?:export\s+)?([\w.-]+)\s*[=:]\s*(.*)")
 _AWS_SETTING: Final = re.compile(r"(?:export\s+)?aws_\w+\s*=", re.IGNORECASE)
-_CSV_HEADER: Final = re.compile(r'access key id"? *([,;\t])', re.IGNORECASE)
+_CSV_HEADER: Final = re.compile("access key id", re.IGNORECASE)
 # Columns and settings, by their letters, as the members of AWS's JSON.
 _MEMBERS: Final = {
     "accesskeyid": "AccessKeyId",
@@ -69,8 +69,8 @@ def parse_file(text: str, name: str) -> dict[str, AccessKey]:
         return _keys(_of_settings(lines))
     if first.startswith(("[", "{")):
         return _keys(_of_json(text, name))
-    if header := _CSV_HEADER.search(first):
-        return _keys(_of_csv(lines, header[1]))
+    if _CSV_HEADER.search(first):
+        return _keys(_of_csv(lines, max(",;\t", key=first.count)))
     return _keys(_of_lines(lines))
 
 
