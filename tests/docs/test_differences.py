@@ -7,6 +7,7 @@ row goes.
 
 from __future__ import annotations
 
+import hashlib
 import importlib
 import pkgutil
 import time
@@ -307,3 +308,105 @@ def test_a_body_of_too_many_values_is_refused(connection: Connection) -> None:
     body = b'{"TableName":"things","Item":{"pk":{"S":"a"},"l":{"L":[' + values + b"]}}}"
 
     assert connection.call("PutItem", body).error == "RequestEntityTooLargeException"
+
+
+COLOUR = {"AttributeName": "colour", "AttributeType": "S"}
+BY_COLOUR = {
+    "IndexName": "by.colour",
+    "KeySchema": [{"AttributeName": "colour", "KeyType": "HASH"}],
+    "Projection": {"ProjectionType": "KEYS_ONLY"},
+}
+LETTERS = list("abcdefghijkl")
+
+
+@pytest.fixture
+def letters(client: Any, create_table: Any) -> str:
+    """A table of twelve tiny items that differ in their keys alone."""
+    table = create_table(GlobalSecondaryIndexes=[BY_COLOUR], MoreAttributeDefinitions=[COLOUR])
+    same = {"colour": {"S": "red"}, "numbers": {"NS": ["3", "1", "2"]}}
+    puts = [{"PutRequest": {"Item": {"pk": {"S": each}, **same}}} for each in reversed(LETTERS)]
+    client.batch_write_item(RequestItems={table: puts})
+    return str(table)
+
+
+def keys_of(page: Any) -> list[str]:
+    return [item["pk"]["S"] for item in page["Items"]]
+
+
+def test_a_scan_and_its_segments_go_by_a_hash_of_our_own(client: Any, letters: str) -> None:
+    theirs = {each: hashlib.md5(f"Outliers{each}".encode()).digest() for each in LETTERS}
+    first, second = (
+        keys_of(client.scan(TableName=letters, Segment=each, TotalSegments=2)) for each in (0, 1)
+    )
+
+    assert keys_of(client.scan(TableName=letters)) == first + second
+    assert first + second != sorted(LETTERS, key=theirs.__getitem__)
+    assert set(first) != {each for each in LETTERS if theirs[each][0] < 128}
+
+
+def test_ties_on_an_index_come_in_the_order_of_the_tables_keys(client: Any, letters: str) -> None:
+    assert keys_of(client.scan(TableName=letters, IndexName="by.colour")) == LETTERS
+
+
+def test_a_scan_gives_a_number_set_sorted(client: Any, letters: str) -> None:
+    assert client.scan(TableName=letters)["Items"][0]["numbers"] == {"NS": ["1", "2", "3"]}
+
+
+def test_a_scan_of_a_tiny_table_costs_one_unit(client: Any, letters: str) -> None:
+    page = client.scan(TableName=letters, ConsistentRead=True, ReturnConsumedCapacity="TOTAL")
+
+    assert page["ConsumedCapacity"]["CapacityUnits"] == 1
+
+
+def test_class_encryption_and_billing_change_again_and_again(
+    client: Any, create_table: Any
+) -> None:
+    table = create_table()
+    units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
+    classes = [{"TableClass": each} for each in ("STANDARD_INFREQUENT_ACCESS", "STANDARD")]
+    encryption = [{"SSESpecification": {"Enabled": each}} for each in (True, False)]
+    billing = [
+        {"BillingMode": "PROVISIONED", "ProvisionedThroughput": units},
+        {"BillingMode": "PAY_PER_REQUEST"},
+    ]
+
+    def is_done() -> bool | None:
+        return "UPDATING" not in str(client.describe_table(TableName=table)) or None
+
+    for change in (*classes * 2, *encryption * 3, *billing * 5):
+        client.update_table(TableName=table, **change)
+        blackbox.wait_for(is_done, "the change done")
+
+
+@pytest.mark.long
+def test_more_than_250_tables_with_indexes_are_made_at_a_time(start_stator: Start) -> None:
+    client = blackbox.boto3_client(start_stator("--table-delay-seconds", "600").url)
+    for number in range(251):
+        client.create_table(
+            TableName=f"table{number}",
+            AttributeDefinitions=[{"AttributeName": "pk", "AttributeType": "S"}, COLOUR],
+            KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
+            GlobalSecondaryIndexes=[BY_COLOUR],
+            BillingMode="PAY_PER_REQUEST",
+        )
+
+    assert client.describe_table(TableName="table0")["Table"]["TableStatus"] == "CREATING"
+
+
+def test_a_batch_reads_more_than_a_megabyte_of_one_partition_key(
+    client: Any, create_table: Any
+) -> None:
+    table = create_table(range_key="S")
+    keys = [{"pk": {"S": "a"}, "sk": {"S": each}} for each in "abcd"]
+    for key in keys:
+        client.put_item(TableName=table, Item=key | {"v": {"S": "v" * 390_000}})
+
+    assert len(client.batch_get_item(RequestItems={table: {"Keys": keys}})["Responses"][table]) == 4
+
+
+def test_a_few_refusals_differ_in_order_or_detail(connection: Connection) -> None:
+    query = {"TableName": "things", "KeyConditionExpression": "pk <> sk", "FilterExpression": ""}
+    batch = {"RequestItems": {"!": [{"PutRequest": {"Item": {"pk": {"S": "x" * 70_000}}}}]}}
+
+    assert "Invalid operator used" in str(connection.call("Query", query).message)
+    assert "x...' at 'requestItems'" in str(connection.call("BatchWriteItem", batch).message)
