@@ -1,7 +1,8 @@
 """One TCP connection between two pods, cut into frames.
 
 Made by `server.py` (inbound) and `links.py` (outbound), which are its `Owner`. What is sent in one
-turn of the event loop leaves in one write. Invariants: frames arrive whole and in order; never more
+turn of the event loop leaves in one write, and so do the answers to what was read in one piece.
+Invariants: frames arrive whole and in order; never more
 than `queue_bytes_max` wait to be sent; a stream that is not of this protocol is closed, with the
 reason told to the other side where that is still possible; so is one to somebody whose certificate
 is for another cluster, before anything is said or heard; after `refuse`, `close` or `abort` the
@@ -172,6 +173,8 @@ class FrameConnection(asyncio.Protocol):
         elif self._received_bytes < self._needed_bytes:
             self._received = [data]
             return
+        # What is answered on the spot leaves behind the last frame, and costs no turn of its own.
+        self._flushing = True
         try:
             rest = self._cut(data)
         except FrameRefused as error:
@@ -180,6 +183,10 @@ class FrameConnection(asyncio.Protocol):
         except struct.error:
             rest = b""
             self.refuse("a frame is shorter than its kind needs")
+        finally:
+            self._flushing = False
+        if self._queue and not self._paused:
+            self._flush()
         self._received = [rest] if rest else []
         self._received_bytes = len(rest)
 

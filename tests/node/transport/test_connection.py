@@ -132,6 +132,22 @@ def test_a_large_frame_in_small_pieces_is_put_together() -> None:
     virtual_time.run(story())
 
 
+def test_answers_on_the_spot_leave_together_at_once_unless_the_wire_is_full() -> None:
+    async def story() -> None:
+        connection, wire, ear = opened(kernel_bytes=1)
+        ear.frame_received = lambda to, _, payload: to.send(Kind.PONG, payload)
+        connection.data_received(frame(3, b"a") + frame(3, b"b"))
+        assert wire.writes == [frame(4, b"a") + frame(4, b"b")]
+        connection.data_received(frame(3, b"c"))
+        assert len(wire.writes) == 1
+        wire.drained(1000)
+        connection.send(Kind.PONG, b"later")
+        await asyncio.sleep(0)
+        assert wire.writes[1:] == [frame(4, b"c"), frame(4, b"later")]
+
+    virtual_time.run(story())
+
+
 def test_everything_sent_in_one_turn_leaves_in_one_write() -> None:
     async def story() -> None:
         connection, wire, _ = opened()
