@@ -312,6 +312,7 @@ def test_where_any_key_is_accepted_the_claimed_one_is_the_callers() -> None:
 def test_a_changed_file_of_access_keys_is_taken_over(tmp_path: Path) -> None:
     path = tmp_path / "keys"
     path.touch(mode=0o600)
+    path.write_text("AKIAOTHER other\n")
     clock = ManualClock()
     table = SmallTable()
     door = GrpcDoor(table, AccessKeys.from_file(path), clock, account="1", region="r")
