@@ -13,7 +13,7 @@ import itertools
 import logging
 import os
 from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -30,6 +30,7 @@ SAMPLES_MAX = 400
 SLICE_ENTRIES = 500
 ROUND_SECONDS = 5.0
 SAMPLE_ROUND_SECONDS = 1.0
+FIRST_SAMPLES_SECONDS = (0.01, 0.04, 0.15, 0.3, 0.5)  # a pod that starts soon says what it holds
 SAMPLE_RESTS = 20  # times as long as a sample took
 WALK_RESTS = 2  # times as long as a walk took, before the next one of the partition
 UNREADABLE_SECONDS = 60.0
@@ -122,18 +123,19 @@ class PartitionLoads:
 
     async def run(self, partitions: dict[int, HostedPartition]) -> None:
         """Measure sizes, forever. A long walk keeps no partition from being sampled."""
+        sampling = itertools.chain(FIRST_SAMPLES_SECONDS, itertools.repeat(SAMPLE_ROUND_SECONDS))
         await asyncio.gather(
-            self._rounds(partitions, SAMPLE_ROUND_SECONDS, self._sample),
-            self._rounds(partitions, ROUND_SECONDS, self._walk),
+            self._rounds(partitions, sampling, self._sample),
+            self._rounds(partitions, itertools.repeat(ROUND_SECONDS), self._walk),
         )
 
     async def _rounds(
         self,
         partitions: dict[int, HostedPartition],
-        seconds: float,
+        pauses: Iterator[float],
         measure: Callable[[HostedPartition, Load], Awaitable[None]],
     ) -> None:
-        while True:
+        for seconds in pauses:
             await asyncio.sleep(seconds)
             for hosted in tuple(partitions.values()):
                 try:

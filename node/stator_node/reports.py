@@ -76,7 +76,7 @@ class HeardReplica:
 
     @property
     def has_counted(self) -> bool:
-        """False in the first second of its node's life, or its own."""
+        """False for a moment after it has started."""
         return self.said.get("item_bytes") is not None or self.said["item_count"] > 0
 
     def figures(self, local_index: str | None = None) -> tuple[int, int]:

@@ -60,14 +60,14 @@ class Measured:
         key = place_key(1, place) + b"k"
         self.store.write([("items", key, bytes(size - len(key)))], sync=True)
 
-    def measure(self, held: Held | None = None) -> None:
+    def measure(self, held: Held | None = None, seconds: float = ROUND_SECONDS * 1.5) -> None:
         """Let one round of the walk pass."""
 
         async def main() -> None:
             walk = asyncio.ensure_future(
                 self.loads.run({} if held is None else {1: held})  # type: ignore[arg-type]
             )
-            await asyncio.sleep(ROUND_SECONDS * 1.5)
+            await asyncio.sleep(seconds)
             walk.cancel()
 
         run(main())
@@ -139,6 +139,14 @@ def test_items_are_counted_and_the_middle_of_their_bytes_is_found(measured: Meas
     assert (report["item_count"], report["size_bytes"]) == (count, count * 100)
     slices_off = SLICE_ENTRIES << 48
     assert abs(int(report["byte_median"], 16) - (count // 2 << 48)) <= slices_off
+
+
+def test_a_pod_that_starts_has_figures_long_before_its_first_walk(measured: Measured) -> None:
+    measured.put(1, 100)
+
+    measured.measure(measured.held, seconds=0.02)
+
+    assert (measured.report["item_count"], measured.report["size_bytes"]) == (1, 0)
 
 
 def test_only_what_has_changed_is_walked_again(measured: Measured) -> None:
