@@ -174,9 +174,7 @@ class Ledger:
             case RemoveReplica():
                 self._note_removal(action)
             case TransferLeader():
-                self.transfers += 1
-                self.leader_count[action.from_node_id] -= 1
-                self.leader_count[action.to_node_id] += 1
+                self._note_transfer(action)
             case CreatePartition() if action.partition_id not in self.view.partitions:
                 self.replica_count.update(r.node_id for r in action.descriptor.replicas)
                 self.leader_count[self.expected_leader(action)] += 1
@@ -190,6 +188,14 @@ class Ledger:
     @staticmethod
     def expected_leader(action: CreatePartition) -> str:
         return action.descriptor.replicas[0].node_id
+
+    def _note_transfer(self, action: TransferLeader) -> None:
+        self.transfers += 1
+        self.leader_count[action.to_node_id] += 1
+        # Instead of whoever was counted: by now that may be the successor, or nobody.
+        partition = self.view.led.get(action.partition_id)
+        if partition is not None and partition.leader is not None:
+            self.leader_count[partition.leader.node_id] -= 1
 
     def _note_arrival(self, action: AddLearner) -> None:
         partition = self.view.partitions.get(action.partition_id)

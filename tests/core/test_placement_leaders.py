@@ -6,7 +6,7 @@ import pytest
 
 from placement_world import World
 from stator_core.placement import explain, plan
-from stator_core.placement_types import Action, TransferLeader
+from stator_core.placement_types import Action, InFlight, TransferLeader
 
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 
@@ -82,3 +82,16 @@ def test_no_leader_goes_to_a_draining_node() -> None:
     targets = {a.to_node_id for a in planned(world) if isinstance(a, TransferLeader)}
 
     assert targets == {"c1"}
+
+
+def test_a_transfer_in_flight_that_reports_show_already_counts_once() -> None:
+    """Counted twice, it has other leaders sent the opposite way, and so on without end."""
+    world = led_by_a1(6)
+    for identifier in range(7, 13):
+        world.table("b1 c1 a1" if identifier % 2 else "c1 a1 b1", identifier=identifier)
+    transfers = planned(world)
+    world.run(transfers)
+    world.pending += [InFlight(each, world.now) for each in transfers]
+
+    assert len(transfers) == 2
+    assert planned(world) == ()
