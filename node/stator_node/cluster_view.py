@@ -356,7 +356,7 @@ class ClusterView:
             self._by_table.pop(identifier, None)
             return
         reports = [
-            PartitionReport(each.node_id, each.descriptor, self._leads(each), each.said["term"])
+            PartitionReport(each.node_id, each.descriptor, self.leads(each), each.said["term"])
             for each in replicas
         ]
         maps, hints = partition_map.from_reports(reports)
@@ -374,10 +374,10 @@ class ClusterView:
         # The name of one that was deleted may be another's by now.
         named = [each for each in own if each.table.status != DELETED]
         if named:
-            best = max(named, key=self._leads)
-            self._described[identifier] = self._leads(best), best.table
+            best = max(named, key=self.leads)
+            self._described[identifier] = self.leads(best), best.table
 
-    def _leads(self, replica: HeardReplica) -> bool:
+    def leads(self, replica: HeardReplica) -> bool:
         """Whether it says so, and is believed."""
         leads: bool = replica.said["leads"] and replica.node_id in self._believed
         return leads

@@ -395,7 +395,8 @@ class Supervisor:
         Until `saved` is called, what is on record is not brought to them.
         """
         self._coming[table.identifier] = table
-        return await self._describe_as(table)
+        # A partition that is between two leaders has not been told.
+        return await self._describe_as(table) and self._every_partition(table, lambda _: True)
 
     def let_go(self, table: Table) -> None:
         """Have the partitions of a table that is DELETING thrown away, from now on."""
@@ -437,8 +438,8 @@ class Supervisor:
         )
 
     def _led(self, identifier: int) -> list[HeardReplica]:
-        """The replicas of a table that say that they lead, in order of their ranges."""
-        led = [each for each in self._view.replicas_of(identifier) if each.said["leads"]]
+        """The replicas of a table that are believed to lead, in order of their ranges."""
+        led = filter(self._view.leads, self._view.replicas_of(identifier))
         return sorted(led, key=lambda each: each.descriptor.range.start)
 
     def _begin(self, action: Action) -> None:

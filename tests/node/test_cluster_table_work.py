@@ -147,3 +147,22 @@ def test_a_waiter_needs_one_look_and_a_local_index_is_counted() -> None:
                 await described()
 
     virtual_hosts.run(run())
+
+
+@pytest.mark.parametrize("is_remembered", [True, False])
+def test_a_change_is_carried_out_though_the_leader_has_just_died(is_remembered: bool) -> None:
+    """The dead one's last report says that it leads; without that report, nobody says so."""
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            dead = cluster.leader()
+            await dead.kill()
+            if not is_remembered:
+                cluster.view.leave(dead.node_id)
+            stream = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
+            await cluster.execute("UpdateTable", TableName="Music", StreamSpecification=stream)
+            await cluster.active()
+            assert cluster.leader().partitions[1].state.table == cluster.catalog.tables["Music"]
+
+    virtual_hosts.run(run())
