@@ -1,6 +1,6 @@
 """When a storage pod may be taken down: what a restart and a replacement both ask first.
 
-In: what is there. Out: None, or the reason why not, for people; and how many others may evict.
+In: what is there. Out: None, or the reason why not, for people; and how many pods must stay.
 Invariants: never two pods of a pool at one time; none while a partition lacks a replica, except one
 that serves nothing anyhow; a partition that has just become whole is given time before the operator
 itself takes the next pod.
@@ -29,16 +29,20 @@ def _absence_of_pods(pool: Pool, observed: ObservedPool, besides: str | None) ->
         present = observed.set_of(zone)
         if present is None or present.is_ending:
             return f"zone {zone} has no StatefulSet at this moment"
-        name = naming.stateful_set_name(pool.name, zone)
-        # Those too that it is to have from now on: the same plan has them made.
-        for ordinal in range(max(present.pods, pods_to_have(pool, zone, observed))):
-            pod = f"{name}-{ordinal}"
+        for pod in _pods_due(pool, zone, observed):
             if pod != besides and observed.pod_called(pod) is None:
                 return f"pod {pod} is not there"
     for each in observed.pods:
         if each.name != besides and not each.serves:
             return _why_away(each)
     return None
+
+
+def _pods_due(pool: Pool, zone: str, observed: ObservedPool) -> list[str]:
+    """The pods of a zone's set, and those that it is to have: the same plan has them made."""
+    present, name = observed.set_of(zone), naming.stateful_set_name(pool.name, zone)
+    count = max(0 if present is None else present.pods, pods_to_have(pool, zone, observed))
+    return [f"{name}-{ordinal}" for ordinal in range(count)]
 
 
 def volume_that_goes(observed: ObservedPool, besides: str) -> str | None:
@@ -60,7 +64,18 @@ def unsettled(observed: ObservedPool) -> str | None:
     return None
 
 
-def evictable(pool: Pool, observed: ObservedPool) -> int:
+def pods_to_stay(pool: Pool, observed: ObservedPool) -> int:
+    """How many storage pods must still serve after an eviction.
+
+    Those that are about to come or go count too: none of them stands in for one that is away.
+    """
+    names = {each.name for each in observed.pods}
+    for zone in pool.zones:
+        names.update(_pods_due(pool, zone, observed))
+    return len(names) - _evictable(pool, observed)
+
+
+def _evictable(pool: Pool, observed: ObservedPool) -> int:
     """How many storage pods may be evicted by whoever drains machines: one, or none.
 
     None while a pod is away, so that none may go either when it is back with an empty volume:

@@ -262,8 +262,8 @@ def test_a_volume_that_is_deleted_and_one_that_is_replaced_are_made_whole_again(
 def evictable(pool: Pool) -> int:
     """How many storage pods their budget lets go."""
     name = naming.storage_service_name(pool.name)
-    allowed: int = pool.kubectl.get("poddisruptionbudget", name, pool.own)["spec"]["maxUnavailable"]
-    return allowed
+    staying: int = pool.kubectl.get("poddisruptionbudget", name, pool.own)["spec"]["minAvailable"]
+    return sum(each["spec"]["replicas"] for each in pool.storage("statefulsets").values()) - staying
 
 
 def wait_until_another(pool: Pool, claim: str, before: dict[str, str]) -> None:

@@ -54,7 +54,7 @@ class PoolWorld:
     images: dict[str, str] = field(default_factory=dict)  # by pod
     heard: set[str] = field(default_factory=set)  # uids of pods that answer, ready or not yet
     calm: float = 0.0
-    budget: int = 0  # how many storage pods may be down where somebody evicts one
+    budget: int | None = None  # how many storage pods must still serve after an eviction
     uids: itertools.count[int] = field(default_factory=itertools.count)
 
     def observed(self, is_answered: bool = True) -> ObservedPool:
@@ -115,7 +115,7 @@ class PoolWorld:
                 self._apply(body)
             case Apply({"kind": "PodDisruptionBudget", "spec": spec, "metadata": metadata}):
                 if metadata["name"] == naming.storage_service_name(self.pool.name):
-                    self.budget = spec["maxUnavailable"]
+                    self.budget = spec["minAvailable"]
             case GrowClaim(name, size):
                 assert amount(size) > amount(self.claims[name].size), "a volume never shrinks"
                 self.claims[name] = replace(self.claims[name], size=size)
@@ -201,7 +201,7 @@ class PoolWorld:
         if pod.serves:
             assert self._down() == [], "never two pods at one time"
             assert self.calm >= SETTLED_SECONDS, "replicas are settled first"
-            assert self.budget == 1, "the operator's own budget lets it"
+            assert self._evictions_allowed() == 1, "the operator's own budget lets it"
         assert not (pod.is_fenced or pod.is_in_maintenance), "it is left alone"
         volume = self._volume_of(name)
         if self._answers(pod) and volume is not None:
@@ -339,13 +339,17 @@ class PoolWorld:
                 self.data.drained_by_people.add(volume.node_id)
         self._settle()
 
+    def _evictions_allowed(self) -> int:
+        serving = sum(each.serves for each in self.pods.values())
+        return 0 if self.budget is None else serving - self.budget
+
     def evict(self) -> None:
         """Somebody drains a machine: a pod that serves goes if the budget lets it, as Kubernetes.
 
         Just after a look of the operator: it cannot know what happens between two of them.
         """
         serving = sorted(each.name for each in self.pods.values() if each.serves)
-        if not serving or len(self._down()) >= self.budget:
+        if self._evictions_allowed() <= 0:
             return
         name = self.random.choice(serving)
         volume = self._volume_of(name)

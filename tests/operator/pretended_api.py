@@ -295,8 +295,10 @@ def merged(present: Object, sent: Object) -> Object:
         if value is None:
             made.pop(name, None)
             continue
-        both = isinstance(value, dict) and isinstance(made.get(name), dict)
-        made[name] = merged(made[name], value) if both else copy.deepcopy(value)
+        if isinstance(value, dict):
+            made[name] = merged(made.get(name) or {}, value)
+        else:
+            made[name] = copy.deepcopy(value)
     return made
 
 

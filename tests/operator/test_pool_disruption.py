@@ -18,16 +18,16 @@ WHOLE = observed(POOL)
 
 
 def budget(pool: Pool, world: ObservedPool) -> int:
-    """What the plan has the storage pods' budget allow."""
+    """What the plan has the storage pods' budget allow, once all pods of its sets serve."""
     (found,) = [
-        each.body["spec"]["maxUnavailable"]
+        each.body["spec"]["minAvailable"]
         for each in plan(pool, world).actions
         if isinstance(each, Apply)
         and each.body["kind"] == "PodDisruptionBudget"
         and each.body["metadata"]["name"] == naming.storage_service_name(pool.name)
     ]
     assert isinstance(found, int)
-    return found
+    return sum(each.pods for each in world.sets) - found
 
 
 def test_one_may_go_while_all_is_whole() -> None:
@@ -61,3 +61,9 @@ def test_the_pod_whose_volume_is_to_go_may_be_evicted() -> None:
     world = with_claim(WHOLE, "default-zone-1-0", is_ending=True)
 
     assert budget(POOL, world) == 1
+
+
+def test_pods_that_come_or_leave_stand_in_for_none() -> None:
+    assert budget(a_pool(podsPerZone=2), WHOLE) == -3  # Three more must serve, and all stay.
+    assert budget(POOL, observed(POOL, pods=2)) == 1
+    assert budget(POOL, replace(observed(POOL, pods=2), sets=WHOLE.sets)) == -2  # Five of six.

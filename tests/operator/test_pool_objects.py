@@ -29,7 +29,7 @@ POOL = a_pool()
 
 
 def children(pool: Pool) -> list[dict[str, Any]]:
-    return [*common_children(pool), *(stateful_set(pool, zone, 1) for zone in pool.zones)]
+    return [*common_children(pool, 2), *(stateful_set(pool, zone, 1) for zone in pool.zones)]
 
 
 def workloads(pool: Pool) -> list[dict[str, Any]]:
@@ -125,9 +125,9 @@ def test_probes_tell_starting_serving_and_dead_apart() -> None:
 
 def test_a_budget_spans_all_zones() -> None:
     """Two zones may hold two replicas of one partition."""
-    budget = storage_budget(POOL, evictable=1)["spec"]
+    budget = storage_budget(POOL, staying=2)["spec"]
 
-    assert budget["maxUnavailable"] == 1
+    assert budget["minAvailable"] == 2
     for zone in POOL.zones:
         labels = stateful_set(POOL, zone, 1)["spec"]["template"]["metadata"]["labels"]
         assert budget["selector"]["matchLabels"].items() <= labels.items()

@@ -16,25 +16,28 @@ from stator_operator.storage_pool import Pool
 Object = dict[str, Any]
 
 
-def storage_budget(pool: Pool, evictable: int) -> Object:
-    """`evictable` of all storage pods: one, or none (`pool_disruption.evictable`).
+def storage_budget(pool: Pool, staying: int) -> Object:
+    """So many storage pods must go on serving (`pool_disruption.pods_to_stay`).
 
-    A pod that does not serve may always go: it disturbs no more.
+    Not `maxUnavailable`: Kubernetes takes that from the StatefulSets of the pods that exist, so a
+    zone whose only pod has just gone would not be missed. A budget cannot have both, and the null
+    takes it away whoever has set it. A pod that does not serve may always go: it disturbs no more.
     """
-    return _budget(pool, naming.storage_service_name(pool.name), naming.STORAGE, evictable)
+    bound = {"minAvailable": staying, "maxUnavailable": None}
+    return _budget(pool, naming.storage_service_name(pool.name), naming.STORAGE, bound)
 
 
 def gateway_budget(pool: Pool) -> Object:
-    return _budget(pool, naming.gateway_name(pool.name), naming.GATEWAY, 1)
+    return _budget(pool, naming.gateway_name(pool.name), naming.GATEWAY, {"maxUnavailable": 1})
 
 
-def _budget(pool: Pool, name: str, component: str, evictable: int) -> Object:
+def _budget(pool: Pool, name: str, component: str, bound: Object) -> Object:
     return {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
         "metadata": metadata(pool, name, component),
         "spec": {
-            "maxUnavailable": evictable,
+            **bound,
             "unhealthyPodEvictionPolicy": "AlwaysAllow",
             "selector": {"matchLabels": naming.selector(pool.name, component)},
         },
