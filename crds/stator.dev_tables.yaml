@@ -406,7 +406,7 @@ spec:
                 - volume
               attributeDefinitions:
                 type: array
-                description: The types of all attributes that stand in keys.
+                description: The types of all attributes that stand in keys. Others are ignored.
                 items:
                   type: object
                   description: An attribute.
@@ -795,13 +795,6 @@ spec:
                 self.attributeDefinitions.exists(one, one.attributeName == key.attributeName)))'
               message: every attribute of an index's key is defined in attributeDefinitions
               fieldPath: .globalSecondaryIndexes
-            - rule: self.attributeDefinitions.all(one, self.keySchema.exists(key, key.attributeName ==
-                one.attributeName) || (has(self.localSecondaryIndexes) && self.localSecondaryIndexes.exists(index,
-                index.keySchema.exists(key, key.attributeName == one.attributeName))) || (has(self.globalSecondaryIndexes)
-                && self.globalSecondaryIndexes.exists(index, index.keySchema.exists(key, key.attributeName
-                == one.attributeName))))
-              message: attributeDefinitions has attributes of keys only, and no key has one of these
-              fieldPath: .attributeDefinitions
             - rule: '!has(self.localSecondaryIndexes) || size(self.keySchema) == 2'
               message: a table with local indexes has a RANGE attribute in its key
               fieldPath: .keySchema

@@ -16,11 +16,13 @@ from stator_operator import naming
 from stator_operator.applied import Applied
 from stator_operator.kubernetes_api import KubernetesApi
 from stator_operator.kubernetes_errors import (
+    BudgetsOverlap,
     Conflict,
     NotFound,
     Refused,
     RoleLacksRule,
     TooManyRequests,
+    WebhookFails,
 )
 from stator_operator.kubernetes_kinds import Object
 from stator_operator.metrics import Metrics
@@ -85,6 +87,9 @@ class Writer:
                     refused = await self._carry_out(key, action, present, outcome.retemplated)
                 except RoleLacksRule as lacking:
                     refused = role_lacks_rule(lacking)
+                except (Refused, WebhookFails) as error:
+                    outcome.waiting.append(write_refused(error))
+                    break  # What follows in a plan may count on this.
             if refused is None:
                 outcome.done.append(action)
             else:
@@ -191,7 +196,20 @@ class Writer:
                 f"pod {action.name} is to be restarted: its budget does not allow it now"
                 f" ({refused.message})",
             )
+        except BudgetsOverlap:
+            return Waiting(
+                Reason.BUDGETS_OVERLAP,
+                f"nobody can evict pod {action.name}: a PodDisruptionBudget other than the pool's"
+                " own selects it: delete that one, or narrow its selector (kubectl get pdb)",
+            )
         return None
+
+
+def write_refused(error: Refused | WebhookFails) -> Waiting:
+    """A write that a role, a policy, a quota or a webhook is in the way of. The API says which."""
+    if isinstance(error, RoleLacksRule):
+        return role_lacks_rule(error)
+    return Waiting("ObjectRefused", f"the API server refuses a write: {error.message}")
 
 
 def role_lacks_rule(refused: RoleLacksRule) -> Waiting:

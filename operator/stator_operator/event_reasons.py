@@ -24,6 +24,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "SecretTaken": "Warning",
     "RoleLacksRule": "Warning",
     "AccessKeysMissing": "Warning",
+    "BudgetsOverlap": "Warning",
     "CertManagerMissing": "Warning",
     "GatewayCertificateMissing": "Warning",
     "IssuerUnusable": "Warning",

@@ -44,6 +44,10 @@ class RoleLacksRule(Refused):
     """403 of RBAC: the operator's role does not say that it may. The API's words say what."""
 
 
+class BudgetsOverlap(Refused):
+    """500 of an eviction: several budgets select the pod, and then nobody can evict it."""
+
+
 class TooManyRequests(ApiError):
     """429: later; of an eviction: a budget does not allow it now."""
 
@@ -54,6 +58,10 @@ class LeaseInDoubt(ApiError):
 
 class Unavailable(ApiError):
     """The API server did not answer, or failed. Whether the request was carried out is open."""
+
+
+class WebhookFails(Unavailable):
+    """500: an admission webhook that has to be asked does not answer. Nothing was written."""
 
 
 # What the authorizer of RBAC says in each of its refusals; those of quotas and policies do not.
@@ -82,4 +90,8 @@ def error_of(status: int, received: bytes, asked: str, retry_after: str) -> ApiE
     made = _ERRORS.get(status, Unavailable)
     if status == 403 and _BY_ROLE.search(message):
         made = RoleLacksRule
+    elif status == 500 and "more than one PodDisruptionBudget" in message:
+        made = BudgetsOverlap
+    elif status == 500 and "failed calling webhook" in message:
+        made = WebhookFails
     return made(status, reason, f"{message} ({asked})", seconds)

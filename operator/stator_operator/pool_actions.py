@@ -116,6 +116,7 @@ class Reason(StrEnum):
     POD_FENCED = "PodFenced"
     # These a person must change.
     ACCESS_KEYS_MISSING = "AccessKeysMissing"
+    BUDGETS_OVERLAP = "BudgetsOverlap"
     CERT_MANAGER_MISSING = "CertManagerMissing"
     GATEWAY_CERTIFICATE_MISSING = "GatewayCertificateMissing"
     ISSUER_UNUSABLE = "IssuerUnusable"

@@ -31,8 +31,8 @@ def spec_patch(spec: Spec, before: Spec, after: Spec) -> Spec:
             wanted = after.get(name)
         if wanted != spec.get(name):
             patch[name] = wanted
-    definitions = _definitions({**spec, **patch}, after)
-    if definitions != spec[_DEFINITIONS]:
+    definitions = _definitions(spec, patch, after)
+    if definitions != used_definitions(spec):
         patch[_DEFINITIONS] = definitions
     return patch
 
@@ -53,13 +53,18 @@ def _merged(name: str, present: list[Spec], before: list[Spec], after: list[Spec
     return kept + added
 
 
-def _definitions(spec: Spec, after: Spec) -> list[Spec]:
-    """The definitions that the keys of `spec` need: its own ones first."""
+def used_definitions(spec: Spec) -> list[Spec]:
+    """The definitions of a spec, without those that an index has left behind."""
     used = set(_key_attributes(spec))
-    known = {each["attributeName"]: each for each in spec[_DEFINITIONS]}
+    return [each for each in spec[_DEFINITIONS] if each["attributeName"] in used]
+
+
+def _definitions(spec: Spec, patch: Spec, after: Spec) -> list[Spec]:
+    """The definitions that the keys of the patched spec need: those that it uses already first."""
+    known = {each["attributeName"]: each for each in used_definitions(spec)}
     for each in after[_DEFINITIONS]:
         known.setdefault(each["attributeName"], each)
-    return [each for name, each in known.items() if name in used]
+    return used_definitions({**spec, **patch, _DEFINITIONS: list(known.values())})
 
 
 def _key_attributes(spec: Spec) -> Iterator[str]:

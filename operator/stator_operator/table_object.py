@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from stator_operator.custom_resource import API_VERSION, GROUP
+from stator_operator.spec_merging import used_definitions
 from stator_operator.table_request import desired_body
 
 Object = dict[str, Any]
@@ -98,7 +99,7 @@ def table_object(found: Object) -> TableObject:
         deletes_items=spec.get("deletionPolicy") == "Delete",
         is_ending="deletionTimestamp" in metadata,
         finalizers=tuple(metadata.get("finalizers", ())),
-        body=desired_body(spec),
+        body=desired_body({**spec, "attributeDefinitions": used_definitions(spec)}),
         table_id=found.get("status", {}).get("tableId"),
     )
 

@@ -54,7 +54,7 @@ def _again(outcome: TableOutcome, status: dict[str, object]) -> float | None:
     said = {each["type"]: each["status"] for each in conditions}
     waiting, entry = outcome.waiting, outcome.entry
     if waiting is not None and waiting.reason != "ItemsGo":
-        passes = waiting.reason in PASSING | {"PoolUnknown"}
+        passes = waiting.reason in PASSING | {"PoolUnknown", "ObjectRefused"}
         return WAITING_SECONDS if passes else None
     if entry is None or not entry.is_settled:
         # Where clients are served already, or DynamoDB refuses, nobody waits for it.

@@ -3,7 +3,8 @@
 `attributeDefinitions` is AttributeDefinitions and so on, values are DynamoDB's (`HASH`,
 `PAY_PER_REQUEST`), so that `table_request.py` turns one into the other without a table of its own.
 Invariant: what CreateTable would refuse for a reason that a schema can know, the API server
-refuses; `tests/operator/test_table_resource.py` compares the two.
+refuses; `tests/operator/test_table_resource.py` compares the two. A definition that no key uses is
+taken, though: an index may be taken out without its attributes, as by UpdateTable.
 
 AWS: API reference, CreateTable, UpdateTable; Service, account, and table quotas.
 """
@@ -259,13 +260,6 @@ def _defined(indexes: str) -> Rule:
     )
 
 
-def _used_by(indexes: str) -> str:
-    return (
-        f"(has(self.{indexes}) && self.{indexes}.exists(index, index.keySchema.exists(key,"
-        " key.attributeName == one.attributeName)))"
-    )
-
-
 def _projected(indexes: str) -> str:
     counts = (
         "map(index, has(index.projection.nonKeyAttributes)"
@@ -283,13 +277,6 @@ _ATTRIBUTE_RULES = (
     ),
     _defined("localSecondaryIndexes"),
     _defined("globalSecondaryIndexes"),
-    Rule(
-        "self.attributeDefinitions.all(one,"
-        " self.keySchema.exists(key, key.attributeName == one.attributeName)"
-        f" || {_used_by('localSecondaryIndexes')} || {_used_by('globalSecondaryIndexes')})",
-        "attributeDefinitions has attributes of keys only, and no key has one of these",
-        at=".attributeDefinitions",
-    ),
     Rule(
         "!has(self.localSecondaryIndexes) || size(self.keySchema) == 2",
         "a table with local indexes has a RANGE attribute in its key",
@@ -351,7 +338,7 @@ SPEC = Structure(
         ),
         "storage": storage_pool_resource.SPEC,
         "attributeDefinitions": ListOf(
-            "The types of all attributes that stand in keys.",
+            "The types of all attributes that stand in keys. Others are ignored.",
             Structure(
                 "An attribute.",
                 {

@@ -10,7 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from stator_operator import naming
-from stator_operator.apply import Writer
+from stator_operator.apply import Writer, write_refused
+from stator_operator.kubernetes_errors import Refused, WebhookFails
 from stator_operator.kubernetes_kinds import Object
 from stator_operator.pool_actions import Apply, Waiting
 from stator_operator.supervisor_client import SupervisorAway, SupervisorRefused, Supervisors
@@ -48,7 +49,10 @@ class TableWriter:
         """Do all of it, up to what is refused. Raises ApiError."""
         outcome = TableOutcome(found.observed.entry, plan.waiting)
         for action in plan.actions:
-            outcome = await self._carry_out(key, action, found, outcome)
+            try:
+                outcome = await self._carry_out(key, action, found, outcome)
+            except (Refused, WebhookFails) as error:
+                return TableOutcome(outcome.entry, write_refused(error))
             if outcome.waiting is not None and outcome.waiting != plan.waiting:
                 return outcome
         return outcome

@@ -142,12 +142,6 @@ REFUSED = (
         "every attribute of an index's key is defined",
     ),
     Refused(
-        "a definition is used by no key",
-        with_indexes,
-        lambda s: define(s, "Colour"),
-        "attributeDefinitions has attributes of keys only",
-    ),
-    Refused(
         "a local index, and a table without RANGE",
         plain,
         lambda s: (

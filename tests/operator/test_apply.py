@@ -184,3 +184,40 @@ def test_another_template_is_noticed() -> None:
 
     assert carry_out(Apply(scaled), present=(before,))[0].retemplated == set()
     assert carry_out(Apply(changed), present=(before,))[0].retemplated == {("StatefulSet", "set")}
+
+
+def test_a_second_budget_is_named_as_the_cause() -> None:
+    words = "This pod has more than one PodDisruptionBudget, which the eviction subresource"
+    answers = refuse("pods", lambda: refusal(500, "", f"{words} does not support."))
+    outcome, _ = carry_out(RestartPod("pod-0", "p"), present=(pod(),), answers=answers)
+
+    (waiting,) = outcome.waiting
+    assert waiting.reason == "BudgetsOverlap"
+    assert waiting.reason not in PASSING
+    assert "pod pod-0" in waiting.message
+
+
+@pytest.mark.parametrize(
+    "status, words",
+    [(403, "policy 'keep' denied request"), (500, 'failed calling webhook "keep.example"')],
+)
+@pytest.mark.parametrize(
+    "action",
+    [
+        Create(SERVICE),
+        RestartPod("pod-0", "p"),
+        RestartPod("pod-0", "p", at_once=True),
+        MarkClaim("data-0", "c", Departure.LEAVING),
+        DeleteClaim("data-0", "c"),
+        OrphanSet("set", "s"),
+    ],
+)
+def test_a_step_that_is_refused_is_said_and_the_next_is_not_taken(action, status, words) -> None:
+    outcome, server = carry_out(
+        action, RestartPod("pod-1", "q"), answers=lambda _: refusal(status, "", words)
+    )
+
+    (waiting,) = outcome.waiting
+    assert waiting.reason == "ObjectRefused"
+    assert words in waiting.message
+    assert (outcome.done, len(server.writes)) == ([], 1)

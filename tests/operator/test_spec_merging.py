@@ -110,3 +110,14 @@ def test_whatever_is_there_the_clients_change_holds_and_nothing_else_changes(
         assert made.get(key) == (after if is_clients else present).get(key)
     again = listed(made)
     assert spec_patch(again, listed(before), listed(after)) == {}
+
+
+def test_a_definition_that_was_left_behind_does_not_type_a_clients_index() -> None:
+    before, spec, after = with_indexes(), with_indexes(), with_indexes()
+    define(spec, "Rank")
+    rank = {"attributeName": "Rank", "attributeType": "N"}
+    after["attributeDefinitions"].append(rank)
+    after["globalSecondaryIndexes"].append(index("ByRank", ("Rank", "HASH")))
+
+    assert spec_patch(spec, before, before) == {}
+    assert rank in spec_patch(spec, before, after)["attributeDefinitions"]

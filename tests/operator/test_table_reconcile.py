@@ -299,3 +299,39 @@ def test_a_bad_day_of_the_api_server_is_outlived(status: int, reason: str) -> No
         assert kept.object()["metadata"]["finalizers"] == [FINALIZER]
 
     play(scene)
+
+
+def test_a_write_that_a_policy_refuses_is_said() -> None:
+    def answers(asked):
+        is_of_finalizers = (asked.method, asked.plural, asked.part) == ("PATCH", "tables", "")
+        return refusal(403, "Forbidden", "no finalizers here") if is_of_finalizers else None
+
+    async def scene(kept: Kept) -> None:
+        kept.put_table(deletionPolicy="Delete")
+        kept.server.answers = answers
+        await kept.until(lambda: "status" in kept.object())
+        status, reason, message = kept.condition("Accepted")
+        assert (status, reason) == ("False", "ObjectRefused")
+        assert "no finalizers here" in message
+
+        kept.server.answers = lambda _: None
+        await kept.until_rest()
+
+    play(scene)
+
+
+def test_an_index_goes_though_its_attribute_stays_defined() -> None:
+    defined = [{"attributeName": name, "attributeType": "S"} for name in ("Artist", "Genre")]
+
+    async def scene(kept: Kept) -> None:
+        indexes = [index("ByGenre", ("Genre", "HASH"))]
+        kept.put_table(attributeDefinitions=defined, globalSecondaryIndexes=indexes)
+        await kept.until_rest()
+        kept.put_table(attributeDefinitions=defined)
+        await kept.until_rest()
+
+        table = (await kept.client("DescribeTable", TableName="Music"))["Table"]
+        assert "GlobalSecondaryIndexes" not in table
+        assert [each["AttributeName"] for each in table["AttributeDefinitions"]] == ["Artist"]
+
+    play(scene)
