@@ -5,13 +5,23 @@ from __future__ import annotations
 import logging
 import os
 import sys
+from importlib.util import find_spec
 
-from stator_operator.operator_process import run
-from stator_operator.operator_settings import parse
+# What the extra `operator` of `pyproject.toml` brings.
+EXTRA_MODULES = ("aiohttp", "cryptography", "kopf", "yaml")
 
 
 def main() -> None:
     """Run the operator; exits with its code."""
+    missing = [name for name in EXTRA_MODULES if find_spec(name) is None]
+    if missing:
+        sys.exit(
+            f"stator-operator needs {', '.join(missing)}: install Stator as before, with its extra"
+            " stator[operator]; in a checkout: pip install '.[operator]'"
+        )
+    from stator_operator.operator_process import run
+    from stator_operator.operator_settings import parse
+
     logging.basicConfig(
         level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s"
     )

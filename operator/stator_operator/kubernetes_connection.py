@@ -13,12 +13,13 @@ from __future__ import annotations
 
 import contextlib
 import ssl
-import time
 from collections.abc import Callable
 from pathlib import Path
 
 import kopf
 import yaml
+
+from stator_operator.clock import elapsed
 
 TOKEN_SECONDS = 60.0  # and of all else that is read
 # What is not there, not readable, or not of the form that it should have.
@@ -48,7 +49,7 @@ class Connection:
     def __init__(
         self,
         find: Callable[[], kopf.ConnectionInfo] = connection_info,
-        clock: Callable[[], float] = time.monotonic,
+        clock: Callable[[], float] = elapsed,
     ) -> None:
         self._find = find
         self._clock = clock

@@ -23,6 +23,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from stator_operator.clock import elapsed
 from stator_operator.kubernetes_api import KubernetesApi
 from stator_operator.kubernetes_errors import ApiError, Conflict
 from stator_operator.kubernetes_kinds import Object
@@ -115,12 +116,14 @@ class LeaseHolder:
         name: str,
         identity: str,
         wall: Callable[[], datetime],
+        clock: Callable[[], float] = elapsed,
     ) -> None:
         self._api = api
         self._namespace = namespace
         self._name = name
         self._identity = identity
         self._wall = wall
+        self._now = clock
         self._held: Object | None = None
         self._renewed = 0.0
 
@@ -203,7 +206,3 @@ class LeaseHolder:
             self._held = None
             raise LeaseLost(f"held by {holder or 'nobody'}")
         self._held = lease
-
-    @staticmethod
-    def _now() -> float:
-        return asyncio.get_running_loop().time()

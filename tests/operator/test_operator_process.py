@@ -7,6 +7,7 @@ import contextlib
 import json
 import os
 import signal
+import subprocess
 import sys
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -238,3 +239,15 @@ def test_a_port_that_is_taken_is_said(tmp_path: Path) -> None:
                 assert f"port {server.port} cannot be had (--port names another)" in running.said
 
     asyncio.run(scene())
+
+
+def test_without_its_extra_it_says_what_to_install() -> None:
+    folder = Path(operator_process.__file__).parents[1]
+    command = [sys.executable, "-E", "-S", "-m", "stator_operator"]  # -S: no site-packages
+
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+
+    (line,) = done.stderr.splitlines()
+    assert done.returncode == 1
+    assert "kopf" in line
+    assert "stator[operator]" in line

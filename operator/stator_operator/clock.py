@@ -1,0 +1,13 @@
+"""The clock of what runs out elsewhere, whether this machine is awake or not: Lease, tokens."""
+
+from __future__ import annotations
+
+import time
+
+# On Linux CLOCK_MONOTONIC stands still while the machine sleeps; on macOS it goes on.
+_CLOCK: int = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
+
+
+def elapsed() -> float:
+    """Seconds that no one sets, sleep included."""
+    return time.clock_gettime(_CLOCK)
