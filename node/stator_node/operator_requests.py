@@ -50,8 +50,10 @@ class OperatorRequests:
         supervisor: Supervisor,
         clock: Clock,
         tables: OperatorTables | None,
+        senders: Callable[[], set[str]] = set,
     ) -> None:
-        """`tables`: None where clients keep the tables themselves."""
+        """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
+        self._senders = senders
         self._cluster_id = cluster_id
         self._view = view
         self._supervisor = supervisor
@@ -81,7 +83,9 @@ class OperatorRequests:
         return await handler(request)
 
     async def _pool(self, _: OperatorRequest) -> Members:
-        return pool_facts(
+        # By `process.process_name`: `stator cluster` connects in a gateway's role too.
+        gateways = sum(name.startswith("gateway-") for name in self._senders())
+        return {"gateways": gateways} | pool_facts(
             self._cluster_id,
             [self._marked(line) for line in self._nodes()],
             cluster_status.partitions_of(self._view, self._clock.now()),

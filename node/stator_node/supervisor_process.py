@@ -134,7 +134,7 @@ async def _steer_on(
         operations = asks.operations()
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
-    asked = OperatorRequests(settings.cluster_id, view, supervisor, clock, kept)
+    asked = OperatorRequests(settings.cluster_id, view, supervisor, clock, kept, server.senders)
     door = OperatorDoor(asked.answer, tls=for_listening(settings.tls))
     await _listen(settings, server, door)
     _say_where(settings, hello, server.port)

@@ -57,6 +57,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "VolumeReplaced": "Warning",
     "ReplacementWaits": "Warning",
     "SupervisorAway": "Warning",
+    "SupervisorAwaited": "Normal",
     "CertificateAwaited": "Normal",
     # A person asked for it.
     "Maintenance": "Normal",

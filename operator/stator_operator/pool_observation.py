@@ -117,6 +117,7 @@ class ObservedPool:
 
     `lacking`: partitions without a replica that serves; None: nobody knows.
     `nodes`: those that the supervisor knows; None: it did not answer.
+    `gateways`: how many serve; `linked_gateways`: how many have found the supervisor, if it says.
     """
 
     sets: tuple[ObservedSet, ...] = ()
@@ -127,6 +128,8 @@ class ObservedPool:
     nodes: tuple[ObservedNode, ...] | None = None
     supervisor_pod: ObservedPod | None = None
     supervisor_claim: ObservedClaim | None = None
+    gateways: int = 0
+    linked_gateways: int | None = None
 
     def set_of(self, zone: str) -> ObservedSet | None:
         return next((each for each in self.sets if each.zone == zone), None)

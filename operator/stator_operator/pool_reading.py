@@ -67,6 +67,10 @@ def observed_pool(
         supervisor_claim=next(
             (_observed_claim(each) for each in claims if _is_supervisor(pool, each)), None
         ),
+        gateways=sum(
+            _observed_pod(each, None, now).serves for each in pods if _is_gateway(pool, each)
+        ),
+        linked_gateways=None if facts is None else facts.get("gateways"),
     )
 
 
@@ -166,6 +170,11 @@ def _is_storage(pool: Pool, body: Object) -> bool:
     full: str = body["metadata"]["name"]
     name, _, ordinal = full.removeprefix(f"{DATA}-").rpartition("-")
     return ordinal.isdecimal() and name == naming.stateful_set_name(pool.name, _zone(body))
+
+
+def _is_gateway(pool: Pool, pod: Object) -> bool:
+    labels: dict[str, str] = pod["metadata"].get("labels", {})
+    return naming.selector(pool.name, naming.GATEWAY).items() <= labels.items()
 
 
 def _is_supervisor(pool: Pool, body: Object) -> bool:

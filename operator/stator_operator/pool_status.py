@@ -33,7 +33,7 @@ def pool_status(pool: Pool, observed: ObservedPool, plan: Plan, before: Object, 
         _accepted(plan),
         _progressing(pool, observed, plan),
         _replicated(observed),
-        _ready(pool, observed),
+        _ready(pool, observed, before),
         _suspended(pool, observed),
     )
     zones = [_zone(pool, observed, zone) for zone in pool.zones]
@@ -127,8 +127,12 @@ def _suspended(pool: Pool, observed: ObservedPool) -> Condition:
     return Condition("Suspended", True, "AsAsked", "set spec.suspend to false to have it serve")
 
 
-def _ready(pool: Pool, observed: ObservedPool) -> Condition:
-    """Whether every storage pod that is wanted serves."""
+def _ready(pool: Pool, observed: ObservedPool, before: Object) -> Condition:
+    """Whether the pool serves.
+
+    It becomes ready when every gateway can make a table. It stays so while all storage pods and one
+    gateway serve: items need no supervisor, whose absence `FullyReplicated` tells.
+    """
     if pool.is_suspended:
         return Condition("Ready", False, "Suspended", "spec.suspend is true")
     for zone in pool.zones:
@@ -136,7 +140,29 @@ def _ready(pool: Pool, observed: ObservedPool) -> Condition:
         if serving < pool.pods_per_zone:
             text = f"zone {zone}: {serving} of {pool.pods_per_zone} pods serve"
             return Condition("Ready", False, "PodsNotReady", text)
+    was_ready = any(
+        (each["type"], each["status"]) == ("Ready", "True") for each in before.get("conditions", ())
+    )
+    if observed.gateways < (1 if was_ready else pool.gateways):
+        text = f"{observed.gateways} of {pool.gateways} gateways serve"
+        return Condition("Ready", False, "PodsNotReady", text)
+    if not was_ready and (unmet := _unmet(pool, observed)) is not None:
+        return Condition("Ready", False, "SupervisorAwaited", unmet)
     return Condition("Ready", True, "AllPodsServe")
+
+
+def _unmet(pool: Pool, observed: ObservedPool) -> str | None:
+    """Why no table can be made though pods serve. They meet by names, which DNS may tell late."""
+    name = naming.supervisor_pod_name(pool.name)
+    if observed.nodes is None:
+        return f"pod {name} does not answer"
+    for zone in pool.zones:
+        if not any(each.is_heard and each.zone == zone for each in observed.nodes):
+            return f"pod {name} has heard no storage pod of zone {zone}"
+    # The supervisor of an older image does not count its gateways.
+    if observed.linked_gateways is not None and observed.linked_gateways < pool.gateways:
+        return f"{observed.linked_gateways} of {pool.gateways} gateways have found pod {name}"
+    return None
 
 
 def _text(waiting: list[Waiting]) -> str:

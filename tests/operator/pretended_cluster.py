@@ -58,16 +58,19 @@ def settle(api: PretendedApi) -> None:
         name, number = found["metadata"]["name"], found["spec"]["replicas"]
         while api.objects.pop(("pods", found["metadata"]["namespace"], f"{name}-{number}"), None):
             number += 1
+    for found in api.of("Deployment"):
+        for number in range(found["spec"]["replicas"]):
+            _make_pod(api, found, number, "")
 
 
 def _make_pod(api: PretendedApi, found: Object, number: int, revision: str) -> None:
     namespace = found["metadata"]["namespace"]
     name = f"{found['metadata']['name']}-{number}"
-    (claim,) = found["spec"]["volumeClaimTemplates"]
-    claim_name = f"{claim['metadata']['name']}-{name}"
-    if ("persistentvolumeclaims", namespace, claim_name) not in api.objects:
-        metadata = {**claim["metadata"], "name": claim_name, "namespace": namespace}
-        api.put({**copy.deepcopy(claim), "metadata": metadata})
+    for claim in found["spec"].get("volumeClaimTemplates", ()):
+        claim_name = f"{claim['metadata']['name']}-{name}"
+        if ("persistentvolumeclaims", namespace, claim_name) not in api.objects:
+            metadata = {**claim["metadata"], "name": claim_name, "namespace": namespace}
+            api.put({**copy.deepcopy(claim), "metadata": metadata})
     if ("pods", namespace, name) not in api.objects:
         labels = found["spec"]["template"]["metadata"]["labels"]
         metadata = {
@@ -88,6 +91,7 @@ class PretendedSupervisor:
 
     cluster_id: str = "u-1"
     lacking: int | None = 0
+    gateways: int = 2
 
     async def ask(
         self,
@@ -101,7 +105,28 @@ class PretendedSupervisor:
         assert (method, path) == ("GET", "/v1/pool")
         if self.lacking is None:
             raise SupervisorAway(address.name)
-        return {"cluster_id": self.cluster_id, "partitions": {"lacking": self.lacking}, "nodes": []}
+        return {
+            "cluster_id": self.cluster_id,
+            "partitions": {"lacking": self.lacking},
+            "nodes": [_node(f"default-{zone}-0", zone) for zone in BODY["spec"]["zones"]],
+            "gateways": self.gateways,
+        }
+
+
+def _node(pod: str, zone: str, held: int = 2, *, is_draining: bool = False) -> Members:
+    return {
+        "node_id": f"node-{pod}",
+        "pod": pod,
+        "zone": zone,
+        "state": "DRAINING" if is_draining else "ALIVE",
+        "draining": is_draining,
+        "given_up": False,
+        "replicas": held,
+        "named": held,
+        "needed": 0,
+        "size_bytes": held,
+        "free_bytes": 1_000,
+    }
 
 
 @dataclass
@@ -134,25 +159,13 @@ class MovingSupervisor(PretendedSupervisor):
     def _pods(self) -> list[Object]:
         assert self.server is not None
         labels = {each["metadata"]["name"]: each for each in self.server.of("Pod")}
-        return [each for name, each in sorted(labels.items()) if "supervisor" not in name]
+        return [each for name, each in sorted(labels.items()) if "zone" in name]
 
     def _node(self, pod: Object) -> Members:
         name, labels = pod["metadata"]["name"], pod["metadata"]["labels"]
         node_id = f"node-{name}"
         held = 0 if node_id in self.empty and node_id in self.draining else 2
-        return {
-            "node_id": node_id,
-            "pod": name,
-            "zone": labels["stator.dev/zone"],
-            "state": "DRAINING" if node_id in self.draining else "ALIVE",
-            "draining": node_id in self.draining,
-            "given_up": False,
-            "replicas": held,
-            "named": held,
-            "needed": 0,
-            "size_bytes": held,
-            "free_bytes": 1_000,
-        }
+        return _node(name, labels["stator.dev/zone"], held, is_draining=node_id in self.draining)
 
 
 @dataclass

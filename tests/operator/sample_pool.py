@@ -60,6 +60,8 @@ def observed(pool: Pool, pods: int = 1, **changes: object) -> ObservedPool:
             ObservedClaim(f"data-{name}", zone, "10Gi", uid=f"claim-{name}") for zone, name in names
         ),
         lacking=0,
+        gateways=pool.gateways,
+        linked_gateways=pool.gateways,
         whole_seconds=60,
         nodes=tuple(
             ObservedNode(f"node-{name}", name, zone, is_heard=True, replicas=4, used_bytes=GIBIBYTE)

@@ -70,6 +70,11 @@ def images(server: PretendedApi) -> set[str]:
 
 def test_a_pool_becomes_its_children_and_says_that_it_is_ready() -> None:
     async def scene(operators: Operators, server: PretendedApi) -> None:
+        operators.supervisor.gateways = 1
+        for _ in range(3):
+            assert await operators.once() is not None
+        assert condition(server, "Ready")[:2] == ("False", "SupervisorAwaited")
+        operators.supervisor.gateways = 2
         await operators.until_rest()
 
         assert {kind: len(server.of(kind)) for kind in CHILDREN} == CHILDREN

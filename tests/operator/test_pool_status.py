@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+import pytest
+
 from sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
 from stator_operator.pool_observation import Departure, ObservedPool
 from stator_operator.pool_plan import plan
@@ -140,3 +142,29 @@ def test_a_volume_that_is_replaced_is_said() -> None:
     asked = with_pod(observed(pool), 0, is_to_be_replaced=True)
 
     assert said(pool, asked)["Progressing"] == ("True", "VolumeReplaced")
+
+
+@pytest.mark.parametrize(
+    "missing, words, stays",
+    [
+        ({"gateways": 0}, "0 of 2 gateways serve", "False"),
+        ({"gateways": 1}, "1 of 2 gateways serve", "True"),
+        ({"nodes": None}, "default-supervisor-0 does not answer", "True"),
+        ({"nodes": ()}, "has heard no storage pod of zone zone-1", "True"),
+        ({"linked_gateways": 1}, "1 of 2 gateways have found", "True"),
+    ],
+)
+def test_a_pool_gets_ready_for_tables_and_stays_so_for_items(missing, words, stays) -> None:
+    pool = a_pool()
+    world = observed(pool, **missing)
+
+    new = status(pool, world, status(pool, ObservedPool()))["conditions"][3]
+    assert (new["type"], new["status"]) == ("Ready", "False")
+    assert words in new["message"]
+    assert status(pool, world, status(pool, observed(pool)))["conditions"][3]["status"] == stays
+
+
+def test_a_pool_of_an_image_that_counts_no_gateways_gets_ready() -> None:
+    pool = a_pool()
+
+    assert said(pool, observed(pool, linked_gateways=None))["Ready"][0] == "True"

@@ -122,6 +122,11 @@ class FrameServer:
         port: int = self._server.sockets[0].getsockname()[1]
         return port
 
+    def senders(self) -> set[str]:
+        """Who keeps a link to this process. One that only asks who is here names no receiver."""
+        hellos = self._connections.values()
+        return {each.sender_id for each in hellos if each and each.receiver_id is not None}
+
     async def start(self, host: str, port: int) -> None:
         """Listen. Raises OSError."""
         loop = asyncio.get_running_loop()
