@@ -1,6 +1,6 @@
 """What the operator may ask of a pool's supervisor, and the answers.
 
-    GET     /v1/pool            the nodes, and how many partitions lack a replica
+    GET     /v1/pool            the nodes; how many partitions lack a replica, gateways have a link
     GET     /v1/partitions      every partition: range, leader, replicas, sizes; the nodes
     GET     /v1/tables          every table: what it is, its object, how far the object's wish is
                                 (?owner=nobody: those alone of which no object has ever spoken)

@@ -2,7 +2,8 @@
 
 In: operations from the doors, and who the supervisor is (`transport/seeds.py`). Each goes as one
 frame to `supervisor_requests.py` and comes back as its answer or as the error that it raised. While
-the supervisor is away, what changes nothing is answered from what the storage pods say.
+the supervisor is away, what changes nothing is answered from what the storage pods say; the rest
+waits a few seconds for it.
 Invariants: a change whose outcome nobody knows is not sent again; of a table that no pod speaks of
 it is not said that there is none.
 """
@@ -33,6 +34,9 @@ from stator_node.transport.links import Address, Answer, Links
 
 REQUEST_SECONDS_MAX = 8.0
 READ_SECONDS_MAX = 2.0  # then the pods' own word is good enough
+# A supervisor that listens is found within a look of `seeds.py` and the longest pause of a link.
+COMING_SECONDS_MAX = 4.0
+AGAIN_SECONDS = 0.1
 AWAY_STATUSES = (Status.UNAVAILABLE, Status.UNKNOWN)
 AWAY = "Tables cannot be changed or described at this moment: their supervisor is away."
 UNKNOWN_OUTCOME = "The request may or may not have taken effect: the supervisor did not answer."
@@ -76,10 +80,19 @@ class RemoteTables:
     async def _answer(
         self, pending: Pending[bytes], name: str, body: dict[str, Any], caller: Caller
     ) -> None:
-        answer = await self._asked(name, body, caller)
-        if answer.status in AWAY_STATUSES and name in READS:
-            self._answer_from_pods(pending, name, body, caller)
-            return
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + COMING_SECONDS_MAX
+        while True:
+            answer = await self._asked(name, body, caller)
+            if answer.status in AWAY_STATUSES and name in READS:
+                if self._answer_from_pods(pending, name, body, caller):
+                    return
+            elif answer.status is not Status.UNAVAILABLE:
+                break
+            if loop.time() >= deadline:
+                pending.fail(ServiceUnavailable(AWAY))
+                return
+            await asyncio.sleep(AGAIN_SECONDS)
         if answer.status is not Status.RESULT:
             pending.fail(_error(answer))
             return
@@ -109,18 +122,18 @@ class RemoteTables:
 
     def _answer_from_pods(
         self, pending: Pending[bytes], name: str, body: dict[str, Any], caller: Caller
-    ) -> None:
+    ) -> bool:
+        """Whether they could say."""
         try:
             pending.resolve(self._reads[name](body, caller))
         except ResourceNotFoundException:
-            pending.fail(ServiceUnavailable(AWAY))  # It may be one that no pod has reported yet.
+            return False  # It may be one that no pod has reported yet.
         except DynamoDBError as error:
             pending.fail(error)
+        return True
 
 
 def _error(answer: Answer) -> DynamoDBError:
     if answer.status is Status.REFUSED:
         return refused_error(answer.body)
-    if answer.status is Status.UNAVAILABLE:
-        return ServiceUnavailable(AWAY)
     return InternalServerError(UNKNOWN_OUTCOME)

@@ -93,23 +93,13 @@ def access_keys(kubectl: Kubectl, pool: str, namespace: str) -> list[tuple[str, 
 
 
 def create_table(client: Any, name: str = TABLE) -> None:
-    """Make a table. A gateway is ready when it has found nodes; its supervisor may be next."""
-
-    def made() -> bool | None:
-        try:
-            client.create_table(
-                TableName=name,
-                AttributeDefinitions=[{"AttributeName": "pk", "AttributeType": "S"}],
-                KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
-                BillingMode="PAY_PER_REQUEST",
-            )
-        except client.exceptions.ClientError as error:
-            if error.response["Error"]["Code"] != "ServiceUnavailable":
-                raise
-            return None
-        return True
-
-    wait_for(made, "a supervisor that the gateway has found", 60)
+    """Make a table, at the first try: so a pool that is Ready has promised."""
+    client.create_table(
+        TableName=name,
+        AttributeDefinitions=[{"AttributeName": "pk", "AttributeType": "S"}],
+        KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
+        BillingMode="PAY_PER_REQUEST",
+    )
     wait_until_active(client, name)
 
 

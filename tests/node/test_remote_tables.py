@@ -8,6 +8,7 @@ from typing import Any
 import orjson
 import pytest
 
+import virtual_time
 from one_node import CALLER, Node
 from stator_core.errors import (
     DynamoDBError,
@@ -33,12 +34,12 @@ ADDRESS = Address("127.0.0.1", 1)
 
 
 class AnsweringLinks:
-    """Links to a supervisor that always answers the same."""
+    """Links to a supervisor that gives these answers, and the last one ever after."""
 
-    def __init__(self, answer: Answer) -> None:
+    def __init__(self, *answers: Answer) -> None:
         self.connected: dict[str, Address] = {}
         self.asked: list[Any] = []
-        self._answer = answer
+        self._answers = list(answers)
 
     def connect(self, node_id: str, address: Address) -> None:
         self.connected[node_id] = address
@@ -53,7 +54,7 @@ class AnsweringLinks:
         assert node_id in self.connected
         self.asked.append(orjson.loads(body))
         pending: Pending[Answer] = Pending()
-        pending.resolve(self._answer)
+        pending.resolve(self._answers.pop(0) if self._answers[1:] else self._answers[0])
         return pending
 
 
@@ -85,7 +86,7 @@ def ask(
         assert isinstance(answer, Pending)
         return await wait(answer), looks
 
-    return asyncio.run(run())
+    return virtual_time.run(run())
 
 
 def test_the_operations_are_those_of_table_life() -> None:
@@ -168,3 +169,18 @@ def test_what_the_supervisor_refuses_the_pods_are_not_asked() -> None:
 
     with pytest.raises(ResourceNotFoundException, match="gone"):
         ask(AnsweringLinks(Answer(Status.REFUSED, error)), "DescribeTable", "Music")
+
+
+@pytest.mark.parametrize("operation", ["CreateTable", "DescribeTable"])
+def test_a_supervisor_that_is_coming_is_waited_for(operation: str) -> None:
+    links = AnsweringLinks(*[Answer(Status.UNAVAILABLE, b"")] * 30, Answer(Status.RESULT, b"{}"))
+
+    assert ask(links, operation)[0] == b"{}"
+
+
+def test_a_change_whose_outcome_nobody_knows_is_not_sent_again() -> None:
+    links = AnsweringLinks(Answer(Status.UNKNOWN, b""), Answer(Status.RESULT, b"{}"))
+
+    with pytest.raises(InternalServerError):
+        ask(links, "DeleteTable")
+    assert len(links.asked) == 1
