@@ -50,7 +50,7 @@ definitions:
   upgrade: true
 
 deletionProtection:
-  # Refuse to delete tables that say `deletionProtectionEnabled`, and the definitions themselves.
+  # Refuse to delete tables that say `deletionProtectionEnabled`, their namespaces, and the definitions.
   enabled: true
 
 pool:

@@ -41,6 +41,52 @@ spec:
             {{- toYaml . | nindent 12 }}
   {{- end }}
 ---
+# A namespace is emptied kind by kind: its protected Tables would stay, their volumes would not.
+# Each Table of the namespace is a parameter of this policy, so no operator has to be there.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ include "stator.clusterName" . }}-namespaces
+  labels:
+    {{- include "stator.labels" . | nindent 4 }}
+spec:
+  # With Fail, no namespace of the cluster could be deleted once the definition of Table is gone.
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: stator.dev/v1alpha1
+    kind: Table
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: ["*"]
+        operations: [DELETE]
+        resources: [namespaces]
+        {{- with .Values.operator.namespaces }}
+        resourceNames:
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
+  validations:
+    - expression: >-
+        !has(params.spec.deletionProtectionEnabled) || !params.spec.deletionProtectionEnabled
+      messageExpression: >-
+        'table ' + params.spec.tableName + ' in this namespace is protected from deletion:' +
+        ' set spec.deletionProtectionEnabled of Table ' + params.metadata.name + ' to false first'
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ include "stator.clusterName" . }}-namespaces
+  labels:
+    {{- include "stator.labels" . | nindent 4 }}
+spec:
+  policyName: {{ include "stator.clusterName" . }}-namespaces
+  validationActions: [Deny]
+  # Without a namespace of its own it means the request's: the one that is to be deleted.
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+---
 # With a definition go all objects of its kind, so it goes only when somebody says so.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

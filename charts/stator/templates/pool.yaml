@@ -5,9 +5,19 @@
 {{- end }}
 {{- $spec := deepCopy .Values.pool.spec }}
 {{- $key := default "topology.kubernetes.io/zone" $spec.zoneKey }}
+{{- $there := dict }}
+{{- if .Capabilities.APIVersions.Has "stator.dev/v1alpha1/StoragePool" }}
+{{- $there = lookup "stator.dev/v1alpha1" "StoragePool" .Release.Namespace .Values.pool.name }}
+{{- end }}
+{{- if $there }}
+{{- /* Volumes that somebody has grown keep their size, to the letter: then Helm 4 sees no conflict. */}}
+{{- $wanted := include "stator.bytes" $spec.volume.size | float64 }}
+{{- if and $wanted (le $wanted (include "stator.bytes" $there.spec.volume.size | float64)) }}
+{{- $_ := set $spec.volume "size" $there.spec.volume.size }}
+{{- end }}
+{{- end }}
 {{- if not $spec.zones }}
 {{- /* A pool keeps its zones: those that it has come before those that nodes have by now. */}}
-{{- $there := lookup "stator.dev/v1alpha1" "StoragePool" .Release.Namespace .Values.pool.name }}
 {{- $zones := list }}
 {{- if $there }}
 {{- $zones = $there.spec.zones }}
