@@ -49,11 +49,14 @@ class KubernetesApi:
     """
 
     def __init__(
-        self, connection: Connection, may_write: Callable[[], bool] = lambda: True
+        self,
+        connection: Connection,
+        may_write: Callable[[], bool] = lambda: True,
+        session: aiohttp.ClientSession | None = None,
     ) -> None:
         self._connection = connection
         self._may_write = may_write
-        self._session = aiohttp.ClientSession(
+        self._session = session or aiohttp.ClientSession(
             timeout=aiohttp.ClientTimeout(total=REQUEST_SECONDS_MAX),
             trust_env=True,
         )

@@ -230,3 +230,6 @@ def test_the_operator_hears_at_its_port_whether_the_pool_is_whole(pods: Pods) ->
     pods.start_node(ZONES[0])
     wait_for(lambda: lacking(0), "it is back")
     client.close()
+    wait_for(lambda: pods.pool()["gateways"] == 1 or None, "the gateway is counted")
+    gateway.kill()
+    wait_for(lambda: pods.pool()["gateways"] == 0 or None, "it is counted no more")

@@ -4,29 +4,34 @@ It keeps what it is given by kind, namespace and name; knows versions, generatio
 preconditions, statuses apart from specs, server-side apply as a merge of members, evictions, watch
 streams and pages of lists. It knows no schema and no owner of a field: that is for the real API
 server in tests/kubernetes. `answers` and `happens` make the bad days; `writes` is what was asked.
+`client` reaches it without the port, so in virtual time too; `connection` leads there by HTTP.
 """
 
 from __future__ import annotations
 
 import asyncio
-import copy
+import contextlib
+import functools
 import itertools
 import json
 import ssl
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from types import SimpleNamespace
 from typing import Any
 
 import kopf
+import orjson
 from aiohttp import web
 
-from stator_operator.kubernetes_api import MERGE_PATCH, METADATA
+from stator_operator.kubernetes_api import MERGE_PATCH, METADATA, KubernetesApi
 from stator_operator.kubernetes_connection import Connection
 from stator_operator.kubernetes_kinds import KINDS, Kind
 
 Object = dict[str, Any]
 Name = tuple[str, str, str]  # plural, namespace, name
 
+BY_PATH = {kind.path(None): kind for kind in KINDS.values()}
 PAGE = 3  # of a list, so that there are several
 # What kopf looks for besides, though it is told to use none of it.
 KNOWN = (
@@ -93,6 +98,9 @@ class PretendedApi:
     def connection(self) -> Connection:
         return Connection(lambda: kopf.ConnectionInfo(server=f"http://127.0.0.1:{self.port}"))
 
+    def client(self) -> KubernetesApi:
+        return KubernetesApi(_no_address(), session=DirectSession(self._serve))
+
     @property
     def writes(self) -> list[Asked]:
         return [each for each in self.asked if each.is_of_work]
@@ -103,7 +111,7 @@ class PretendedApi:
         """Have this object; its generation grows where its spec changes."""
         name = _name_of(body)
         before = self.objects.get(name)
-        body = copy.deepcopy(body)
+        body = copied(body)
         metadata = body["metadata"]
         version = next(self.versions)
         metadata["resourceVersion"] = str(version)
@@ -142,9 +150,9 @@ class PretendedApi:
         if rest[0] == "namespaces" and len(rest) > 2:
             namespace, rest = rest[1], rest[2:]
         plural, name, part = (*rest, "", "")[:3]
-        kind = next(k for k in KINDS.values() if k.path(None) == "/" + "/".join([*root, plural]))
+        kind = BY_PATH["/" + "/".join([*root, plural])]
         token = request.headers.get("Authorization", "").removeprefix("Bearer ")
-        sent = json.loads(await request.read() or b"{}")
+        sent = orjson.loads(await request.read() or b"{}")
         only = METADATA in request.headers["Accept"]
         asked = Asked(request.method, plural, namespace, name, part, token, sent, only)
         self.asked.append(asked)
@@ -164,7 +172,7 @@ class PretendedApi:
                 found = self.objects.get(name)
                 if found is None:
                     return refusal(404, "NotFound")
-                return web.json_response(_of_metadata(found) if asked.is_of_metadata else found)
+                return _json(_of_metadata(found) if asked.is_of_metadata else found)
             case "GET", _ if request.query.get("watch"):
                 return await self._watch(request, asked, kind)
             case "GET", _:
@@ -175,13 +183,13 @@ class PretendedApi:
                 name = (asked.plural, asked.namespace, sent["metadata"]["name"])
                 if name in self.objects:
                     return refusal(409, "AlreadyExists")
-                return web.json_response(self.put(sent))
+                return _json(self.put(sent))
             case "PUT", _:
                 present = self.objects.get(name)
                 version = sent["metadata"]["resourceVersion"]
                 if present is None or present["metadata"]["resourceVersion"] != version:
                     return refusal(409, "Conflict")
-                return web.json_response(self.put(sent))
+                return _json(self.put(sent))
             case "DELETE", _:
                 return self._delete(name, sent["preconditions"]["uid"])
             case _:
@@ -207,7 +215,7 @@ class PretendedApi:
         changed = made if made == present else self.put(made)
         if "deletionTimestamp" in changed["metadata"] and not changed["metadata"].get("finalizers"):
             self.remove(*name)
-        return web.json_response(changed)
+        return _json(changed)
 
     def _delete(self, name: Name, uid: str) -> web.Response:
         found = self.objects.get(name)
@@ -217,9 +225,9 @@ class PretendedApi:
             return refusal(409, "Conflict")
         if found["metadata"].get("finalizers"):
             ending = {**found["metadata"], "deletionTimestamp": "2026-11-20T12:00:00Z"}
-            return web.json_response(self.put({**found, "metadata": ending}))
+            return _json(self.put({**found, "metadata": ending}))
         self.remove(*name)
-        return web.json_response(found)
+        return _json(found)
 
     def _matches(self, request: web.Request, asked: Asked, body: Object) -> bool:
         labels = body["metadata"].get("labels", {})
@@ -249,7 +257,7 @@ class PretendedApi:
         if more:
             metadata["continue"] = str(end)
         head = {"kind": f"{kind.name}List", "apiVersion": kind.api_version}
-        return web.json_response({**head, "metadata": metadata, "items": items})
+        return _json({**head, "metadata": metadata, "items": items})
 
     async def _watch(self, request: web.Request, asked: Asked, kind: Kind) -> web.StreamResponse:
         """What has happened since a version, and goes on happening."""
@@ -278,6 +286,46 @@ class PretendedApi:
             self.streams.discard(task)
 
 
+class DirectSession:
+    """What `KubernetesApi` needs of aiohttp's session: each request is a call of `serve`."""
+
+    def __init__(self, serve):
+        self._serve = serve
+
+    @contextlib.asynccontextmanager
+    async def request(self, method, path, *, params, data, headers, ssl):
+        # Reading takes a turn of the loop, both ways: others act meanwhile, and a kill arrives.
+        answer = await self._serve(
+            SimpleNamespace(
+                method=method,
+                path=path,
+                query=params or {},
+                headers=headers,
+                content_type=headers["Content-Type"],
+                read=lambda: asyncio.sleep(0, data),
+            )
+        )
+        yield SimpleNamespace(
+            status=answer.status, headers=answer.headers, read=lambda: asyncio.sleep(0, answer.body)
+        )
+
+    async def close(self):
+        self._serve = None
+
+
+@functools.cache  # Each connection reads all authorities of the machine.
+def _no_address() -> Connection:
+    return Connection(lambda: kopf.ConnectionInfo(server=""))
+
+
+def copied(value: Any) -> Any:
+    return orjson.loads(orjson.dumps(value))
+
+
+def _json(body: Object) -> web.Response:
+    return web.Response(body=orjson.dumps(body), content_type="application/json")
+
+
 def refusal(
     status: int, reason: str, message: str = "as asked for", **headers: str
 ) -> web.Response:
@@ -290,7 +338,7 @@ def refusal(
 
 def merged(present: Object, sent: Object) -> Object:
     """The object with the members that were sent; lists are replaced, a null takes away."""
-    made = copy.deepcopy(present)
+    made = dict(present)
     for name, value in sent.items():
         if value is None:
             made.pop(name, None)
@@ -298,7 +346,7 @@ def merged(present: Object, sent: Object) -> Object:
         if isinstance(value, dict):
             made[name] = merged(made.get(name) or {}, value)
         else:
-            made[name] = copy.deepcopy(value)
+            made[name] = copied(value)
     return made
 
 
@@ -328,7 +376,7 @@ def _discovery(parts: list[str], known: tuple[str, ...]) -> web.Response:
             continue
         groups.setdefault(kind.group, set()).add(kind.version)
     if parts == ["api"]:
-        return web.json_response({"versions": ["v1"]})
+        return _json({"versions": ["v1"]})
     if parts == ["apis"]:
         named = [
             {
@@ -339,7 +387,7 @@ def _discovery(parts: list[str], known: tuple[str, ...]) -> web.Response:
             for group, versions in sorted(groups.items())
             if group
         ]
-        return web.json_response({"groups": named})
+        return _json({"groups": named})
     version = "/".join(parts[1:])
     verbs = ["get", "list", "watch", "create", "patch", "update", "delete"]
     resources = [
@@ -349,4 +397,4 @@ def _discovery(parts: list[str], known: tuple[str, ...]) -> web.Response:
     ]
     if not resources:
         return refusal(404, "NotFound")
-    return web.json_response({"groupVersion": version, "resources": resources})
+    return _json({"groupVersion": version, "resources": resources})

@@ -23,7 +23,6 @@ from stator_operator.applied import Applied
 from stator_operator.apply import Writer
 from stator_operator.custom_resource import API_VERSION
 from stator_operator.events import EventPoster
-from stator_operator.kubernetes_api import KubernetesApi
 from stator_operator.kubernetes_errors import ApiError
 from stator_operator.metrics import Metrics
 from stator_operator.observe import Observer
@@ -180,7 +179,7 @@ class Operators:
     def begin(self) -> None:
         """An operator begins: it knows nothing."""
         self.begun += 1
-        api = KubernetesApi(self.server.connection())
+        api = self.server.client()
         metrics = Metrics()
         poster = EventPoster(api, f"operator-{self.begun}", lambda: NOON)
         self.reconcile = PoolReconcile(

@@ -14,6 +14,7 @@ from typing import Any
 
 import orjson
 
+import virtual_hosts
 from pretended_api import Object, PretendedApi
 from pretended_cluster import pool_body
 from sample_table import table_body
@@ -31,7 +32,6 @@ from stator_operator.apply import Writer
 from stator_operator.ask_listening import AskListener
 from stator_operator.ask_taking import AskTaker
 from stator_operator.events import EventPoster
-from stator_operator.kubernetes_api import KubernetesApi
 from stator_operator.metrics import Metrics
 from stator_operator.observe import Observer
 from stator_operator.status_writing import StatusWriter
@@ -103,7 +103,7 @@ class Kept:
         self.begin()
 
     def begin(self) -> None:
-        self.api = KubernetesApi(self.server.connection())
+        self.api = self.server.client()
         metrics = Metrics()
         poster = EventPoster(self.api, "operator", lambda: NOON)
         observer = TableObserver(
@@ -204,4 +204,4 @@ def play(scene: Callable[[Kept], Awaitable[None]]) -> None:
                 stepping.cancel()
                 await kept.close()
 
-    asyncio.run(played())
+    virtual_hosts.run(played())

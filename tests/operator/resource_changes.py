@@ -192,6 +192,7 @@ CHANGES = (
     Case("a global index less", rich_table, lambda made: (
         _drop("globalSecondaryIndexes")(made), made["spec"]["attributeDefinitions"].pop()
     )),
+    Case("an index less, its attribute left", rich_table, _drop("globalSecondaryIndexes")),
     Case("another billing mode", table, lambda made: made["spec"].update(
         billingMode="PROVISIONED",
         provisionedThroughput={"readCapacityUnits": 1, "writeCapacityUnits": 1},

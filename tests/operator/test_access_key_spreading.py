@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 from aiohttp import web
 
+import virtual_hosts
 from pretended_api import Asked, Object, PretendedApi, refusal
 from stator_operator import naming
 from stator_operator.access_key_spreading import ROUND_SECONDS, AccessKeySpreader, pods_behind
-from stator_operator.kubernetes_api import KubernetesApi
 from stator_operator.kubernetes_errors import ApiError, Refused
 from stator_operator.metrics import Metrics
 
@@ -40,7 +40,7 @@ class World:
 
     def __init__(self, server: PretendedApi) -> None:
         self.server = server
-        self.api = KubernetesApi(server.connection())
+        self.api = server.client()
         self.begin()
         self.put_keys("AKIAFIRST first\n")
         for name in GATEWAYS:
@@ -83,7 +83,7 @@ def play(scene: Callable[[World], Awaitable[None]]) -> None:
             finally:
                 await world.api.close()
 
-    asyncio.run(played())
+    virtual_hosts.run(played())
 
 
 def test_pods_that_run_and_bear_another_version_are_behind() -> None:

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 from aiohttp import web
 
+import virtual_hosts
 from pretended_api import Asked, Object, PretendedApi, refusal
 from pretended_cluster import PretendedSupervisor
 from sample_pool import a_pool
 from stator_operator.applied import Applied
 from stator_operator.apply import Outcome, Writer
-from stator_operator.kubernetes_api import KubernetesApi
 from stator_operator.kubernetes_errors import Unavailable
 from stator_operator.metrics import Metrics
 from stator_operator.objects.cert_manager import CERTIFICATE_VERSION
@@ -63,7 +62,7 @@ def carry_out(
         async with PretendedApi(answers) as server:
             for body in present:
                 server.put(body)
-            api = KubernetesApi(server.connection())
+            api = server.client()
             writer = Writer(api, Applied(), Metrics(), PretendedSupervisor())
             known = {(each["kind"], each["metadata"]["name"]): each for each in present}
             try:
@@ -71,7 +70,7 @@ def carry_out(
             finally:
                 await api.close()
 
-    return asyncio.run(carried_out())
+    return virtual_hosts.run(carried_out())
 
 
 def refuse(plural: str, response: Callable[[], web.Response]) -> Answers:

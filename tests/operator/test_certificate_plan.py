@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from random import Random
 
 import pytest
+from hypothesis import settings
 
 from stator_operator.certificate_plan import (
     AUTHORITY_SECONDS,
@@ -79,7 +80,7 @@ def assert_all_accept_each_other(world: World, now: float) -> None:
             assert one.issuer in other.trusted, f"{one} is refused by {other}"
 
 
-@pytest.mark.parametrize("seed", range(300))
+@pytest.mark.parametrize("seed", range(3 * settings().max_examples))
 def test_pods_accept_each_other_whatever_happens_to_the_operator(seed: int) -> None:
     """It is away for days, is killed between two steps, people ask for rotations, keys are lost."""
     random = Random(seed)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
+import virtual_hosts
 from pretended_api import PretendedApi
 from pretended_cluster import pool_body
 from stator_operator.each_pool import FAILED_SECONDS, POOLS_SECONDS, EachPool
@@ -40,13 +41,13 @@ def pool(name: str, namespace: str = "shop") -> dict[str, object]:
 def play(scene: Callable[[PretendedApi, KubernetesApi], Awaitable[None]]) -> None:
     async def played() -> None:
         async with PretendedApi() as server:
-            api = KubernetesApi(server.connection())
+            api = server.client()
             try:
                 await asyncio.wait_for(scene(server, api), 30)
             finally:
                 await api.close()
 
-    asyncio.run(played())
+    virtual_hosts.run(played())
 
 
 def test_each_pool_is_cared_for_though_another_fails() -> None:

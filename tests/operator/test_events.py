@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 from datetime import UTC, datetime
 
 from aiohttp import web
 
+import virtual_hosts
 from pretended_api import Asked, PretendedApi, refusal
 from pretended_cluster import pool_body
 from stator_operator.event_reasons import Said
 from stator_operator.events import NOTE_CHARACTERS_MAX, EventPoster, event
-from stator_operator.kubernetes_api import KubernetesApi
 
 NOON = datetime(2026, 11, 20, 12, tzinfo=UTC)
 TAKEN = Said("Warning", "NameTaken", "StatefulSet one-b belongs to somebody else", "")
@@ -21,7 +20,7 @@ READY = Said("Normal", "AllPodsServe", "", "earlier")
 def test_what_is_said_twice_is_there_once() -> None:
     async def posted() -> None:
         async with PretendedApi() as server:
-            api = KubernetesApi(server.connection())
+            api = server.client()
             for identity in ("first", "second"):
                 await EventPoster(api, identity, lambda: NOON).post(pool_body(), [TAKEN, READY])
             await api.close()
@@ -32,7 +31,7 @@ def test_what_is_said_twice_is_there_once() -> None:
                 ("Normal", "AllPodsServe", "AllPodsServe"),
             ]
 
-    asyncio.run(posted())
+    virtual_hosts.run(posted())
 
 
 def test_an_event_that_cannot_be_posted_stops_nothing() -> None:
@@ -41,12 +40,12 @@ def test_an_event_that_cannot_be_posted_stops_nothing() -> None:
 
     async def posted() -> None:
         async with PretendedApi(answers) as server:
-            api = KubernetesApi(server.connection())
+            api = server.client()
             await EventPoster(api, "first", lambda: NOON).post(pool_body(), [TAKEN])
             await api.close()
             assert server.of("Event") == []
 
-    asyncio.run(posted())
+    virtual_hosts.run(posted())
 
 
 def test_an_event_is_about_this_very_object_and_fits() -> None:

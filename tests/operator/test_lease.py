@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
 from typing import Any
 
 import pytest
 
+import virtual_hosts
 from pretended_api import Asked, PretendedApi, refusal
-from stator_operator import lease
-from stator_operator.kubernetes_api import KubernetesApi
 from stator_operator.lease import (
     LEASE_SECONDS,
     RENEW_SECONDS_MAX,
@@ -100,35 +100,22 @@ def test_renewing_changes_the_time_alone() -> None:
     assert renewed["spec"] == held["spec"] | {"renewTime": "later"}
 
 
-def holder(server: PretendedApi, identity: str) -> tuple[LeaseHolder, KubernetesApi]:
-    api = KubernetesApi(server.connection())
+def holder(server: PretendedApi, identity: str, clock: Callable[[], float]) -> LeaseHolder:
     noon = datetime(2026, 11, 20, 12, tzinfo=UTC)
-    return LeaseHolder(api, "ours", "stator-operator", identity, lambda: noon), api
+    return LeaseHolder(server.client(), "ours", "stator-operator", identity, lambda: noon, clock)
 
 
 Scene = Callable[[PretendedApi, LeaseHolder, LeaseHolder], Awaitable[None]]
 
 
-@pytest.fixture
-def play(monkeypatch: pytest.MonkeyPatch) -> Callable[[Scene], None]:
-    """Two operators at one Lease; rounds are short."""
-    monkeypatch.setattr(lease, "ROUND_SECONDS", 0.01)
-    monkeypatch.setattr(lease, "RENEW_SECONDS_MAX", 0.3)
+def play(scene: Scene) -> None:
+    """Two operators at one Lease."""
 
-    def played(scene: Scene) -> None:
-        async def run() -> None:
-            async with PretendedApi() as server:
-                first, first_api = holder(server, "first")
-                second, second_api = holder(server, "second")
-                try:
-                    await scene(server, first, second)
-                finally:
-                    await first_api.close()
-                    await second_api.close()
+    async def played() -> None:
+        server, clock = PretendedApi(), asyncio.get_running_loop().time
+        await scene(server, holder(server, "first", clock), holder(server, "second", clock))
 
-        asyncio.run(run())
-
-    return played
+    virtual_hosts.run(played())
 
 
 def held_by(server: PretendedApi) -> str:
@@ -137,7 +124,7 @@ def held_by(server: PretendedApi) -> str:
     return name
 
 
-def test_of_two_that_come_at_one_time_one_holds_it(play: Callable[[Scene], None]) -> None:
+def test_of_two_that_come_at_one_time_one_holds_it() -> None:
     async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
         both = [asyncio.ensure_future(each.acquire()) for each in (first, second)]
         done, waiting = await asyncio.wait(both, return_when=asyncio.FIRST_COMPLETED)
@@ -150,7 +137,7 @@ def test_of_two_that_come_at_one_time_one_holds_it(play: Callable[[Scene], None]
     play(scene)
 
 
-def test_a_lease_that_is_given_up_is_taken_at_once(play: Callable[[Scene], None]) -> None:
+def test_a_lease_that_is_given_up_is_taken_at_once() -> None:
     async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
         await first.acquire()
         waiting = asyncio.ensure_future(second.acquire())
@@ -161,7 +148,7 @@ def test_a_lease_that_is_given_up_is_taken_at_once(play: Callable[[Scene], None]
     play(scene)
 
 
-def test_who_finds_another_in_it_has_lost_it(play: Callable[[Scene], None]) -> None:
+def test_who_finds_another_in_it_has_lost_it() -> None:
     async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
         await first.acquire()
         (found,) = server.of("Lease")
@@ -175,7 +162,7 @@ def test_who_finds_another_in_it_has_lost_it(play: Callable[[Scene], None]) -> N
     play(scene)
 
 
-def test_who_cannot_renew_it_has_lost_it(play: Callable[[Scene], None]) -> None:
+def test_who_cannot_renew_it_has_lost_it() -> None:
     async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
         await first.acquire()
         server.answers = lambda _: refusal(503, "ServiceUnavailable")
@@ -185,23 +172,21 @@ def test_who_cannot_renew_it_has_lost_it(play: Callable[[Scene], None]) -> None:
     play(scene)
 
 
-def test_who_has_not_renewed_it_for_long_may_not_work(
-    play: Callable[[Scene], None], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_who_has_not_renewed_it_for_long_may_not_work() -> None:
     """As one that was frozen finds it when it wakes, before anything has told it so."""
 
     async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
         assert not first.may_work()
         await first.acquire()
         assert first.may_work()
-        monkeypatch.setattr(lease, "RENEW_SECONDS_MAX", 0.0)
+        await asyncio.sleep(RENEW_SECONDS_MAX)
         assert first.is_held
         assert not first.may_work()
 
     play(scene)
 
 
-def test_a_renewal_whose_answer_is_lost_loses_nothing(play: Callable[[Scene], None]) -> None:
+def test_a_renewal_whose_answer_is_lost_loses_nothing() -> None:
     """The write was carried out, so the version has moved on: its holder is oneself still."""
 
     async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
@@ -224,7 +209,7 @@ def test_a_renewal_whose_answer_is_lost_loses_nothing(play: Callable[[Scene], No
     play(scene)
 
 
-def test_bad_days_are_waited_for(play: Callable[[Scene], None]) -> None:
+def test_bad_days_are_waited_for() -> None:
     async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
         bad = iter([refusal(403, "Forbidden"), refusal(409, "Conflict"), refusal(500, "Internal")])
         server.answers = lambda _: next(bad, None)
@@ -232,3 +217,21 @@ def test_bad_days_are_waited_for(play: Callable[[Scene], None]) -> None:
         assert held_by(server) == "first"
 
     play(scene)
+
+
+def test_the_time_that_its_machine_slept_counts(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The loop's clock stands still meanwhile. The holder is made as the process makes it."""
+    counts_sleep = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
+    clocks = {time.CLOCK_MONOTONIC: 5.0} | {counts_sleep: 5.0}
+    monkeypatch.setattr(time, "clock_gettime", clocks.get)
+
+    async def scene() -> None:
+        made = LeaseHolder(PretendedApi().client(), "ours", "one", "first", datetime.now)
+        await made.acquire()
+        assert made.may_work()
+        clocks[counts_sleep] += LEASE_SECONDS
+        assert not made.may_work()
+        with pytest.raises(LeaseLost):
+            await made.keep()
+
+    virtual_hosts.run(scene())

@@ -136,6 +136,7 @@ def test_it_makes_a_pool_and_ends_when_it_is_told_to(tmp_path: Path) -> None:
     asyncio.run(scene())
 
 
+@pytest.mark.long
 def test_it_ends_at_once_when_another_has_its_lease(tmp_path: Path) -> None:
     async def scene() -> None:
         async with PretendedApi() as server, process(tmp_path, address(server)) as running:
@@ -167,6 +168,7 @@ def test_it_waits_for_the_definitions_and_ends_in_the_middle_of_it(tmp_path: Pat
     asyncio.run(scene())
 
 
+@pytest.mark.long
 def test_it_ends_and_says_so_when_the_definitions_go(tmp_path: Path) -> None:
     async def scene() -> None:
         async with PretendedApi() as server:

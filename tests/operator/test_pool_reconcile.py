@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from aiohttp import web
 
+import virtual_hosts
 from pretended_api import Asked, Object, PretendedApi, refusal
 from pretended_cluster import MovingSupervisor, Operators, pool_body, settle
 from sample_pool import BODY
@@ -39,7 +40,7 @@ def play(scene: Scene) -> None:
             finally:
                 await operators.end()
 
-    asyncio.run(played())
+    virtual_hosts.run(played())
 
 
 def pool_of(server: PretendedApi) -> Object:
@@ -511,6 +512,7 @@ def test_a_pool_shrinks_when_its_last_pods_are_empty(when_scaled: str, left: int
     play(scene)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 def test_an_operator_that_is_killed_at_any_write_of_a_scale_in_arrives(after: bool) -> None:
     async def whole_life(number: int) -> bool:
@@ -532,9 +534,10 @@ def test_an_operator_that_is_killed_at_any_write_of_a_scale_in_arrives(after: bo
         return number
 
     # Two marks of three claims, and three sets, at the least.
-    assert asyncio.run(every_write()) > 9
+    assert virtual_hosts.run(every_write()) > 9
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 def test_an_operator_that_is_killed_at_any_write_arrives(after: bool) -> None:
     """A pool is made, gets another image and larger volumes; each write is the last of one."""
@@ -566,4 +569,4 @@ def test_an_operator_that_is_killed_at_any_write_arrives(after: bool) -> None:
             assert found == undisturbed, f"killed at write {number}"
 
     # Thirteen children, three claims, three sets and three pods at the least, statuses, Events.
-    assert asyncio.run(every_write()) > 30
+    assert virtual_hosts.run(every_write()) > 30

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import base64
 import copy
 import json
@@ -10,6 +9,7 @@ from collections.abc import Awaitable, Callable
 
 from aiohttp import web
 
+import virtual_hosts
 from pretended_api import Asked, Object, PretendedApi, refusal
 from pretended_cluster import Operators, pool_body
 
@@ -28,7 +28,7 @@ def play(scene: Scene, pool: Object | None = None) -> None:
             finally:
                 await operators.end()
 
-    asyncio.run(played())
+    virtual_hosts.run(played())
 
 
 def secrets(server: PretendedApi) -> dict[str, Object]:

@@ -6,9 +6,9 @@ import asyncio
 
 from aiohttp import web
 
+import virtual_hosts
 from pretended_api import Asked, PretendedApi, refusal
 from pretended_cluster import pool_body
-from stator_operator.kubernetes_api import KubernetesApi
 from stator_operator.metrics import Metrics
 from stator_operator.resync import Resync
 from stator_operator.watch_freshness import WatchFreshness
@@ -28,13 +28,13 @@ def looked_at(namespaces: tuple[str, ...] | None) -> list[Key]:
         async with PretendedApi() as server:
             for namespace in ("one", "two", "three"):
                 server.put(in_namespace(namespace))
-            api, found = KubernetesApi(server.connection()), list[Key]()
+            api, found = server.client(), list[Key]()
             freshness = WatchFreshness(KINDS, lambda: 0.0, Metrics())
             await Resync(api, KINDS, namespaces, found.append, freshness, 60).once("StoragePool")
             await api.close()
             return sorted(found)
 
-    return asyncio.run(looked())
+    return virtual_hosts.run(looked())
 
 
 def test_what_is_served_is_looked_at_and_nothing_else() -> None:
@@ -54,7 +54,7 @@ def test_a_list_that_fails_is_tried_again_and_other_kinds_are_looked_at() -> Non
 
     async def scene() -> None:
         async with PretendedApi(answers) as server:
-            api = KubernetesApi(server.connection())
+            api = server.client()
             freshness = WatchFreshness(KINDS, lambda: 0.0, Metrics())
             resync = Resync(api, KINDS, None, lambda _: None, freshness, 0.001)
             running = asyncio.ensure_future(resync.run())
@@ -64,5 +64,5 @@ def test_a_list_that_fails_is_tried_again_and_other_kinds_are_looked_at() -> Non
             await asyncio.gather(running, return_exceptions=True)
             await api.close()
 
-    asyncio.run(scene())
+    virtual_hosts.run(scene())
     assert lists.count("storagepools") >= 3

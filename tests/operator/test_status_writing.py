@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 from datetime import UTC, datetime
 from typing import Any
 
+import virtual_hosts
 from pretended_api import Object, PretendedApi
 from pretended_cluster import pool_body
 from stator_operator.events import EventPoster
-from stator_operator.kubernetes_api import KubernetesApi
 from stator_operator.metrics import Metrics
 from stator_operator.status_writing import StatusWriter
 
@@ -34,13 +33,13 @@ def write(present: Object | None, read: Object, wanted: Object) -> PretendedApi:
         async with PretendedApi() as server:
             if present is not None:
                 server.put(present)
-            api = KubernetesApi(server.connection())
+            api = server.client()
             poster = EventPoster(api, "operator-1", lambda: NOON)
             await StatusWriter(api, poster, Metrics()).write(read, wanted)
             await api.close()
             return server
 
-    return asyncio.run(written())
+    return virtual_hosts.run(written())
 
 
 def test_a_status_that_differs_is_said_and_written() -> None:

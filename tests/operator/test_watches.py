@@ -246,6 +246,7 @@ def test_an_api_server_that_is_away_for_a_while_is_waited_for(
     play(scene, monkeypatch)
 
 
+@pytest.mark.long
 def test_files_are_read_anew_though_nobody_refuses_anything(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -263,8 +264,9 @@ def test_files_are_read_anew_though_nobody_refuses_anything(
             watched.server.put(pool(f"p{number}"))
             await watched.until_woken(f"p{number}")
             watched.token = f"login {number}"
-            await asyncio.sleep(1.1)
-            watched.server.cut_watches()
+            while watched.token not in tokens:
+                await asyncio.sleep(0.2)
+                watched.server.cut_watches()
         assert {"login 0", "login 1", "login 2"} <= tokens
 
     play(scene, monkeypatch)

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from hypothesis import given
 from hypothesis import strategies as st
 
+import virtual_hosts
 from stator_operator.kubernetes_errors import TooManyRequests
 from stator_operator.metrics import Metrics
 from stator_operator.work_queue import (
@@ -131,7 +132,7 @@ def test_a_reconcile_that_fails_is_called_again_and_others_go_on() -> None:
     def is_over() -> bool:
         return calls.count(ONE) == 2 and calls.count(TWO) == 2
 
-    metrics = asyncio.run(drive(reconcile, is_over, ONE, TWO))
+    metrics = virtual_hosts.run(drive(reconcile, is_over, ONE, TWO))
 
     text = metrics.text()
     assert 'stator_operator_reconcile_failures_total{kind="StoragePool"} 2' in text
@@ -148,6 +149,6 @@ def test_an_object_has_one_worker_at_a_time() -> None:
         at_work -= 1
         return 0.0  # again, at once
 
-    asyncio.run(drive(reconcile, lambda: calls >= 20, ONE))
+    virtual_hosts.run(drive(reconcile, lambda: calls >= 20, ONE))
 
     assert most == 1
