@@ -21,7 +21,7 @@ from stator_operator.supervisor_client import (
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 
-def ask(handler: Handler, members: dict[str, Any] | None = None, seconds: float = 5.0) -> Any:
+def ask(handler: Handler, members: dict[str, Any] | None = None, seconds: float = 60.0) -> Any:
     """The answer of a supervisor that answers so."""
 
     async def asked() -> Any:

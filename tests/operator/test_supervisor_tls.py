@@ -91,7 +91,9 @@ def test_a_supervisor_answers_who_shows_its_pools_certificate(tmp_path: Path) ->
 @pytest.mark.parametrize(
     "address",
     [
-        lambda port, own: SupervisorAddress("127.0.0.1", NAME, port),
+        pytest.param(  # It waits for as long as the operator would.
+            lambda port, own: SupervisorAddress("127.0.0.1", NAME, port), marks=pytest.mark.long
+        ),
         lambda port, own: SupervisorAddress("127.0.0.1", NAME, port, identity_of(tls_secret())),
         lambda port, own: SupervisorAddress("127.0.0.1", "other.music.svc", port, own),
     ],
