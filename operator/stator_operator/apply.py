@@ -200,7 +200,7 @@ class Writer:
             return Waiting(
                 Reason.BUDGETS_OVERLAP,
                 f"nobody can evict pod {action.name}: a PodDisruptionBudget other than the pool's"
-                " own selects it: delete that one, or narrow its selector (kubectl get pdb)",
+                " own selects it: delete that one, or narrow its selector",
             )
         return None
 
