@@ -11,8 +11,6 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-import orjson
-
 from stator_core import partition_descriptor, partition_state, stream_shards, table
 from stator_core.merge_steps import ReplicaSeen
 from stator_core.partition_descriptor import PartitionDescriptor
@@ -89,7 +87,7 @@ class HeardReplica:
 
     def describes(self, wanted: Table) -> bool:
         """Whether it holds this description of its table, to the letter."""
-        return self.table == wanted or self.said["table"] == table_members(wanted)
+        return self.table == wanted or self.said["table"] == table.to_json(wanted)
 
 
 def heard(node_id: str, said: Members, life_began: float) -> HeardReplica:
@@ -109,8 +107,3 @@ def identifiers_of(table: Table) -> list[int]:
     """
     kept = [index.identifier for index in table.global_indexes if index.status != "DELETING"]
     return [table.identifier, *kept]
-
-
-def table_members(of: Table) -> Any:
-    """A description as a report carries it: through JSON and back."""
-    return orjson.loads(orjson.dumps(table.to_json(of)))

@@ -10,7 +10,7 @@ import pytest
 from partition_states import INDEXED, MUSIC
 from stator_core import partition_descriptor, table
 from stator_core.partition_descriptor import Generation
-from stator_node.reports import HeardReplica, heard, identifiers_of, table_members
+from stator_node.reports import HeardReplica, heard, identifiers_of
 
 REPLICA: dict[str, Any] = {
     "descriptor": partition_descriptor.to_json(MUSIC.descriptor),
@@ -78,4 +78,4 @@ def test_a_table_is_its_items_and_its_indexes_but_those_that_go() -> None:
 
     assert identifiers_of(INDEXED) == [INDEXED.identifier, index.identifier]
     assert identifiers_of(going) == [INDEXED.identifier]
-    assert table_members(INDEXED)["name"] == INDEXED.name
+    assert table.to_json(INDEXED)["name"] == INDEXED.name

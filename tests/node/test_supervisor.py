@@ -9,8 +9,8 @@ from small_cluster import CONFIGURATION, Pod, SmallCluster
 from stator_core.placement_types import Configuration, NodeState
 from stator_core.placement_view import ClusterView as PlannedView
 from stator_core.requests import create_table
+from stator_core.table import to_json
 from stator_node.cluster_view import ClusterView
-from stator_node.reports import table_members
 from stator_node.supervisor import DEAD_SECONDS, Supervisor
 from stator_node.transport.links import Address
 from table_bodies import index
@@ -148,7 +148,7 @@ def test_a_description_compares_as_a_report_carries_it() -> None:
     )
     table = request.table(iter(range(1, 9)), "id", 1.5, "us-east-1", "1" * 12)
 
-    assert table_members(table)["tags"] == [["k", "v"]]
+    assert to_json(table)["tags"] == [["k", "v"]]
 
 
 def test_a_node_that_is_away_is_awaited_by_a_supervisor_that_begins_anew() -> None:
