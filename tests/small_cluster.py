@@ -94,7 +94,10 @@ class Pod:
 class SmallCluster:
     """Use as an asynchronous context manager."""
 
-    def __init__(self, nodes: int = 3, settings: Settings = FAST) -> None:
+    def __init__(
+        self, nodes: int = 3, settings: Settings = FAST, *, other_gateways: bool = False
+    ) -> None:
+        self._other_gateways = other_gateways
         self.clock = LoopClock()
         self.pods = [
             Pod(f"n{number}", f"z{number % 3}", self.clock, settings=settings)
@@ -123,7 +126,9 @@ class SmallCluster:
         self.supervisor = Supervisor(self.store, self.catalog, self.view, clock, CONFIGURATION)
         self.tables = TableLife(
             self.catalog,
-            ClusterTableWork(self.catalog, self.view, self.supervisor),
+            ClusterTableWork(
+                self.catalog, self.view, self.supervisor, other_gateways=self._other_gateways
+            ),
             clock,
             delay_seconds=0.0,
             account="111122223333",

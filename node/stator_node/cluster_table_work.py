@@ -16,7 +16,7 @@ from stator_core import table_status
 from stator_core.table import Index, Table
 from stator_core.table_description import TableStatistics
 from stator_node.catalog import Catalog
-from stator_node.cluster_view import ClusterView
+from stator_node.cluster_view import POLL_SECONDS, ClusterView
 from stator_node.doors import StorageFailed
 from stator_node.reports import identifiers_of
 from stator_node.supervisor import Supervisor
@@ -31,7 +31,16 @@ TELLING_LOOKS_MAX = 40
 class ClusterTableWork:
     """The `table_life.TableWork` of a cluster."""
 
-    def __init__(self, catalog: Catalog, view: ClusterView, supervisor: Supervisor) -> None:
+    def __init__(
+        self,
+        catalog: Catalog,
+        view: ClusterView,
+        supervisor: Supervisor,
+        *,
+        other_gateways: bool = False,
+    ) -> None:
+        """`other_gateways`: clients come through processes that have views of their own."""
+        self._other_gateways = other_gateways
         self._catalog = catalog
         self._view = view
         self._supervisor = supervisor
@@ -141,6 +150,9 @@ class ClusterTableWork:
                 break
             await asyncio.sleep(LOOK_SECONDS)
         await _until(lambda: self._view.tables.get(table.name) == table)
+        if self._other_gateways:
+            # Who hears ACTIVE writes at once, through any of them: each must have asked the pods.
+            await asyncio.sleep(POLL_SECONDS)
         for _ in range(FOLLOWER_LOOKS_MAX):
             if self._supervisor.is_described_by_all(table):
                 return

@@ -116,7 +116,7 @@ async def _steer_on(
     clock, hello = SystemClock(), view.links.hello
     catalog = Catalog(store)
     supervisor = Supervisor(store, catalog, view, clock, Configuration())
-    work = ClusterTableWork(catalog, view, supervisor)
+    work = ClusterTableWork(catalog, view, supervisor, other_gateways=True)
     tables = TableLife(
         catalog,
         work,

@@ -11,6 +11,8 @@ import virtual_hosts
 from one_node import item, table_body
 from small_cluster import SmallCluster
 from stator_core.errors import ResourceNotFoundException
+from stator_node.cluster_view import POLL_SECONDS, ClusterView
+from stator_node.transport.links import Address
 from table_bodies import index
 
 INDEX = {
@@ -164,5 +166,26 @@ def test_a_change_is_carried_out_though_the_leader_has_just_died(is_remembered: 
             await cluster.execute("UpdateTable", TableName="Music", StreamSpecification=stream)
             await cluster.active()
             assert cluster.leader().partitions[1].state.table == cluster.catalog.tables["Music"]
+
+    virtual_hosts.run(run())
+
+
+def test_a_table_that_is_active_is_known_to_a_busier_gateway_too() -> None:
+    async def run() -> None:
+        async with SmallCluster(other_gateways=True) as cluster:
+            other = ClusterView(cluster.links, cluster.clock, "z1")
+            for pod in cluster.pods:
+                other.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
+
+            async def poll_slowly() -> None:
+                while True:
+                    await other.poll()
+                    await asyncio.sleep(1.7 * POLL_SECONDS)
+
+            polling = asyncio.create_task(poll_slowly())
+            for number in range(5):
+                await cluster.create_table(f"Table{number}")
+                assert other.serving(f"Table{number}").status == "ACTIVE"
+            polling.cancel()
 
     virtual_hosts.run(run())
