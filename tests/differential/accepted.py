@@ -74,6 +74,12 @@ def reaches_old_layer(request: Json) -> bool:
     return isinstance(request, list) and any(reaches_old_layer(value) for value in request)
 
 
+def lacks_member(operation: str, request: Json) -> bool:
+    """Whether it is a write without its table, item or key."""
+    member = {"PutItem": "Item", "UpdateItem": "Key", "DeleteItem": "Key"}.get(operation)
+    return member is not None and None in (request.get("TableName"), request.get(member))
+
+
 ACCEPTED: tuple[Accepted, ...] = (
     # ------------------------------------------------------ words that only Dynoxide has
     Accepted(
@@ -89,7 +95,61 @@ ACCEPTED: tuple[Accepted, ...] = (
         ours=r"at 'requestItems' failed to satisfy constraint: Map",
         theirs=r"at 'requestItems' failed to satisfy constraint: Map",
     ),
+    # ------------------------------------------------------ what AWS's checks for emulators show
+    Accepted(
+        "KeyConditions is mixed with KeyConditionExpression alone",
+        theirs=r"Non-expression parameters: \{[^}]*KeyConditions",
+        applies=lambda operation, request: request.get("KeyConditionExpression") is None,
+    ),
+    Accepted(
+        "a placeholder without its sign is refused in the envelope, as any malformed one",
+        ours="detected: .* contains invalid key: Syntax error",
+        theirs=r"Exception: \w+ contains invalid key: Syntax error",
+    ),
+    Accepted(
+        "an empty set is refused without the name of its placeholder",
+        ours="(set  may|sets should) not be empty$",
+        theirs="not be empty for key",
+    ),
+    Accepted(
+        "Scan shows the Limit that it refuses",
+        ours="at 'limit' failed",
+        theirs="Value at 'Limit' failed",
+        operations=("Scan",),
+    ),
+    Accepted(
+        "a value given for an index key is refused before the item is read",
+        ours="Type mismatch for Index Key|attempted to update a secondary index key",
+        theirs="The conditional request failed|Type mismatch for attribute to update|"
+        "incorrect data type|does not exist in the item|is invalid for update|Number (over|under)",
+        operations=("UpdateItem",),
+    ),
+    Accepted(
+        "a put's size comes after its table and its key",
+        ours="Requested resource not found|[kK]ey",
+        theirs="Item size has exceeded",
+        operations=("PutItem",),
+    ),
+    Accepted(
+        "mixed parameters, ConditionalOperator and placeholders come before an item's values",
+        ours="Can not use both expression|ConditionalOperator can|: ExpressionAttribute",
+        theirs="cannot be converted to a num|Number|Nesting Levels|Supplied AttributeValue|"
+        "Input collection|(set  may|sets should) not be empty|Null attribute value",
+        operations=("PutItem", "UpdateItem", "DeleteItem"),
+    ),
     # ------------------------------------------------------ what Dynoxide does not check
+    Accepted(
+        "a start key has no empty value, and a Query of a table without a sort key takes none",
+        ours="The provided exclusive start key is invalid|key attribute cannot contain an empty",
+        theirs=OK,
+        applies=lambda operation, request: "ExclusiveStartKey" in request,
+    ),
+    Accepted(
+        "unused placeholders are refused also where an update has a condition alone",
+        ours="unused in expressions",
+        operations=("UpdateItem",),
+        applies=lambda operation, request: request.get("UpdateExpression") is None,
+    ),
     Accepted(
         "AWS checks constant operands before it reads anything: an ordering comparison or BETWEEN "
         "takes S, N or B, attribute_type a type's name, size no scalar (ScyllaDB's tests on AWS)",
@@ -124,7 +184,7 @@ ACCEPTED: tuple[Accepted, ...] = (
     ),
     Accepted(
         "AttributesToGet has at least one member, IndexName three characters (API Reference)",
-        ours=r"'(\S*attributesToGet|indexName)' failed to satisfy constraint",
+        ours=r"'(\S*[aA]ttributesToGet|indexName)' failed to satisfy constraint",
     ),
     Accepted(
         "a member that the operation does not have is ignored, whatever its type",
@@ -232,8 +292,8 @@ ACCEPTED: tuple[Accepted, ...] = (
         operations=("UpdateItem",),
     ),
     Accepted(
-        "an update gives an index key of another type its own message (API Reference, the reasons "
-        "of TransactionCanceledException)",
+        "an index key of another type that an update computes has its own message (API Reference, "
+        "the reasons of TransactionCanceledException)",
         ours="The update expression attempted to update the secondary index key",
         theirs="Type mismatch for Index Key",
         operations=("UpdateItem",),
@@ -252,7 +312,18 @@ ACCEPTED: tuple[Accepted, ...] = (
         theirs=OK,
         applies=lambda operation, request: '"NOT_CONTAINS"' in json.dumps(request),
     ),
+    Accepted(
+        "empty KeyConditions count as given; AWS's answer is not captured",
+        ours="Query condition missed key schema element",
+        theirs="Either the KeyConditions or KeyConditionExpression",
+    ),
     # ------------------------------------------------------ tables
+    Accepted(
+        "UpdateTable has words of its own for throughput beside billing on demand",
+        ours="ProvisionedThroughput cannot be specified when BillingMode",
+        theirs="Neither ReadCapacityUnits nor WriteCapacityUnits",
+        operations=("UpdateTable",),
+    ),
     Accepted(
         "which of several mistakes in a table's definition comes first is not captured",
         ours="Exception: ",
@@ -344,12 +415,12 @@ ACCEPTED: tuple[Accepted, ...] = (
     ),
     # ------------------------------------------------------ the old validation layer
     Accepted(
-        "a Limit beyond 32 bits, a boolean written as text, or an update without a key is read by "
-        "AWS's old layer, with its words and order (captured by Dynoxide's authors)",
+        "a Limit beyond 32 bits, a boolean written as text, or a write that lacks a member is read "
+        "by AWS's old layer, with its words and order (captured by Dynoxide's authors)",
         ours="Exception: ",
         theirs="Exception: ",
         applies=lambda operation, request: (
-            reaches_old_layer(request) or (operation == "UpdateItem" and request.get("Key") is None)
+            reaches_old_layer(request) or lacks_member(operation, request)
         ),
     ),
     # ------------------------------------------------------ which of several mistakes comes first
@@ -370,14 +441,14 @@ ACCEPTED: tuple[Accepted, ...] = (
         theirs="Number|cannot be converted to a numeric|Input collection|Supplied AttributeValue",
     ),
     Accepted(
-        "ConditionalOperator comes before the values of the conditions",
+        "ConditionalOperator comes before Select and the values of the conditions",
         ours=r"Member must satisfy enum value set: \[ALL, OR\]|ConditionalOperator can",
-        theirs="Number|Supplied AttributeValue|One or more parameter values were invalid",
+        theirs="Number|Supplied AttributeValue|One or more parameter values were invalid|'select'",
     ),
     Accepted(
         "expressions come before the table and the key; KeyConditionExpression before "
         "FilterExpression, ProjectionExpression and Select; all before the pairing of segments",
-        ours=r"Invalid (operator used in )?\w+Expression|"
+        ours=r"Invalid \w+Expression|"
         r"ExpressionAttribute(Names|Values) (can only|must not)",
         theirs=r"Invalid (Filter|Projection)Expression: |Cannot specify the |can be used only when|"
         "The provided key element does not match|Requested resource not found|has exceeded the |"

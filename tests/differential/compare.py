@@ -42,6 +42,11 @@ ONE_SIDED = {
     *("WarmThroughput", "TableClassSummary", "LastUpdateToPayPerRequestDateTime"),
     "TableThroughputModeSummary",
 }
+# What AWS leaves out of DeleteTable's description, and Dynoxide does not.
+GONE_WITH_THE_TABLE = (
+    *("KeySchema", "AttributeDefinitions", "CreationDateTime"),
+    *("LocalSecondaryIndexes", "GlobalSecondaryIndexes"),
+)
 
 
 @dataclass(frozen=True)
@@ -76,6 +81,9 @@ class Pair:
         """Send it to both; None if the answers are the same."""
         ours = normal(operation, body, self.stator.call(operation, body))
         theirs = normal(operation, body, self.dynoxide.call(operation, body))
+        if operation == "DeleteTable" and "body" in theirs:
+            for member in GONE_WITH_THE_TABLE:
+                theirs["body"]["TableDescription"].pop(member, None)
         return None if ours == theirs else Difference(operation, body, ours, theirs)
 
     def agree(self, operation: str, body: Json, after: str | None = None) -> bool:

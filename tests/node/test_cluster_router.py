@@ -190,3 +190,20 @@ def test_the_hashes_of_a_walk_follow_from_its_keys(
     ranges: list[tuple[bytes, bytes]], places: tuple[int, int]
 ) -> None:
     assert places_of(ranges) == places
+
+
+@pytest.mark.parametrize(
+    "operation, wrong",
+    [
+        ("BatchGetItem", {"Keys": [item(1)]}),
+        ("BatchWriteItem", [{"DeleteRequest": {"Key": item(1)}}]),
+    ],
+)
+def test_a_batch_finds_all_its_tables_before_it_looks_at_a_key(operation, wrong) -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            with pytest.raises(ResourceNotFoundException):
+                await cluster.execute(operation, RequestItems={"Music": wrong, "Nothing": wrong})
+
+    virtual_hosts.run(run())
