@@ -17,6 +17,7 @@ import ssl
 from collections.abc import Awaitable, Callable
 from http import HTTPStatus
 
+from stator_node import open_files
 from stator_node.operator_http import (
     Members,
     OperatorRequest,
@@ -99,7 +100,7 @@ class OperatorDoor:
             port,
             sock=sock,
             limit=HEAD_BYTES_MAX,
-            ssl=self._tls,
+            ssl=open_files.guarded(self._tls),
             ssl_handshake_timeout=None if self._tls is None else HANDSHAKE_SECONDS_MAX,
         )
 
@@ -130,7 +131,7 @@ class OperatorDoor:
 
     async def _answer(self, reader: asyncio.StreamReader) -> bytes | None:
         """The answer to the connection's request; None where nobody is left to hear it."""
-        if len(self._open) > 2 * CONNECTIONS_MAX:
+        if len(self._open) > 2 * CONNECTIONS_MAX or not open_files.has_room():
             return None  # Not even heard.
         try:
             async with asyncio.timeout(READ_SECONDS_MAX):

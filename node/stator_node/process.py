@@ -19,6 +19,7 @@ from typing import Any, Final
 
 import uvloop
 
+from stator_node import open_files
 from stator_node.health import Health, HealthDoor
 
 # A sync runs in a thread that gives the interpreter back when it ends; the default of 5 ms would
@@ -34,6 +35,7 @@ class CannotStart(Exception):
 
 def run(serve: Coroutine[Any, Any, int]) -> int:
     """Serve until it returns. Returns the exit code."""
+    open_files.raise_limit()
     sys.setswitchinterval(SWITCH_INTERVAL_SECONDS)
     gc.set_threshold(*COLLECTOR_THRESHOLDS)
     try:

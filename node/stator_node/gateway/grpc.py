@@ -36,6 +36,7 @@ from stator_core.errors import (
 )
 from stator_core.limits import REQUEST_BYTES_MAX
 from stator_core.value_rules import NESTING
+from stator_node import open_files
 from stator_node.doors import Caller, Clock, Executor
 from stator_node.gateway import grpc_errors, grpc_signature
 from stator_node.gateway.access_keys import RELOAD_SECONDS, AccessKeys
@@ -96,6 +97,7 @@ class GrpcLimits:
             ("grpc.max_connection_idle_ms", _ms(self.idle_seconds_max)),
             ("grpc.max_connection_age_ms", _ms(self.age_seconds_max)),
             ("grpc.max_connection_age_grace_ms", _ms(self.age_grace_seconds)),
+            ("grpc.max_allowed_incoming_connections", open_files.grpc_connections_max()),
             # Two servers that share a port by accident would each get half of the requests.
             ("grpc.so_reuseport", 0),
         ]

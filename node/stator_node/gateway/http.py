@@ -12,6 +12,7 @@ import os
 import ssl
 from collections.abc import Callable, Mapping
 
+from stator_node import open_files
 from stator_node.doors import Clock, Executor
 from stator_node.gateway.http_answer import Answers
 from stator_node.gateway.http_connection import HttpConnection
@@ -72,7 +73,7 @@ class HttpDoor:
             lambda: HttpConnection(self),
             host,
             port,
-            ssl=tls,
+            ssl=open_files.guarded(tls),
             reuse_port=reuse_port,
             backlog=BACKLOG,
         )
@@ -106,7 +107,7 @@ class HttpDoor:
 
     def admit(self, connection: HttpConnection) -> bool:
         """Count a new connection in, unless there are too many."""
-        if len(self._connections) >= self.limits.connections_max:
+        if len(self._connections) >= self.limits.connections_max or not open_files.has_room():
             return False
         self._connections.add(connection)
         return True

@@ -17,6 +17,7 @@ import ssl
 from collections.abc import Callable
 from typing import Protocol
 
+from stator_node import open_files
 from stator_node.transport.complaints import Complaints, say_failed_handshakes
 from stator_node.transport.connection import FrameConnection
 from stator_node.transport.frame_format import (
@@ -134,7 +135,7 @@ class FrameServer:
             self._connection,
             host,
             port,
-            ssl=self._tls,
+            ssl=open_files.guarded(self._tls),
             ssl_handshake_timeout=None if self._tls is None else HELLO_SECONDS_MAX,
         )
         self._sweeping = loop.call_later(SWEEP_SECONDS, self._sweep)
@@ -150,7 +151,10 @@ class FrameServer:
         loop, old = asyncio.get_running_loop(), self._server
         listening = socket.socket(fileno=os.dup(old.sockets[0].fileno()))
         self._server = await loop.create_server(
-            self._connection, sock=listening, ssl=tls, ssl_handshake_timeout=HELLO_SECONDS_MAX
+            self._connection,
+            sock=listening,
+            ssl=open_files.guarded(tls),
+            ssl_handshake_timeout=HELLO_SECONDS_MAX,
         )
         old.close()
 
@@ -171,6 +175,8 @@ class FrameServer:
     def opened(self, connection: FrameConnection) -> None:
         if self._stopped:
             connection.abort("this pod ends")  # It was accepted just before.
+        elif not open_files.has_room():
+            connection.abort("too many open files")
         else:
             self._connections[connection] = None
 

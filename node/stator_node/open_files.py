@@ -1,0 +1,94 @@
+"""The limit on open files, shared out: connections must leave the database room for its next file.
+
+The kernel gives each new file the lowest number that is free, and the limit is one on that number.
+So nothing is counted: a door turns a connection away when the next numbers lie in the upper part.
+Of that part a quarter of the limit is gRPC's, which accepts in threads of its own and counts for
+itself; an eighth is the reserve, for the database, links to other pods, and probes.
+
+Asked by every listening door but the health port, which takes few and must answer in a crowd.
+Invariant: clients alone never use up the open files.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import os
+import resource
+import ssl
+from functools import cache
+
+logger = logging.getLogger(__name__)
+
+# Where the hard limit is none, or none to speak of: what Linux allows by default, what macOS does.
+WANTED = (1_048_576, 10_240)
+RESERVE_MIN = 64  # twice what the health port takes
+# The loop accepts one connection in a turn, and closes one that is turned away a few turns later.
+# With fewer numbers than these kept free, its number would pass for room, again and again.
+FREE_MIN = 8
+
+
+def raise_limit() -> None:
+    """Take what the hard limit allows: the soft one is 1,024 on many systems, or 256."""
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    for wanted in WANTED:
+        allowed = wanted if hard == resource.RLIM_INFINITY else min(wanted, hard)
+        if allowed > _limit():
+            with contextlib.suppress(ValueError, OSError):
+                resource.setrlimit(resource.RLIMIT_NOFILE, (allowed, hard))
+
+
+def grpc_connections_max() -> int:
+    """The share of the gRPC door."""
+    return _limit() // 4
+
+
+def has_room() -> bool:
+    """Whether a connection that has just been accepted may stay."""
+    limit = _limit()
+    free: list[int] = []
+    try:
+        free.append(os.open(os.devnull, os.O_RDONLY))
+        while len(free) < FREE_MIN:
+            free.append(os.dup(free[0]))
+        if max(free) < limit - grpc_connections_max() - max(limit // 8, RESERVE_MIN):
+            return True
+    except OSError:
+        pass  # Not even the reserve is left.
+    finally:
+        for number in free:
+            os.close(number)
+    _say_once(limit)
+    return False
+
+
+def guarded(context: ssl.SSLContext | None) -> ssl.SSLContext | None:
+    """Have a listening context ask for room: its door hears of nobody before the handshake ends."""
+    if context is not None and not issubclass(context.sslobject_class, _Guard):
+        context.sslobject_class = type("Guarded", (_Guard, context.sslobject_class), {})
+    return context
+
+
+class _Guard(ssl.SSLObject):
+    """The event loop begins the handshake as it accepts, whether or not the client says a word."""
+
+    _admitted = False
+
+    def do_handshake(self) -> None:
+        self._admitted = self._admitted or has_room()
+        if not self._admitted:
+            raise ssl.SSLError("too many open files")
+        super().do_handshake()
+
+
+def _limit() -> int:
+    soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    return WANTED[0] if soft == resource.RLIM_INFINITY else soft
+
+
+@cache
+def _say_once(limit: int) -> None:
+    logger.warning(
+        "connections are turned away while the limit of %d open files is near; see `ulimit -Hn`",
+        limit,
+    )
