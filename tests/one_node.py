@@ -10,7 +10,7 @@ from typing import Any
 
 import orjson
 
-from slow_disk import SlowDisk
+from slow_disk import LoopSyncs, SlowDisk
 from stator_core.table import Table
 from stator_node.catalog import Catalog
 from stator_node.doors import Caller
@@ -41,7 +41,7 @@ class Node:
         self.clock = ManualClock()
         self.catalog = Catalog(self.store)
         self.counter = TableCounter(self.store, self.clock)
-        self.commit = GroupCommit(self.store, loop, self.clock, sync=sync)
+        self.commit = GroupCommit(self.store, loop, self.clock, sync=sync, thread=LoopSyncs)
         self.replica = Replica(
             self.commit, loop, self.clock, self.commit.stamps, self.counter.writes
         )

@@ -8,13 +8,16 @@ from __future__ import annotations
 
 import argparse
 import os
+import re
 from dataclasses import dataclass
 from pathlib import Path
 
 from stator_node.gateway.door_files import DoorFiles
+from stator_node.storage.memory_budget import DEFAULT_BYTES, MIB, PROCESS_BYTES
 from stator_node.transport.tls_files import TlsFiles
 
 NODE_NAMES = "a node's id, the beginning of it, or its zone"
+SIZE_UNITS = {"": 1, "M": 10**6, "G": 10**9, "Mi": 2**20, "Gi": 2**30}
 
 
 Seed = tuple[str, int]  # a host's name, whose every address counts, and a port
@@ -38,6 +41,7 @@ class LocalSettings:
     ttl_round_seconds: float
     tls: TlsFiles | None = None
     https: DoorFiles | None = None
+    memory: int | None = None  # bytes; None: by the container's limit
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +67,7 @@ class NodeSettings:
     health_port: int | None = None  # None: nobody asks
     seeds: tuple[Seed, ...] = ()
     fence_file: Path | None = None  # None: nobody can keep it out
+    memory: int | None = None  # bytes; None: by the container's limit
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,6 +171,7 @@ def parse(arguments: list[str]) -> Settings:
             health_port=parsed.health_port,
             seeds=parsed.seeds,
             fence_file=parsed.fence_file,
+            memory=parsed.memory,
         )
     if parsed.command in ("gateway", "supervisor"):
         return _cluster_process(parser, parsed)
@@ -196,6 +202,7 @@ def parse(arguments: list[str]) -> Settings:
         ttl_round_seconds=parsed.ttl_round_seconds,
         tls=tls,
         https=_https_of(parser, parsed),
+        memory=parsed.memory,
     )
 
 
@@ -264,7 +271,18 @@ def _add_local(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="for tests: let POST /_stator/clock move the clock forward",
     )
+    _add_memory(parser)
     _add_tls(parser, "with --zones 3: ")
+
+
+def _add_memory(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--memory",
+        type=_memory,
+        metavar="SIZE",
+        help="the memory that cache and write buffers are sized for, such as 512Mi or 4Gi (the "
+        f"container's limit, at most {DEFAULT_BYTES // MIB}Mi a process)",
+    )
 
 
 def _add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
@@ -328,6 +346,7 @@ def _add_node(parser: argparse.ArgumentParser) -> None:
         help="for tests: let `stator local --test-clock` move the clock forward",
     )
     parser.add_argument("--with-parent", action="store_true", help="stop when standard input ends")
+    _add_memory(parser)
     _add_seeds(parser, required=False)
     parser.add_argument(
         "--fence-file",
@@ -483,6 +502,16 @@ def _seconds(text: str) -> float:
     if not 0 < seconds < float("inf"):
         raise argparse.ArgumentTypeError(f"{text} is no time to wait")
     return seconds
+
+
+def _memory(text: str) -> int:
+    found = re.fullmatch(r"(\d{1,15}(?:\.\d+)?)([MG]i?|)", text)
+    size = int(float(found[1]) * SIZE_UNITS[found[2]]) if found else 0
+    if not PROCESS_BYTES <= size < 2**50:
+        raise argparse.ArgumentTypeError(
+            f"{text} is no size of memory: write 512Mi or 4Gi, {PROCESS_BYTES // MIB}Mi at least"
+        )
+    return size
 
 
 def _port(text: str) -> int:

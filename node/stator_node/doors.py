@@ -62,7 +62,7 @@ class Clock(Protocol):
         """Seconds since the epoch."""
 
     def monotonic(self) -> float:
-        """Seconds since some fixed moment; never goes back."""
+        """Seconds since some fixed moment; never goes back, and counts the machine's sleep."""
 
 
 class Cursor(Protocol):
@@ -88,7 +88,11 @@ class ItemStore(Protocol):
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None: ...
 
-    def delete_range(self, family: Family, start: bytes, end: bytes) -> None: ...
+    def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
+        """Write, unless the store is behind with its own work: then False, and nothing is done."""
+
+    def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
+        """Durable no later than any write that follows it."""
 
     def sync(self) -> None: ...
 

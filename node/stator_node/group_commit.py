@@ -4,7 +4,8 @@ In: evaluated writes from `replica.py`. Out: batches to the item store, and thei
 synced. All writes of one turn of the event loop, and all that arrive while a sync is under way,
 form one group. A group of one is written and synced in place (no thread to wake) while the disk is
 quick (`sync_pace.py`); a larger one, and all on a slow disk, is written in place and synced in a
-thread, where RocksDB lets go of the interpreter.
+thread, where RocksDB lets go of the interpreter. While the store is behind with its flushes the
+group stays open and is offered again, and reads go on.
 
 Invariants: groups become durable in order; an answer leaves after the sync of its group; what a
 read returns is durable (reads of keys in the syncing group wait for it, and run before the next
@@ -16,7 +17,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Protocol
 
 from stator_core.errors import DynamoDBError, InternalServerError
@@ -24,7 +25,7 @@ from stator_core.key_format import PREFIX_BYTES
 from stator_node.doors import Clock, ItemStore, Operation, StorageFailed
 from stator_node.pending import Pending, wait
 from stator_node.stamp_mark import StampMark
-from stator_node.sync_pace import SyncPace
+from stator_node.sync_pace import SyncPace, stall_pauses
 from stator_node.sync_thread import SyncThread
 
 logger = logging.getLogger(__name__)
@@ -81,7 +82,13 @@ class GroupCommit:
     """Collects writes into groups and makes them durable one group after the other."""
 
     def __init__(
-        self, store: ItemStore, loop: asyncio.AbstractEventLoop, clock: Clock, *, sync: bool
+        self,
+        store: ItemStore,
+        loop: asyncio.AbstractEventLoop,
+        clock: Clock,
+        *,
+        sync: bool,
+        thread: type[SyncThread] = SyncThread,
     ) -> None:
         """`sync=False` acknowledges what only the operating system holds (a power cut loses it)."""
         self.store = store
@@ -95,7 +102,7 @@ class GroupCommit:
         self._sync = sync
         self._pace = SyncPace(clock)
         self._scheduled = False
-        self._thread = SyncThread(store.sync, loop, self._synced)
+        self._thread = thread(store.sync, loop, self._synced)
 
     def item(self, key: bytes) -> bytes | None:
         """The stored item as a writer must see it: in flight, or else as applied."""
@@ -197,7 +204,7 @@ class GroupCommit:
         group.after.append(lambda: settled.resolve(None))
         await wait(settled)
 
-    def _commit(self) -> None:
+    def _commit(self, pauses: Iterator[float] | None = None) -> None:
         """Write what has been collected and have it synced. Called by the event loop."""
         self._scheduled = False
         group = self.collecting
@@ -211,11 +218,19 @@ class GroupCommit:
         inline = not self._sync or is_lone
         self._pace.begin()
         try:
-            self.store.write(group.operations, sync=inline and self._sync)
-        except StorageFailed as error:
+            taken = self.store.offer(group.operations, sync=inline and self._sync)
+        except Exception as error:  # noqa: BLE001  # Whatever it is, the group must hear of it.
             self.storage_failed(error)
             _answer(group, InternalServerError(STORAGE_FAILED))
             _read(group)
+            return
+        if not taken:
+            self.collecting, self._scheduled = group, True
+            if mark is not None:  # It may be too low by the time the store takes the group.
+                group.operations.pop()
+                self._mark.doubt()
+            pauses = pauses or stall_pauses()
+            self._loop.call_later(next(pauses), self._commit, pauses)
             return
         if inline:
             self._pace.end()
@@ -260,7 +275,7 @@ class GroupCommit:
                 raise StorageFailed("a sync is still under way")
             self.store.reopen()
             self.store.write([("meta", b"probe", b"")], sync=True)
-        except StorageFailed as error:
+        except Exception as error:  # noqa: BLE001  # Whatever it is, there must be a next try.
             if str(error) != self.failed:
                 logger.error("storage has not recovered: %s", error)
             self.failed = str(error)

@@ -29,6 +29,7 @@ from stator_node.process import CannotStart
 from stator_node.replica import Replica
 from stator_node.router import Router
 from stator_node.storage.folder import DataFolder, FolderRefused
+from stator_node.storage.memory_budget import MemoryBudget, allowance
 from stator_node.storage.rocksdb import RocksItemStore
 from stator_node.stream_operations import StreamOperations
 from stator_node.table_life import TableLife
@@ -50,7 +51,8 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
     try:
-        store = RocksItemStore(folder.database_path)
+        budget = MemoryBudget.of(allowance(settings.memory))
+        store = RocksItemStore(folder.database_path, budget=budget)
     except StorageFailed as error:
         folder.close()
         raise CannotStart(

@@ -23,6 +23,7 @@ from stator_node.catalog import Catalog
 from stator_node.doors import StorageFailed
 from stator_node.replica import SLICE_ENTRIES, Replica
 from stator_node.storage_errors import name_of
+from stator_node.sync_pace import STALL_SECONDS_MAX
 from stator_node.table_statistics import TableCounter
 
 logger = logging.getLogger(__name__)
@@ -86,8 +87,8 @@ class LocalTableWork:
         for start, end in keys.scan_bounds(table, None, 0, 1):
             position: bytes | None = start
             while position is not None:
-                position = self._fill_slice(name, index.name, position, end)
-                await asyncio.sleep(0)
+                before, position = position, self._fill_slice(name, index.name, position, end)
+                await asyncio.sleep(STALL_SECONDS_MAX if position == before else 0)
                 if self._is_deleting(name, index.name):
                     return
         await self._replica.commit.drain()
@@ -117,5 +118,7 @@ class LocalTableWork:
                 continue
             change = index_change(table, index, None, orjson.loads(found.payload))
             if change is not None:
-                self._replica.store.write(index_writes([change], found.timestamp), sync=False)
+                entry = index_writes([change], found.timestamp)
+                if not self._replica.store.offer(entry, sync=False):
+                    return key
         return None

@@ -39,8 +39,9 @@ from stator_node.movable_clock import MovableClock
 from stator_node.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.process import CannotStart
 from stator_node.storage import node_identity
+from stator_node.storage.control_store import ControlStore
 from stator_node.storage.folder import DataFolder, FolderRefused
-from stator_node.storage.rocksdb import RocksItemStore
+from stator_node.storage.memory_budget import allowance
 from stator_node.stream_operations import StreamOperations
 from stator_node.supervisor import Supervisor
 from stator_node.supervisor_requests import SupervisorRequests
@@ -72,7 +73,7 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
     try:
-        store = RocksItemStore(folder.database_path)
+        store = ControlStore(folder.database_path)
     except StorageFailed as error:
         folder.close()
         raise CannotStart(str(error)) from error
@@ -142,8 +143,9 @@ def _router(
 
 def _node_options(settings: LocalSettings) -> tuple[str, ...]:
     """The words of a storage process' command line that are as in ours."""
-    rounds = "--ttl-round-seconds", str(settings.ttl_round_seconds)
-    return (*rounds, "--test-clock") if settings.test_clock else rounds
+    memory = allowance(settings.memory, processes=settings.zones + 1)
+    words = "--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)
+    return (*words, "--test-clock") if settings.test_clock else words
 
 
 def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
@@ -180,7 +182,7 @@ class LostNodes:
 
 
 async def _start(
-    processes: NodeProcesses, store: RocksItemStore, view: ClusterView, clock: Clock
+    processes: NodeProcesses, store: ControlStore, view: ClusterView, clock: Clock
 ) -> None:
     """Start the nodes and hear them: they listen soon, but without news no table is known."""
     await processes.start()
@@ -192,7 +194,7 @@ async def _start(
 
 async def _serve_cluster(
     settings: LocalSettings,
-    store: RocksItemStore,
+    store: ControlStore,
     folder: DataFolder,
     clock: SystemClock,
     access_keys: AccessKeys,
@@ -232,7 +234,7 @@ async def _serve_cluster(
 
 async def _serve_clients(
     settings: LocalSettings,
-    store: RocksItemStore,
+    store: ControlStore,
     view: ClusterView,
     record: ClusterRecord,
     lost: LostNodes,

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import itertools
 from bisect import bisect_left, insort
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from stator_node.doors import FAMILIES, Family, Operation, StorageFailed
 
 
 class MemoryCursor:
-    """A `doors.Cursor` over a copy of the range."""
+    """A `doors.Cursor` over entries that no write changes any more."""
 
-    def __init__(self, snapshot: list[tuple[bytes, bytes]]) -> None:
+    def __init__(self, snapshot: Iterable[tuple[bytes, bytes]]) -> None:
         self._rest = iter(snapshot)
 
     def take(self, count: int) -> list[tuple[bytes, bytes]]:
@@ -56,6 +56,10 @@ class MemoryItemStore:
             self._set(family, key, value)
         if sync:
             self.sync()
+
+    def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
+        self.write(operations, sync=sync)
+        return True
 
     def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
         self.write([(family, key, None) for key, _ in self.cursor(family, start, end)], sync=True)

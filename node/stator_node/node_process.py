@@ -30,7 +30,9 @@ from stator_node.printing import announce, host_and_port
 from stator_node.process import CannotStart
 from stator_node.storage import node_identity
 from stator_node.storage.folder import DataFolder, FolderRefused
+from stator_node.storage.memory_budget import MemoryBudget, allowance
 from stator_node.storage.node_identity import NodeIdentity
+from stator_node.storage.queued_store import QueuedStore
 from stator_node.storage.rocksdb import RocksItemStore
 from stator_node.storage_figures import storage_families
 from stator_node.transport.frame_format import Hello
@@ -39,6 +41,8 @@ from stator_node.transport.seeds import Seeds
 from stator_node.transport.tls_files import TlsRefused, for_connecting
 
 logger = logging.getLogger(__name__)
+
+LEFTOVER_SECONDS = 0.1
 
 
 def run(settings: NodeSettings) -> int:
@@ -75,7 +79,8 @@ async def _serve_folder(
         identity = NodeIdentity(settings.cluster_id, settings.zone, folder.folder_id)
         node_identity.take(folder.path, identity)
         await _refuse_a_twin(settings, identity)
-        store = RocksItemStore(folder.database_path)
+        budget = MemoryBudget.of(allowance(settings.memory))
+        store = QueuedStore(RocksItemStore(folder.database_path, buffered_log=True, budget=budget))
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
         raise CannotStart(_with_way_out(error)) from error
@@ -90,6 +95,7 @@ async def _serve_folder(
             settings.tls,
             ttl_round_seconds=settings.ttl_round_seconds,
         )
+        node.background.append(asyncio.create_task(_sync_leftovers(store, node)))
         await _serve_until(settings, node, health, stopped, fence)
         return 1 if node.failed else 0
     except (TlsRefused, LogDamaged) as error:
@@ -158,6 +164,14 @@ async def _serve_until(
     await _first(node.ended.wait(), stopped.wait(), fence.goes_up())
     health.ends()
     await node.stop()
+
+
+async def _sync_leftovers(store: QueuedStore, node: Node) -> None:
+    """Bring what was applied last to the disk: a restart then shows it without a leader's word."""
+    while True:
+        await asyncio.sleep(LEFTOVER_SECONDS)
+        if store.has_unsynced:
+            node.host.sync.append((), lambda: None)
 
 
 async def _become_ready(node: Node, health: Health) -> None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 import logging
 import socket
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import orjson
@@ -42,6 +43,7 @@ from stator_node.transport.server import OwnRequest, Request
 
 logger = logging.getLogger(__name__)
 
+UNSYNCED_CHUNK_BYTES_MAX = 4 * 1024 * 1024
 OK = b"{}"
 CAUGHT_UP_ENTRIES = 1_000  # behind the leader: what is left arrives in a moment
 
@@ -61,6 +63,7 @@ class NodeRequests:
         self._reports = ReplicaReports(host, loads, items.read_positions, feeder, expiries)
         self._members = members
         self._host = host
+        self._unsynced_chunk_bytes = 0
         self._items = items
         self._loads = loads
         self._handlers: dict[int, Callable[[Request], None]] = {
@@ -117,8 +120,19 @@ class NodeRequests:
         return pending
 
     def _snapshot_chunk(self, request: Request) -> None:
+        """Now and then the answer waits for a sync: a sender is no faster than this disk."""
         wanted = self._host.chunk_received(request.partition_id, decode_chunk(request.body))
-        request.answer(Status.RESULT, OK if wanted else ALL_HERE)
+        answer = partial(request.answer, Status.RESULT, OK if wanted else ALL_HERE)
+        self._unsynced_chunk_bytes += len(request.body)
+        if self._unsynced_chunk_bytes <= UNSYNCED_CHUNK_BYTES_MAX:
+            answer()
+            return
+
+        def durable() -> None:
+            self._unsynced_chunk_bytes = 0
+            answer()
+
+        self._host.sync.append((), durable)
 
     def _report(self, request: Request) -> None:
         """What the asker has not heard yet, for supervisors, gateways and status pages."""

@@ -33,8 +33,8 @@ from stator_node.operator_requests import OperatorRequests
 from stator_node.operator_tables import OperatorTables
 from stator_node.printing import announce, host_and_port
 from stator_node.process import CannotStart
+from stator_node.storage.control_store import ControlStore
 from stator_node.storage.folder import DataFolder, FolderRefused
-from stator_node.storage.rocksdb import RocksItemStore
 from stator_node.stream_operations import StreamOperation
 from stator_node.supervisor import Supervisor
 from stator_node.supervisor_requests import SupervisorRequests
@@ -65,7 +65,7 @@ async def _serve(settings: SupervisorSettings) -> int:
     except FolderRefused as error:
         raise CannotStart(str(error)) from error
     try:
-        store = RocksItemStore(folder.database_path)
+        store = ControlStore(folder.database_path)
         try:
             return await _steer(settings, store, health)
         finally:
@@ -79,7 +79,7 @@ async def _serve(settings: SupervisorSettings) -> int:
         await health_door.stop()
 
 
-async def _steer(settings: SupervisorSettings, store: RocksItemStore, health: Health) -> int:
+async def _steer(settings: SupervisorSettings, store: ControlStore, health: Health) -> int:
     """Find the pods, and hear them where nothing is on record; then steer."""
     clock, chance = SystemClock(), random.Random()
     hello = Hello(settings.cluster_id, process.process_name("supervisor"), "gateway", "")
@@ -107,7 +107,7 @@ async def _steer(settings: SupervisorSettings, store: RocksItemStore, health: He
 
 async def _steer_on(
     settings: SupervisorSettings,
-    store: RocksItemStore,
+    store: ControlStore,
     view: ClusterView,
     health: Health,
     stopped: asyncio.Event,

@@ -80,7 +80,7 @@ class SyncLoop:
         waiting, self._waiting = self._waiting, []
         try:
             self._store.write(operations, sync=False)
-        except StorageFailed as error:
+        except Exception as error:  # noqa: BLE001  # Whatever it is, this batch is missing.
             self._break(error)
             return []
         return waiting

@@ -11,10 +11,25 @@ up for it.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from stator_node.doors import Clock
 
 QUICK_SECONDS = 0.002  # on average; above, the thread's waking (about 0.1 ms) is little beside it
 WEIGHT = 0.1  # of the newest sync in the average: a second is made up for by forty quick ones
+STALL_SECONDS_MIN = 0.001
+STALL_SECONDS_MAX = 0.25
+
+
+def stall_pauses() -> Iterator[float]:
+    """The pauses between offers of one batch to a store that is behind.
+
+    They grow: where RocksDB rations writes, it charges for each offer that it refuses.
+    """
+    pause = STALL_SECONDS_MIN
+    while True:
+        yield pause
+        pause = min(2 * pause, STALL_SECONDS_MAX)
 
 
 class SyncPace:

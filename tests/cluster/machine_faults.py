@@ -20,7 +20,8 @@ from cluster.judge import CACHE
 
 SOURCE = Path(__file__).resolve().parent / "machine_faults.c"
 BUILD_SECONDS = 60.0
-RECORD = struct.Struct("=qq")  # microseconds that a sync takes longer, nanoseconds ahead
+FAULTS = ("sync", "ahead", "write", "tables", "slept")  # as in `struct faults`
+FIELD = struct.Struct("=q")
 
 
 class NoCompiler(Exception):
@@ -50,29 +51,42 @@ class MachineFaults:
     def __init__(self, folder: Path, zones: tuple[str, ...]) -> None:
         """Raises NoCompiler."""
         self._folder = folder
-        self._now = dict.fromkeys(zones, (0, 0))
+        self._zones = zones
         self.environment: Mapping[str, str] = {
             "LD_PRELOAD": str(library()),
             "STATOR_MACHINE_FAULTS": str(folder),
         }
         for zone in zones:
-            (folder / zone).write_bytes(RECORD.pack(0, 0))
+            (folder / zone).write_bytes(bytes(len(FAULTS) * FIELD.size))
 
     def slow_disk(self, zone: str, seconds: float) -> None:
         """Every sync takes so much longer from now on; 0 ends it."""
-        self._set(zone, int(seconds * 1_000_000), self._now[zone][1])
+        self._set(zone, "sync", int(seconds * 1_000_000))
+
+    def slow_writes(self, zone: str, seconds: float) -> None:
+        """The same of every write to a log or a table file: the disk takes no pages."""
+        self._set(zone, "write", int(seconds * 1_000_000))
+
+    def hang_flushes(self, zone: str) -> None:
+        """No table file is written until `end`."""
+        self._set(zone, "tables", 1)
 
     def wall_clock(self, zone: str, seconds: float) -> None:
         """The wall clock jumps: it is so far ahead of the machine's, or behind it."""
-        self._set(zone, self._now[zone][0], int(seconds * 1_000_000_000))
+        self._set(zone, "ahead", int(seconds * 1_000_000_000))
+
+    def has_slept(self, zone: str, seconds: int) -> None:
+        """The machine was suspended for so long."""
+        self._set(zone, "slept", seconds)
 
     def end(self) -> None:
         """Every machine is well again."""
-        for zone in self._now:
-            self._set(zone, 0, 0)
+        for zone in self._zones:
+            for fault in set(FAULTS) - {"slept"}:
+                self._set(zone, fault, 0)
 
-    def _set(self, zone: str, *faults: int) -> None:
-        self._now[zone] = faults[0], faults[1]
+    def _set(self, zone: str, fault: str, value: int) -> None:
         # In place: the process has the file mapped.
         with (self._folder / zone).open("r+b") as file:
-            file.write(RECORD.pack(*faults))
+            file.seek(FAULTS.index(fault) * FIELD.size)
+            file.write(FIELD.pack(value))

@@ -2,17 +2,25 @@
 
 from __future__ import annotations
 
+import itertools
+import os
+import subprocess
+import sys
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from blackbox import boto3_client, boto3_streams
+from blackbox import Stator, boto3_client, boto3_streams
 from cluster.load import under_load
 from cluster.machine_faults import MachineFaults, NoCompiler
 from cluster.zones import TABLE, ZONES, Zones
+from plain_table import create_table
+from stator_node.clock import SystemClock
 from stream_reader import StreamReader
 
 SLOW_SECONDS = 1.0  # for each sync, so a handful of writes in a second go through such a disk
@@ -23,14 +31,14 @@ HOUR = 3_600.0
 @pytest.fixture(scope="module")
 def faults(tmp_path_factory: pytest.TempPathFactory) -> MachineFaults:
     try:
-        return MachineFaults(tmp_path_factory.mktemp("faults"), ZONES)
+        return MachineFaults(tmp_path_factory.mktemp("faults"), (*ZONES, "local"))
     except NoCompiler as error:
         pytest.skip(str(error))
 
 
 @pytest.fixture(scope="module")
 def faulty(faults: MachineFaults, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Zones]:
-    zones = Zones(tmp_path_factory.mktemp("zones"))
+    zones = Zones(tmp_path_factory.mktemp("zones"), "--memory", "512Mi")
     zones.environment = faults.environment
     zones.start()
     try:
@@ -68,6 +76,77 @@ def test_where_all_disks_are_slow_writes_wait_for_them_and_nothing_else_does(
         assert read["Item"] == item
     assert hurt.leader_zone() == leader
     client.close()
+
+
+def test_disks_that_take_no_pages_hold_up_writes_and_neither_reads_nor_heartbeats(
+    hurt: Zones, faults: MachineFaults
+) -> None:
+    leader = hurt.leader_zone()
+    item = {"pk": {"S": "no pages"}}
+    with closing(boto3_client(hurt.url)) as client, ThreadPoolExecutor(1) as beside:
+        for zone in ZONES:
+            faults.slow_writes(zone, 3.0)  # beyond every lease and election timeout
+        put = beside.submit(client.put_item, TableName=TABLE, Item=item)
+        assert not wait([put], 1.0).done
+        assert "Item" not in client.get_item(TableName=TABLE, Key=item, ConsistentRead=True)
+        assert not put.done()
+        faults.end()
+        put.result()
+    assert hurt.leader_zone() == leader
+
+
+def read_while_flushes_hang(url: str, faults: MachineFaults) -> None:
+    """Write until the buffers are full: that write waits, reads go on, and it is not lost."""
+    with closing(boto3_client(url)) as client, ThreadPoolExecutor(1) as beside:
+        try:
+            for number in itertools.count():
+                assert number < 50, "the write buffers have no bound"
+                key = {"pk": {"S": f"large-{number}"}}
+                item = {**key, "noise": {"B": os.urandom(300_000)}}
+                put = beside.submit(client.put_item, TableName=TABLE, Item=item)
+                if not wait([put], 2.0).done:
+                    break
+                put.result()
+            before = {"pk": {"S": f"large-{number - 1}"}}
+            assert "Item" in client.get_item(TableName=TABLE, Key=before, ConsistentRead=True)
+        finally:
+            faults.end()
+        put.result()
+        assert client.get_item(TableName=TABLE, Key=key, ConsistentRead=True)["Item"] == item
+
+
+def test_flushes_that_hang_in_all_zones_cost_no_leader(hurt: Zones, faults: MachineFaults) -> None:
+    leader = hurt.leader_zone()
+    for zone in ZONES:
+        faults.hang_flushes(zone)
+    read_while_flushes_hang(hurt.url, faults)
+    assert hurt.leader_zone() == leader
+
+
+def test_flushes_that_hang_in_one_process_hold_up_no_read(
+    faults: MachineFaults, tmp_path: Path
+) -> None:
+    server = Stator(tmp_path, "--memory", "128Mi")
+    server.environment = faults.environment
+    server.start()
+    try:
+        create_table(server, TABLE)
+        faults.hang_flushes("local")
+        read_while_flushes_hang(server.url, faults)
+    finally:
+        server.kill()
+
+
+def test_the_clock_of_leases_counts_the_sleep_of_the_machine(
+    faults: MachineFaults, tmp_path: Path
+) -> None:
+    sleeper = MachineFaults(tmp_path, ("local",))
+    sleeper.has_slept("local", int(HOUR))
+    before = SystemClock().monotonic()
+    program = "from stator_node.clock import SystemClock; print(SystemClock().monotonic())"
+    environment = {**os.environ, **sleeper.environment}
+    after = subprocess.check_output([sys.executable, "-c", program], env=environment)
+    assert float(after) >= before + HOUR
 
 
 def test_the_slow_disk_of_a_follower_is_not_waited_for(

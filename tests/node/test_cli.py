@@ -122,6 +122,8 @@ def test_verify_takes_a_folder() -> None:
         ("local --port http", "http"),
         ("local --ttl-round-seconds 0", "0 is no time to wait"),
         ("local --ttl-round-seconds nan", "nan is no time to wait"),
+        ("local --memory 512", "512 is no size of memory"),
+        ("local --memory much", "write 512Mi or 4Gi"),
         ("local --account 12", "twelve digits"),
         ("local --nothing", "--nothing"),
         ("local --zones 3 --no-sync", "--no-sync is for one process"),
@@ -139,3 +141,9 @@ def test_wrong_words_are_explained(
     capsys: pytest.CaptureFixture[str], words: str, explanation: str
 ) -> None:
     assert explanation in refusal(capsys, *words.split())
+
+
+@pytest.mark.parametrize("size,expected", [("512Mi", 2**29), ("1.5Gi", 3 * 2**29), ("2G", 2e9)])
+def test_memory_is_written_as_kubernetes_writes_it(size: str, expected: int) -> None:
+    for command in ("local", "node --folder f --cluster-id c --zone z"):
+        assert parse([*command.split(), "--memory", size]).memory == expected

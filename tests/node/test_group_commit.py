@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from slow_disk import SlowDisk
+from slow_disk import LoopSyncs, SlowDisk
 from stator_core.errors import ConditionalCheckFailedException, InternalServerError
 from stator_node.group_commit import REOPEN_SECONDS, GroupCommit
 from stator_node.memory import ManualClock, MemoryItemStore
@@ -30,7 +30,7 @@ class Writer:
         self.store = store or SlowDisk()
         self.clock = ManualClock()
         loop = asyncio.get_running_loop()
-        self.commit = GroupCommit(self.store, loop, self.clock, sync=sync)
+        self.commit = GroupCommit(self.store, loop, self.clock, sync=sync, thread=LoopSyncs)
 
     def put(self, name: str, value: bytes = b"v", answer: Any = OK) -> Pending[bytes]:
         group = self.commit.stage(key(name), value, [])
@@ -382,7 +382,7 @@ def test_whatever_was_acknowledged_outlives_a_power_cut_at_any_moment(seed: int)
 
                 writer.put(name, value).listen(remember)
             if chance.random() < 0.5:
-                await turns(chance.randrange(1, 4))
+                await turns(chance.randrange(1, 16))
             (writer.store.hold if chance.random() < 0.3 else writer.store.release)()
         at_the_cut = dict(acknowledged)
         written = {name: writer.store.get(name) for name in at_the_cut}
@@ -394,5 +394,43 @@ def test_whatever_was_acknowledged_outlives_a_power_cut_at_any_moment(seed: int)
             # What was acknowledged, or a later write of the same key that had become durable.
             assert kept[name] is not None
             assert int(kept[name] or b"-1") >= int(value), (seed, written[name])
+
+    run(story())
+
+
+def test_a_reopening_is_tried_again_whatever_it_died_of() -> None:
+    class Crowded(SlowDisk):
+        troubles = [OSError("Too many open files"), MemoryError()]
+
+        def reopen(self) -> None:
+            if self.troubles:
+                raise self.troubles.pop()
+
+    async def story() -> None:
+        writer = Writer(Crowded())
+        writer.store.on_write = lambda: 1 // 0
+        await refused(writer.put("a"))
+        await asyncio.sleep(3.5 * REOPEN_SECONDS)
+        assert await wait(writer.put("b")) == OK
+
+    run(story())
+
+
+@pytest.mark.parametrize("sync", [True, False])
+def test_while_the_store_is_behind_the_group_stays_open_and_unanswered(sync: bool) -> None:
+    async def story() -> None:
+        writer = Writer(sync=sync)
+        writer.store.is_behind = True
+        writer.commit.stamps.next(1_000)
+        first = writer.put("a")
+        await asyncio.sleep(60)
+        second = writer.put("b")
+        await asyncio.sleep(60)
+        assert not first.done
+        assert (writer.commit.item(key("a")), writer.store.get(key("a"))) == (b"v", None)
+        writer.store.is_behind = False
+
+        assert [await wait(first), await wait(second)] == [OK, OK]
+        assert writer.store.done[0] == ("write", [key("a"), key("b"), b"stamps"], False)
 
     run(story())

@@ -127,3 +127,10 @@ def test_a_current_that_names_no_manifest_is_named(database: Path, content: byte
 
 def test_a_folder_without_a_database_has_nothing_damaged(tmp_path: Path) -> None:
     assert damages(tmp_path / "rocksdb") == []
+
+
+def test_records_behind_a_block_that_was_never_written_are_damage(tmp_path: Path) -> None:
+    """RocksDB would pass over the block, and replay later writes without earlier ones."""
+    path = tmp_path / "000004.log"
+    path.write_bytes(record(b"first").ljust(BLOCK_BYTES, b"\0") + record(b"later"))
+    assert damage_of(path) == f"nothing stands between byte 12 and the record at byte {BLOCK_BYTES}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import astuple
 
 import orjson
@@ -131,5 +132,28 @@ def test_no_voter_goes_whose_loss_would_leave_the_others_without_a_majority() ->
             answer = await cluster.ask(leading.node_id, 1, OperationCode.CHANGE_MEMBERS, removed)
             assert answer.status is Status.RESULT
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "after"}})
+
+    virtual_hosts.run(run())
+
+
+def test_a_snapshot_comes_no_faster_than_the_disk_takes_it() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            pod = next(each for each in cluster.pods if each is not cluster.leader())
+            for number in range(16):
+                item = {"pk": {"S": f"{number}"}, "v": {"S": "x" * 390_000}}
+                await cluster.execute("PutItem", TableName="Music", Item=item)
+            await asyncio.sleep(1)
+            held = []
+            pod.node.host.sync.append = lambda _, done: held.append(done)
+            pod.node.host.rebuild(pod.partitions[1])
+            await asyncio.sleep(5)
+            assert 0 < len(list(pod.store.cursor("items", b"", b"\xff"))) < 16
+            del pod.node.host.sync.append
+            for done in held:
+                done()
+            await cluster.until(lambda: not pod.partitions[1].rebuilding)
+            assert len(list(pod.store.cursor("items", b"", b"\xff"))) == 16
 
     virtual_hosts.run(run())

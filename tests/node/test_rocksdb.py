@@ -11,7 +11,7 @@ import pytest
 from damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
 from stator_node.doors import FAMILIES, ItemStore, StorageFailed
 from stator_node.memory import MemoryItemStore
-from stator_node.storage.rocksdb import WALK_ENTRIES, RocksItemStore
+from stator_node.storage.rocksdb import INFO_LOG_BYTES_MAX, WALK_ENTRIES, RocksItemStore
 
 CRASHED_ENTRIES = 300
 
@@ -269,3 +269,23 @@ def test_a_log_cut_short_opens_with_all_that_is_whole(tmp_path: Path, crashed: P
     store = RocksItemStore(database)
     assert len(walk(store, b"", b"\xff")) == CRASHED_ENTRIES - 1
     store.close()
+
+
+def test_what_the_system_refuses_is_a_failure_of_the_storage(store: RocksItemStore) -> None:
+    put(store, b"a")
+    unreadable = store.path / "999999.log"
+    unreadable.symlink_to("nowhere")
+    with pytest.raises(StorageFailed, match="No such file"):
+        store.reopen()
+    assert store.get(b"a") == b"of a"
+    store.close()
+    with pytest.raises(StorageFailed, match="No such file"):
+        store.reopen()
+    unreadable.unlink()
+    store.reopen()
+    assert store.get(b"a") == b"of a"
+
+
+def test_the_info_log_is_bounded(store: RocksItemStore) -> None:
+    in_force = max(store.path.glob("OPTIONS-*")).read_text().split()
+    assert {f"max_log_file_size={INFO_LOG_BYTES_MAX}", "keep_log_file_num=4"} <= set(in_force)

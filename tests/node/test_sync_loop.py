@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
+from asyncio import run  # The thread is real, so time is; no test here sets a timer.
 from collections.abc import Callable
 
 import pytest
@@ -12,7 +13,6 @@ import pytest
 from slow_disk import SlowDisk
 from stator_node.doors import StorageFailed
 from stator_node.sync_loop import SyncLoop
-from virtual_time import run
 
 
 class Loop:

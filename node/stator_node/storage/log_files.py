@@ -8,7 +8,7 @@ RocksDB cannot tell it from a record whose length is wrong, and drops that as we
 follows; and a record whose type became a "recycled" one ends the log for it, or never ends its
 reading. So one flipped bit could take acknowledged writes away in silence, or, in MANIFEST, whole
 table files. What is looked for here is exactly that (docs/decisions/20261120-what-a-crash-may-drop
-has the study). Invariant: what a crash can leave is never called damaged.
+has the study). Invariant: a log that a crash has cut short is never called damaged.
 
 The layout (RocksDB: db/log_format.h), integers little-endian: blocks of 32 KB, each of them
 
@@ -27,7 +27,8 @@ from struct import Struct
 
 BLOCK_BYTES = 32 * 1024
 HEADER = Struct("<IHB")
-TYPES = frozenset((1, 2, 3, 4))
+WHOLE, FIRST, MIDDLE, LAST = 1, 2, 3, 4
+TYPES = frozenset((WHOLE, FIRST, MIDDLE, LAST))
 _CURRENT = re.compile(rb"MANIFEST-\d{6,}\n")
 _MASK_DELTA = 0xA282EAD8
 _POLYNOMIAL = 0x82F63B78
@@ -60,13 +61,17 @@ def damages(database: Path, *, thorough: bool = False) -> list[str]:
 
 def damage_of(path: Path, *, thorough: bool = False) -> str | None:
     """What is wrong in one log file, and where; None if a crash could have left it. OSError."""
+    blank_at: int | None = None
     for offset, block, is_last in _blocks(path):
         position = 0
         while position + HEADER.size <= len(block):
             checksum, length, kind = HEADER.unpack_from(block, position)
             where = f"the record at byte {offset + position}"
             if kind == 0 and length == 0 and not any(block[position:]):
+                blank_at = offset + position if blank_at is None else blank_at
                 break  # Space that was laid out and not written yet.
+            if blank_at is not None:
+                return f"nothing stands between byte {blank_at} and {where}"
             if kind not in TYPES:
                 return f"{where} is of no known type ({kind})"
             end = position + HEADER.size + length
@@ -79,6 +84,22 @@ def damage_of(path: Path, *, thorough: bool = False) -> str | None:
                     return f"the checksum of {where} does not match"
             position = end
     return None
+
+
+def record_heads(path: Path, size: int) -> Iterator[bytes]:
+    """The first `size` bytes of each complete record of an undamaged log. Raises OSError."""
+    head = b""
+    for _, block, _ in _blocks(path):
+        position = 0
+        while (start := position + HEADER.size) <= len(block):
+            _, length, kind = HEADER.unpack_from(block, position)
+            position = start + length
+            if kind not in TYPES or position > len(block):
+                return
+            part = block[start : start + min(length, size)]
+            head = part if kind in (WHOLE, FIRST) else (head + part)[:size]
+            if kind in (WHOLE, LAST):
+                yield head
 
 
 def _blocks(path: Path) -> Iterator[tuple[int, bytes, bool]]:

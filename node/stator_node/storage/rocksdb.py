@@ -3,9 +3,11 @@
 In: batches of puts and deletes from `group_commit.py`, point reads and range reads from
 `replica.py`. Out: bytes. One database per process, one column family per `Family`. A batch is
 atomic, also over families. `write(sync=False)` puts it in the log and in memory; `sync()` makes
-everything written so far durable, may run in a thread and lets other threads run meanwhile.
+everything written so far durable, may run in a thread and lets other threads run meanwhile. While
+flushes are behind, `write` waits with the interpreter in its hand; `offer` says no instead.
 Invariants: keys are raw bytes; no operation is retried here; after a failed write or sync RocksDB
-refuses writes until `reopen`; a database whose logs are damaged is not opened (`log_files.py`).
+refuses writes until `reopen`; a database whose logs are damaged is not opened (`log_files.py`);
+whatever the disk or the system refuses is raised as StorageFailed.
 """
 
 from __future__ import annotations
@@ -29,34 +31,45 @@ from rocksdict import (
     RdictIter,
     ReadOptions,
     WriteBatch,
+    WriteBufferManager,
     WriteOptions,
 )
 
 from stator_node.doors import FAMILIES, Family, Operation, StorageDamaged, StorageFailed
-from stator_node.storage import log_files
+from stator_node.storage import log_files, log_holes
+from stator_node.storage.memory_budget import MemoryBudget, allowance
 
 logger = logging.getLogger(__name__)
 
-BLOCK_CACHE_BYTES = 256 * 1024 * 1024
-WRITE_BUFFER_BYTES = 64 * 1024 * 1024
+WRITE_BUFFER_BYTES_MAX = 64 * 1024 * 1024
 WRITE_BUFFERS_MAX = 4
 WAL_BYTES_MAX = 512 * 1024 * 1024
+INFO_LOG_BYTES_MAX = 4 * 1024 * 1024  # of each of the files LOG and LOG.old.*
+INFO_LOGS_MAX = 4
+BUFFERED_LOG_OPTIONS = Path(__file__).with_name("buffered_log")
+LOG_BUFFER_BYTES = 8 * 1024 * 1024  # what a buffered log gets beyond it is written in place
 BLOOM_BITS_PER_KEY = 10
 BACKGROUND_JOBS_MAX = 2
 WALK_ENTRIES = 100  # that an iteration one by one fetches at a time
 # Opening writes what the logs hold into table files, and a new log, before it deletes the old ones.
 REOPEN_BYTES_FREE_MIN = 8 * 1024 * 1024
+STALLED = "Result incomplete"  # how RocksDB's refusal to wait begins
 CLOSED = "the database is closed"
 
 
-def database_options(*, create: bool, strict_log: bool = False) -> Options:
+def database_options(*, create: bool, strict_log: bool, buffered_log: bool) -> Options:
     """The options of the database. `strict_log` refuses an incomplete last record too."""
-    options = Options(raw_mode=True)
+    if buffered_log:
+        options, _ = Options.load_latest(str(BUFFERED_LOG_OPTIONS))
+        options.set_writable_file_max_buffer_size(LOG_BUFFER_BYTES)
+    else:
+        options = Options(raw_mode=True)
     options.create_if_missing(create)
     options.create_missing_column_families(True)
     options.set_max_background_jobs(BACKGROUND_JOBS_MAX)
     options.set_max_total_wal_size(WAL_BYTES_MAX)
-    options.set_keep_log_file_num(4)
+    options.set_max_log_file_size(INFO_LOG_BYTES_MAX)
+    options.set_keep_log_file_num(INFO_LOGS_MAX)
     options.set_bytes_per_sync(1024 * 1024)
     # A log record cut short at the very end was never acknowledged; any other damage in the log is
     # refused at opening instead of silently dropping the acknowledged writes behind it.
@@ -69,7 +82,7 @@ def database_options(*, create: bool, strict_log: bool = False) -> Options:
     return options
 
 
-def family_options(cache: Cache) -> Options:
+def family_options(cache: Cache, budget: MemoryBudget) -> Options:
     """The options of one column family; all share one block cache."""
     blocks = BlockBasedOptions()
     blocks.set_block_cache(cache)
@@ -82,7 +95,9 @@ def family_options(cache: Cache) -> Options:
     options = Options(raw_mode=True)
     options.set_block_based_table_factory(blocks)
     options.set_compression_type(DBCompressionType.lz4())
-    options.set_write_buffer_size(WRITE_BUFFER_BYTES)
+    options.set_write_buffer_size(
+        min(WRITE_BUFFER_BYTES_MAX, budget.write_buffers_bytes // len(FAMILIES))
+    )
     options.set_max_write_buffer_number(WRITE_BUFFERS_MAX)
     options.set_level_compaction_dynamic_level_bytes(True)
     return options
@@ -144,17 +159,26 @@ class RocksItemStore:
         create: bool = True,
         read_only: bool = False,
         strict_log: bool = False,
+        buffered_log: bool = False,
+        budget: MemoryBudget | None = None,
     ) -> None:
         """Open the database at `path`, made first if `create` and there is none.
 
+        `buffered_log`: the log's file is written by `sync`, and until then a write dies with the
+        process. Without a `budget`, that of the container's limit holds.
         Raises StorageFailed, with RocksDB's own text, or StorageDamaged, with the damaged log.
         """
         self.path = path
         self._strict_log = strict_log
         self._create = create and not read_only
         self._read_only = read_only
-        self._synced = WriteOptions()
-        self._synced.sync = True
+        self._buffered_log = buffered_log
+        self._budget = budget or MemoryBudget.of(allowance(None))
+        # Flushes begin at two thirds. RocksDB must not wait for room itself: cursors keep flushed
+        # buffers alive, and could not end while the write holds the interpreter.
+        self._buffers = WriteBufferManager(self._budget.write_buffers_bytes * 2 // 3, False)
+        self._waiting = _write_options(no_slowdown=False)
+        self._at_once = _write_options(no_slowdown=True)
         self._database: Any = None  # None: closed
         self._handles: dict[Family, Any] = {}
         self._families: dict[Family, Any] = {}
@@ -163,16 +187,33 @@ class RocksItemStore:
         self._open()
 
     def _open(self) -> None:
+        try:
+            self._check_logs()
+            self._open_database()
+        except OSError as error:
+            raise StorageFailed(f"cannot open the database at {self.path}: {error}") from error
+
+    def _check_logs(self) -> None:
         if damages := log_files.damages(self.path):
             raise StorageDamaged("; ".join(damages))
-        cache = Cache(BLOCK_CACHE_BYTES)
+        behind = log_holes.behind_hole(self.path)
+        if behind and self._read_only:
+            raise StorageFailed(f"file {behind[0].name}: the log before it has lost its end")
+        log_holes.set_aside(behind)
+
+    def _open_database(self) -> None:
+        cache = Cache(self._budget.cache_bytes)
         access = AccessType.read_only(False) if self._read_only else AccessType.read_write()
         create = self._create and not _holds_data(self.path)
         try:
+            options = database_options(
+                create=create, strict_log=self._strict_log, buffered_log=self._buffered_log
+            )
+            options.set_write_buffer_manager(self._buffers)
             database = Rdict(
                 str(self.path),
-                database_options(create=create, strict_log=self._strict_log),
-                column_families={name: family_options(cache) for name in FAMILIES},
+                options,
+                column_families={name: family_options(cache, self._budget) for name in FAMILIES},
                 access_type=access,
             )
         except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
@@ -212,6 +253,28 @@ class RocksItemStore:
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
         """Apply a batch atomically; durable on return if `sync`. Raises StorageFailed."""
+        self._write(self._batch(operations), self._waiting[sync])
+
+    def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
+        """The same, unless it would wait for flushes or compactions: then False, and nothing."""
+        if self._buffers.get_usage() > self._budget.write_buffers_bytes and self._is_flushing():
+            return False
+        return self._write(self._batch(operations), self._at_once[sync])
+
+    def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
+        """Delete every key in [start, end), durably. Raises StorageFailed."""
+        self._write(self._deletion(family, start, end), self._waiting[True])
+
+    def offer_deletion(self, family: Family, start: bytes, end: bytes) -> bool:
+        """The same as an offer, and not synced."""
+        return self._write(self._deletion(family, start, end), self._at_once[False])
+
+    def _is_flushing(self) -> bool:
+        if self._database is None:
+            return False
+        return bool(self._database.property_int_value("rocksdb.num-running-flushes"))
+
+    def _batch(self, operations: Sequence[Operation]) -> WriteBatch:
         if self._database is None:
             raise StorageFailed(CLOSED)
         batch = WriteBatch(raw_mode=True)
@@ -221,24 +284,21 @@ class RocksItemStore:
                 batch.delete(key, handles[family])
             else:
                 batch.put(key, value, handles[family])
-        try:
-            if sync:
-                self._database.write(batch, self._synced)
-            else:
-                self._database.write(batch)
-        except Exception as error:
-            raise StorageFailed(str(error)) from error
+        return batch
 
-    def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
-        """Delete every key in [start, end), durably. Raises StorageFailed."""
-        if self._database is None:
-            raise StorageFailed(CLOSED)
-        batch = WriteBatch(raw_mode=True)
+    def _deletion(self, family: Family, start: bytes, end: bytes) -> WriteBatch:
+        batch = self._batch(())
         batch.delete_range(start, end, self._handles[family])
+        return batch
+
+    def _write(self, batch: WriteBatch, options: WriteOptions) -> bool:
         try:
-            self._database.write(batch, self._synced)
+            self._database.write(batch, options)
         except Exception as error:
+            if options.no_slowdown and str(error).startswith(STALLED):
+                return False
             raise StorageFailed(str(error)) from error
+        return True
 
     def sync(self) -> None:
         """Make everything written so far durable. Releases the interpreter while it waits."""
@@ -250,8 +310,8 @@ class RocksItemStore:
     def reopen(self) -> None:
         """Close and open again: the way out of a failed state. Raises StorageFailed.
 
-        Where the disk has no room for what opening writes, the database stays open as it is, so
-        that reads go on.
+        Where the disk has no room for what opening writes, or no file can be opened, the database
+        stays open as it is, so that reads go on.
         """
         if self._database is not None:
             self._check_room()
@@ -261,9 +321,12 @@ class RocksItemStore:
         self._open()
 
     def _check_room(self) -> None:
-        disk = os.statvfs(self.path)
+        try:
+            disk = os.statvfs(self.path)
+            logs = sum(path.stat().st_size for path in self.path.iterdir() if path.suffix == ".log")
+        except OSError as error:
+            raise StorageFailed(str(error)) from error
         free = disk.f_bavail * disk.f_frsize
-        logs = sum(path.stat().st_size for path in self.path.glob("*.log"))
         if free < logs + REOPEN_BYTES_FREE_MIN:
             raise StorageFailed(
                 f"{free:,} bytes are free at {self.path}; "
@@ -297,6 +360,14 @@ class RocksItemStore:
             database.close()
         except Exception as error:  # noqa: BLE001  # It flushes first; a full disk refuses that.
             logger.warning("the database was closed without flushing: %s", error)
+
+
+def _write_options(*, no_slowdown: bool) -> dict[bool, WriteOptions]:
+    """By whether the write is synced."""
+    both = {False: WriteOptions(), True: WriteOptions()}
+    for sync, options in both.items():
+        options.sync, options.no_slowdown = sync, no_slowdown
+    return both
 
 
 def _get_of(get: Callable[[bytes], bytes | None]) -> Callable[[bytes], bytes | None]:

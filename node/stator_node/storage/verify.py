@@ -3,14 +3,16 @@
 Reads only. Seven looks, each of which names what it finds: the files (every checksum in them), the
 catalog, every item's checksum under its key, that each index holds exactly the entries that follow
 from its table, that each item which ends is known by its end, that each item collection has the
-size that is kept of it, and every stream record's checksum, and that it lies in a shard. Called by
-`__main__.py`. Exit code 0: sound; 1: damaged, or the folder cannot be looked at. Invariant: the
-folder is left as it was found.
+size that is kept of it, and every stream record's checksum, and that it lies in a shard. Of a node
+it reads each replica's log (`verify_replicas.py`) and its range of the table or global index.
+Called by `__main__.py`. Exit code 0: sound; 1: damaged, or the folder cannot be looked at.
+Invariant: the folder is left as it was found.
 """
 
 from __future__ import annotations
 
 import re
+import tempfile
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -19,17 +21,18 @@ from typing import TextIO
 
 import orjson
 
-from stator_core import change_format, expiry, item_format, keys
+from stator_core import change_format, expiry, index_entries, item_format, keys
 from stator_core.change_format import ChangeDamaged
 from stator_core.indexes import IndexChange, index_change
 from stator_core.item_format import Damaged
+from stator_core.partition_state import EXPIRIES, PartitionState
 from stator_core.stream_shards import Shards
 from stator_core.table import Index, Table
 from stator_node.catalog import TABLE_PREFIX, read_descriptors
 from stator_node.doors import FAMILIES, Family, StorageFailed
 from stator_node.local_expiries import mark_key, setting_of
 from stator_node.local_streams import read_feeds
-from stator_node.storage import log_files, table_files
+from stator_node.storage import log_files, log_holes, table_files, verify_replicas
 from stator_node.storage.folder import DataFolder, FolderRefused
 from stator_node.storage.rocksdb import RocksItemStore
 
@@ -56,6 +59,13 @@ class Findings:
 
 def run(path: Path, output: TextIO) -> int:
     """Verify a folder and write the findings for a person. Returns the exit code."""
+    # That of `stator local --zones 3`, or of a supervisor, holds the data folders.
+    within = [*path.glob("control/FORMAT"), *sorted(path.glob("node-*/rocksdb"))]
+    folders = [each.parent for each in (*path.glob("rocksdb"), *within)]
+    return max(_run_one(each, output) for each in folders or [path])
+
+
+def _run_one(path: Path, output: TextIO) -> int:
     try:
         with DataFolder(path, create=False, now=time.time()) as folder:
             findings = verify(folder.database_path)
@@ -76,6 +86,25 @@ def run(path: Path, output: TextIO) -> int:
 def verify(database_path: Path) -> Findings:
     """Look at a database that nobody has open."""
     findings = Findings()
+    try:
+        is_damaged = bool(log_files.damages(database_path))
+        behind = [] if is_damaged else log_holes.behind_hole(database_path)
+        if not behind:
+            return _check_database(database_path, findings)
+        findings.notes.append(
+            f"the log before {behind[0].name} has lost its end, as a power cut leaves it; the next "
+            "start sets the later logs aside, and they are left out here"
+        )
+        with tempfile.TemporaryDirectory() as without:
+            for path in set(database_path.iterdir()) - set(behind):
+                Path(without, path.name).symlink_to(path.absolute())
+            return _check_database(Path(without), findings)
+    except (StorageFailed, OSError) as error:
+        findings.add(str(error))
+        return findings
+
+
+def _check_database(database_path: Path, findings: Findings) -> Findings:
     store = _open(database_path, findings)
     if store is None:
         return findings
@@ -85,6 +114,7 @@ def verify(database_path: Path) -> Findings:
         findings.tables = len(tables)
         for table in tables:
             _check_table(store, table, findings)
+        _check_replicas(store, findings)
         _check_streams(store, findings)
     finally:
         store.close()
@@ -195,12 +225,59 @@ def _is_held(shards: Shards, stamp: int) -> bool:
     )
 
 
-def _check_table(store: RocksItemStore, table: Table, findings: Findings) -> None:
-    """Every item's checksum and key, and the index entries that follow from it."""
-    expected = dict.fromkeys((index.name for index in table.indexes), 0)
+def _check_replicas(store: RocksItemStore, findings: Findings) -> None:
+    """What a node of a cluster holds."""
+    verify_replicas.check_records(store, findings.add, findings.notes.append)
+    states = verify_replicas.checked_replicas(store, findings.add, findings.notes.append)
+    living = [state for state in states if not state.is_of_deleted]
+    findings.tables += len({state.table.identifier for state in living})
+    for state in living:
+        if state.is_of_index:
+            _check_index_replica(store, state, findings)
+        else:
+            _check_table(store, state.table, findings, state)
+    if any(state.table.global_indexes for state in living):
+        findings.notes.append(
+            "global indexes of a cluster follow their tables with a delay: their entries are "
+            "checked one by one, not compared with the items"
+        )
+
+
+def _check_index_replica(store: RocksItemStore, state: PartitionState, findings: Findings) -> None:
+    """The entries and tombstones in a partition of a global index."""
+    table, identifier = state.table, state.descriptor.table_identifier
+    index = next((each for each in table.global_indexes if each.identifier == identifier), None)
+    if index is None:
+        number = state.descriptor.partition_id
+        findings.notes.append(f"partition {number} is of a deleted index and is not checked")
+        return
+    for key, stored in _entries(store, table, index, findings, state):
+        findings.entries += 1
+        _decode(table, index, key, stored, findings)
+    try:
+        for start, end in _owned(state, "indexes"):
+            for key, stored in store.cursor("indexes", start, end):
+                index_entries.read_tombstone(key, stored)
+    except (Damaged, StorageFailed) as error:
+        findings.add(f"table {table.name}, index {index.name}: {error}")
+
+
+def _owned(state: PartitionState, family: Family) -> list[tuple[bytes, bytes]]:
+    return [(start, end) for each, start, end in state.owned_ranges() if each == family]
+
+
+def _check_table(
+    store: RocksItemStore, table: Table, findings: Findings, replica: PartitionState | None = None
+) -> None:
+    """Every item's checksum and key, and the index entries that follow from it.
+
+    Of a `replica`: those in its range, and the local indexes alone.
+    """
+    indexes = table.indexes if replica is None else table.local_indexes
+    expected = dict.fromkeys((index.name for index in indexes), 0)
     collections = Collections(store, table, findings)
-    ends = Ends(store, table, findings)
-    for key, stored in _entries(store, table, None, findings):
+    ends = Ends(store, table, findings, replica)
+    for key, stored in _entries(store, table, None, findings, replica):
         item = _decode(table, None, key, stored, findings)
         if item is None:
             collections.give_up()
@@ -208,7 +285,7 @@ def _check_table(store: RocksItemStore, table: Table, findings: Findings) -> Non
         findings.items += 1
         ends.add(key, item)
         local_bytes = 0
-        for index in table.indexes:
+        for index in indexes:
             change = index_change(table, index, None, item)
             if change is not None:
                 local_bytes += 0 if index.is_global else change.entry_size
@@ -218,9 +295,9 @@ def _check_table(store: RocksItemStore, table: Table, findings: Findings) -> Non
         collections.add(item, item_format.size_of(stored) + local_bytes)
     collections.end()
     ends.end()
-    for index in table.indexes:
+    for index in indexes:
         found = 0
-        for key, stored in _entries(store, table, index, findings):
+        for key, stored in _entries(store, table, index, findings, replica):
             found += 1
             findings.entries += 1
             _decode(table, index, key, stored, findings)
@@ -239,12 +316,25 @@ def _is_complete(table: Table, index: Index) -> bool:
 class Ends:
     """Compares the index by expiry with the items, once it is whole for the setting in force."""
 
-    def __init__(self, store: RocksItemStore, table: Table, findings: Findings) -> None:
+    def __init__(
+        self,
+        store: RocksItemStore,
+        table: Table,
+        findings: Findings,
+        replica: PartitionState | None,
+    ) -> None:
         self._store = store
         self._table = table
         self._findings = findings
         self._found = 0
         self._attribute: str | None = None
+        self._partition = table.identifier if replica is None else replica.descriptor.partition_id
+        self._is_exact = replica is None  # A split leaves entries behind until they are due.
+        if replica is not None:
+            follower = replica.follower(EXPIRIES)
+            if follower is not None and follower.filled is None:
+                self._attribute = table.expires_by
+            return
         try:
             mark = store.get_from("meta", mark_key(table.identifier))
         except StorageFailed:
@@ -260,7 +350,7 @@ class Ends:
         if second is None:
             return
         self._found += 1
-        entry_key = expiry.entry_key(self._table.identifier, second, key)
+        entry_key = expiry.entry_key(self._partition, second, key)
         try:
             expiry.check(entry_key, self._store.get_from("expiries", entry_key) or b"")
         except expiry.ExpiryDamaged as error:
@@ -270,7 +360,7 @@ class Ends:
 
     def end(self) -> None:
         """No more items: nor may there be more entries. An item that is damaged keeps its own."""
-        if self._attribute is None or self._findings.damage:
+        if self._attribute is None or not self._is_exact or self._findings.damage:
             return
         bounds = expiry.partition_bounds(self._table.identifier)
         entries = sum(1 for _ in self._store.cursor("expiries", *bounds))
@@ -328,10 +418,16 @@ class Collections:
 
 
 def _entries(
-    store: RocksItemStore, table: Table, index: Index | None, findings: Findings
+    store: RocksItemStore,
+    table: Table,
+    index: Index | None,
+    findings: Findings,
+    replica: PartitionState | None,
 ) -> Iterator[tuple[bytes, bytes]]:
     family: Family = "indexes" if index is not None and not index.is_global else "items"
-    for start, end in keys.scan_bounds(table, index, 0, 1):
+    for start, end in (
+        keys.scan_bounds(table, index) if replica is None else _owned(replica, family)
+    ):
         try:
             for key, stored in store.cursor(family, start, end):
                 if index is None or index.is_global or keys.is_entry_of(index, key):

@@ -1,0 +1,68 @@
+"""How much memory the database takes: shares of what the process may use.
+
+In: `--memory`, or else the limits of the control groups (version 1 or 2) that the process is in.
+Out: sizes for `rocksdb.py`. Invariant: a limit that is found only ever lowers the sizes, since
+other programs may live under it too; the setting may raise them.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+MIB = 1024 * 1024
+PROCESS_BYTES = 128 * MIB  # the interpreter and its libraries, at work
+SPARE_BYTES_MIN = 32 * MIB
+DEFAULT_BYTES = PROCESS_BYTES + 1024 * MIB
+
+
+@dataclass(frozen=True, slots=True)
+class MemoryBudget:
+    """Bytes of the block cache, and of all write buffers together."""
+
+    cache_bytes: int
+    write_buffers_bytes: int
+
+    @classmethod
+    def of(cls, allowed_bytes: int) -> MemoryBudget:
+        """Three eighths of what is spare stay free: for requests, compactions, the allocator."""
+        spare = max(allowed_bytes - PROCESS_BYTES, SPARE_BYTES_MIN)
+        return cls(cache_bytes=spare // 4, write_buffers_bytes=spare * 3 // 8)
+
+
+def allowance(setting: int | None, processes: int = 1, proc: Path = Path("/proc/self")) -> int:
+    """The bytes for each of so many processes that share the setting, or else the limit."""
+    together = setting or min([DEFAULT_BYTES * processes, *_limits(proc)])
+    return max(together // processes, PROCESS_BYTES)
+
+
+def _limits(proc: Path) -> list[int]:
+    """Those of the process' group and of all that it can see above it."""
+    limits = []
+    with contextlib.suppress(OSError, ValueError):  # A system without control groups.
+        for path in limit_files(proc):
+            with contextlib.suppress(OSError, ValueError):  # No file, or "max": no limit there.
+                limits.append(int(path.read_bytes()))
+    return limits
+
+
+def limit_files(proc: Path) -> Iterator[Path]:
+    """Where a limit on the process may stand, the nearest first. Raises OSError, ValueError."""
+    groups: dict[str, Path] = {}  # by controller; that of version 2 has no name
+    for line in (proc / "cgroup").read_text(errors="surrogateescape").splitlines():
+        _, controllers, path = line.split(":", 2)
+        groups |= dict.fromkeys(controllers.split(","), Path(path))
+    for line in (proc / "mountinfo").read_text(errors="surrogateescape").splitlines():
+        _, _, _, root, mounted_at, *_, kind, _, options = line.split(" ")
+        if kind == "cgroup2" and "" in groups:
+            group, name = groups[""], "memory.max"
+        elif kind == "cgroup" and "memory" in options.split(",") and "memory" in groups:
+            group, name = groups["memory"], "memory.limit_in_bytes"
+        else:
+            continue
+        # A container has its own group mounted as the top.
+        below = group.relative_to(root) if group.is_relative_to(root) else Path()
+        for each in (below, *below.parents):
+            yield Path(mounted_at) / each / name
