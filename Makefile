@@ -53,7 +53,7 @@ test-long-processes: setup ## clusters of processes, kills by the dozen, Java cl
 	$(PYTEST) $(PARALLEL) $(LONG) tests $(addprefix --ignore=,tests/differential $(SEEDED))
 
 test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones
-	$(PYTEST) tests/kubernetes
+	$(PYTEST) -n auto --dist loadgroup tests/kubernetes
 
 kubernetes-programs: setup kubernetes-packages ## fetch and build ahead what test-kubernetes runs
 	PYTHONPATH=tests:tests/kubernetes $(BIN)/python -m testbed.supplies

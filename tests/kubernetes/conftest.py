@@ -27,6 +27,7 @@ from typing import NoReturn
 
 import pytest
 
+import lanes
 from testbed.cluster import Cluster
 from testbed.control_plane import ControlPlane
 from testbed.foreign_definitions import Object, foreign_definition
@@ -38,10 +39,17 @@ from testbed.programs import Missing, program
 TEST_SECONDS = 300
 
 
+def pytest_xdist_auto_num_workers() -> int:
+    return lanes.workers()
+
+
+@pytest.hookimpl(tryfirst=True)  # before xdist reads the groups
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
-        here = item.path.is_relative_to(Path(__file__).parent)
-        if here and item.get_closest_marker("timeout") is None:
+        if not item.path.is_relative_to(Path(__file__).parent):
+            continue
+        item.add_marker(pytest.mark.xdist_group(lanes.lane_of(item.path.name, item.name)))
+        if item.get_closest_marker("timeout") is None:
             item.add_marker(pytest.mark.timeout(TEST_SECONDS, func_only=True))
 
 
@@ -73,7 +81,7 @@ def api_server(
 def running_cluster(
     tmp_path_factory: pytest.TempPathFactory,
 ) -> Iterator[Cluster | GivenCluster]:
-    """A cluster for all tests of the run; each makes namespaces of its own in it."""
+    """A cluster for all tests of a lane; each makes namespaces of its own in it."""
     if given := given_cluster():
         yield given
         return

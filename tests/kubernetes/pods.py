@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 import ssl
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from typing import Any
 
+from stator_operator.naming import POOL_LABEL
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from testbed.images import BUSYBOX
 from testbed.kubectl import Kubectl
@@ -91,6 +98,29 @@ def volume_claim(name: str, size: str) -> Object:
     resources = {"requests": {"storage": size}}
     spec = {"accessModes": ["ReadWriteOnce"], "resources": resources}
     return {"metadata": {"name": name}, "spec": spec}
+
+
+@contextmanager
+def secrets_hurried(kubectl: Kubectl, namespace: str) -> Iterator[None]:
+    """Meanwhile a changed Secret reaches a pool's pods one after the other, a second apart.
+
+    A kubelet brings it when a pod is annotated, and otherwise only when it looks next.
+    """
+    own, ending = f"--namespace={namespace}", threading.Event()
+    pods = kubectl.items("pods", f"--selector={POOL_LABEL}", own)
+
+    def annotate() -> None:
+        names = itertools.cycle(each["metadata"]["name"] for each in pods)
+        while not ending.wait(1.0):
+            kubectl("annotate", "pod", next(names), f"hurried={time.time()}", "--overwrite", own)
+
+    with ThreadPoolExecutor(1) as thread:
+        annotating = thread.submit(annotate)
+        try:
+            yield
+        finally:
+            ending.set()
+        annotating.result()
 
 
 def shown_certificate(kubectl: Kubectl, pod: str, namespace: str) -> bytes:

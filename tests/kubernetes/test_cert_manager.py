@@ -16,7 +16,7 @@ from blackbox import wait_for
 from certificates import refusal_of
 from gateways import MORE, AnyCluster, create_table
 from operators import OperatorProcess, define_resources
-from pods import shown_certificate
+from pods import secrets_hurried, shown_certificate
 from pools import ZONES, Pool
 from stator_node.transport.tls_files import TlsFiles
 from stator_operator import naming
@@ -86,13 +86,16 @@ def test_pods_trust_each_other_by_it_and_take_up_the_next_one_under_load(
         load.wait_for_success(60, MORE)
         pool.change(tls=tls(days=60))
         wait_for(lambda: True if signed(pool) != before else None, "another is signed", 60)
-        for zone in ZONES:
-            pod = pool.pod(zone)
-            wait_for(
-                lambda pod=pod: True if shown(pool, pod).strip() == signed(pool).strip() else None,
-                f"{pod} shows it",
-                SPREAD_SECONDS,
-            )
+        with secrets_hurried(pool.kubectl, pool.namespace):
+            for zone in ZONES:
+                pod = pool.pod(zone)
+                wait_for(
+                    lambda pod=pod: (
+                        True if shown(pool, pod).strip() == signed(pool).strip() else None
+                    ),
+                    f"{pod} shows it",
+                    SPREAD_SECONDS,
+                )
         # What was open stays open: this one's new connections go under the new certificates.
         pool.kubectl("delete", "pod", pool.pod(ZONES[0]), pool.own)
         pool.wait_until_ready(pool.pod(ZONES[0]))

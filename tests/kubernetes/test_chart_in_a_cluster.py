@@ -26,7 +26,7 @@ from cryptography import x509
 
 from blackbox import boto3_client, wait_for
 from gateways import MORE, TABLE, Gateway, access_keys, gateway_of, is_there
-from pods import shown_certificate
+from pods import secrets_hurried, shown_certificate
 from resource_changes import an_object
 from testbed.chart import CHART, RELEASE, ZONES, Helm, Object
 from testbed.cluster import STORAGE_CLASS, Cluster
@@ -34,8 +34,8 @@ from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl
 
 SMALL = {"requests": {"cpu": "20m", "memory": "64Mi"}}
-SPREAD_SECONDS = 60  # kubelets of the cluster look every 30 to 45
-KEYS_SECONDS = 15  # well before they look
+SPREAD_SECONDS = 20  # `secrets_hurried` comes by each of five pods in less than half of it
+KEYS_SECONDS = 15  # well before kubelets look by themselves, every 30 to 45
 READY_SECONDS = 240.0
 STORAGE = "--selector=app.kubernetes.io/component=storage"
 
@@ -288,13 +288,22 @@ def test_a_pod_that_people_give_up_gets_another_volume_and_nothing_is_lost(
     before = _nodes(release)[pod]
     with gateway.under_load(tmp_path, seed=2) as load:
         load.wait_for_success(60, MORE)
+        (volume,) = _volumes(release, pod)
         release.plugin("replace", pod)
+        wait_for(lambda: _volumes(release, pod) - {volume} or None, "another volume", 240)
+        wait_for(lambda: _all_serve(release) or None, "its pod serves", 240)
         wait_for(lambda: _is_another(release, pod, before), "another node in its pod", 240)
         load.wait_for_success(60, MORE)
     release.kubectl.wait(
         "condition=FullyReplicated", "storagepool/default", release.own, seconds=READY_SECONDS
     )
     release.wait_until_ready()
+
+
+def _volumes(release: Release, pod: str) -> set[str]:
+    """The uid of the pod's claim, while it has one."""
+    words = ("pvc", f"--field-selector=metadata.name=data-{pod}", release.own)
+    return {each["metadata"]["uid"] for each in release.kubectl.items(*words)}
 
 
 def _nodes(release: Release) -> dict[str, str]:
@@ -333,15 +342,16 @@ def test_certificates_and_their_authority_change_under_load(
         load.wait_for_success(60, MORE)
         word = "stator.dev/rotate-authority=now"
         release.kubectl("annotate", "storagepool", "default", word, "--overwrite", release.own)
-        wait_for(settled, "one authority, another than before", 6 * SPREAD_SECONDS)
-        wanted = release.secret("default-tls")["tls.crt"]
-        for zone in ZONES:
-            pod = f"default-{zone}-0"
-            wait_for(
-                lambda pod=pod: True if _same(release.shown_certificate(pod), wanted) else None,
-                f"{pod} shows the new certificate",
-                2 * SPREAD_SECONDS,
-            )
+        with secrets_hurried(release.kubectl, release.namespace):
+            wait_for(settled, "one authority, another than before", 6 * SPREAD_SECONDS)
+            wanted = release.secret("default-tls")["tls.crt"]
+            for zone in ZONES:
+                pod = f"default-{zone}-0"
+                wait_for(
+                    lambda pod=pod: True if _same(release.shown_certificate(pod), wanted) else None,
+                    f"{pod} shows the new certificate",
+                    2 * SPREAD_SECONDS,
+                )
         # What was open stays open: a new connection goes under the new certificates.
         release.kubectl("delete", "pod", "default-zone-1-0", release.own)
         wait_for(lambda: True if _all_serve(release) else None, "it is back", 120)

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from pods import service
 from testbed.control_plane import ControlPlane
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl, KubectlFailed
@@ -35,6 +37,25 @@ def test_objects_are_kept_and_found(
     found = api_server.kubectl.get("configmap", "kept", f"--namespace={namespace}")
 
     assert found["data"] == {"answer": "42"}
+
+
+def test_what_is_read_without_kubectl_is_what_kubectl_prints(
+    api_server: ControlPlane | GivenCluster, namespace: str
+) -> None:
+    kubectl, own = api_server.kubectl, f"--namespace={namespace}"
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "one"}}
+    kubectl.apply(service("one", 80), service("two", 80), secret, namespace=namespace)
+    kubectl("label", "service", "two", "is=it", own)
+
+    def printed(*words: str) -> dict[str, object]:
+        return json.loads(kubectl("get", *words, own, "--output=json"))
+
+    assert kubectl.get("service", "one", own) == printed("service", "one")
+    for selector in ("--selector=is=it", "--field-selector=metadata.name=one"):
+        words = ("services,secrets", selector)
+        assert kubectl.items(*words, own) == printed(*words)["items"] != []
+    with pytest.raises(KubectlFailed, match='services "three" not found'):
+        kubectl.get("service", "three", own)
 
 
 def test_what_the_schema_refuses_is_refused_with_the_reason(

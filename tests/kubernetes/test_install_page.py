@@ -15,7 +15,6 @@ from docs.pages import ROOT
 from testbed.chart import CHART, Helm
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
-from testbed.images import stator_archive
 from testbed.kubectl import Kubectl
 
 PAGE = ROOT / "docs" / "how-to" / "install-on-kubernetes.md"
@@ -27,19 +26,18 @@ IMAGE = f"localhost/stator:{VERSION}"
 @pytest.fixture
 def kubectl(
     running_cluster: Cluster | GivenCluster,
+    stator_image: str,
     helm: Path,
     tmp_path_factory: pytest.TempPathFactory,
 ) -> Iterator[Kubectl]:
     """kubectl of a cluster that has the image under the name that the page gives it."""
     if isinstance(running_cluster, GivenCluster):
         pytest.skip("the page would install into somebody's cluster")
-    archive = tmp_path_factory.mktemp("image") / "stator.tar"
-    stator_archive(archive, IMAGE)
-    running_cluster.load(archive)
+    running_cluster.tag(stator_image, IMAGE)
     made = running_cluster.kubectl
     with running_cluster.entered():
         yield made
-        own = Helm(helm, archive.parent, made.kubeconfig)
+        own = Helm(helm, tmp_path_factory.mktemp("helm"), made.kubeconfig)
         own("uninstall", "stator", NAMESPACE, "--wait", "--ignore-not-found")
         made("delete", "storagepools", "--all", NAMESPACE)
         gone = made.items

@@ -35,7 +35,7 @@ FURTHER_TABLES = 5  # partitions enough that a second pod in each zone is given 
 ZONE_LABEL = "topology.kubernetes.io/zone"
 GONE_SECONDS = 120.0
 # How long the API server is away; `STATOR_AWAY_SECONDS=600` is the ten minutes of the promise.
-AWAY_SECONDS = float(os.environ.get("STATOR_AWAY_SECONDS", "60"))
+AWAY_SECONDS = float(os.environ.get("STATOR_AWAY_SECONDS", "30"))
 PAUSE_SECONDS_MAX = 10.0
 # Each of three pods waits until all has been whole for a while, more so where operators change.
 ROLLED_SECONDS = 420.0

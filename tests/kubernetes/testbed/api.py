@@ -1,7 +1,7 @@
 """The Kubernetes API by the standard library alone: one request at a time, JSON in and out.
 
-For what must be quick or runs in a loop: is the API server ready, and volumes.py. Tests use
-kubectl.py.
+For what must be quick or runs in a loop: is the API server ready, reader.py and volumes.py.
+Connections are kept, since a handshake costs more than a request. Tests use kubectl.py.
 """
 
 from __future__ import annotations
@@ -32,6 +32,12 @@ class Api:
         self._port = port
         self._context = ssl.create_default_context(cafile=str(certificates / "authority.crt"))
         self._context.load_cert_chain(certificates / "admin.crt", certificates / "admin.key")
+        self._idle: list[http.client.HTTPSConnection] = []
+
+    def close(self) -> None:
+        """Close the connections that are kept; the next request opens another."""
+        while self._idle:
+            self._idle.pop().close()
 
     def is_ready(self) -> bool:
         try:
@@ -52,15 +58,19 @@ class Api:
     def _ask(
         self, method: str, path: str, body: Any = None, kind: str = "application/json"
     ) -> tuple[int, bytes]:
-        connection = http.client.HTTPSConnection(
-            self._address, self._port, timeout=REQUEST_SECONDS, context=self._context
-        )
+        try:
+            connection = self._idle.pop()
+        except IndexError:
+            connection = http.client.HTTPSConnection(
+                self._address, self._port, timeout=REQUEST_SECONDS, context=self._context
+            )
         try:
             sent = None if body is None else json.dumps(body)
             connection.request(method, path, sent, {"Content-Type": kind})
             answer = connection.getresponse()
-            return answer.status, answer.read()
-        except http.client.HTTPException as broken:
-            raise ConnectionError(repr(broken)) from broken
-        finally:
+            content = answer.read()
+        except (OSError, http.client.HTTPException) as broken:
             connection.close()
+            raise ConnectionError(repr(broken)) from broken
+        self._idle.append(connection)
+        return answer.status, content

@@ -27,9 +27,10 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from testbed import volumes
+from testbed.api import Refused
 from testbed.control_plane import SERVICES, ControlPlane
 from testbed.images import basic_images
-from testbed.kubectl import Kubectl, KubectlFailed
+from testbed.kubectl import Kubectl
 from testbed.network_namespace import NetworkNamespace
 from testbed.nodes import (
     BRIDGE,
@@ -246,9 +247,9 @@ class Cluster:
         self.processes.start("volumes", [sys.executable, volumes.__file__, *words])
 
     def _is_ready(self, node: Node) -> bool:
-        condition = "{.status.conditions[?(@.type=='Ready')].status}"
         try:
-            told = self.kubectl("get", "node", node.name, f"--output=jsonpath={condition}")
-        except KubectlFailed:
+            status = self.control_plane.api.request("GET", f"/api/v1/nodes/{node.name}")["status"]
+        except (Refused, OSError):
             return False
-        return told == "True"
+        conditions = status.get("conditions", ())
+        return any((each["type"], each["status"]) == ("Ready", "True") for each in conditions)

@@ -16,11 +16,12 @@ import socket
 from collections.abc import Sequence
 from pathlib import Path
 
-from testbed.api import Api
+from testbed.api import Api, Refused
 from testbed.certificates import Certificates
-from testbed.kubectl import Kubectl, KubectlFailed
+from testbed.kubectl import Kubectl
 from testbed.processes import Processes
 from testbed.programs import Missing, program
+from testbed.reader import Reader
 
 READY_SECONDS = 90.0
 SERVICES = "10.96.0.0/16"
@@ -39,7 +40,7 @@ class ControlPlane:
         self.certificates = Certificates(folder / "certificates", address, self.port)
         self.kubeconfig = self.certificates.path("admin.kubeconfig")
         self.api = Api(self.certificates.folder, address, self.port)
-        self.kubectl = Kubectl(program("kubectl"), self.kubeconfig)
+        self.kubectl = Kubectl(program("kubectl"), self.kubeconfig, Reader(self.api))
         self.processes = Processes(folder / "logs")
 
     def start(self) -> ControlPlane:
@@ -56,6 +57,7 @@ class ControlPlane:
     def end(self) -> None:
         """End every process by its own id, and remove the folder."""
         self.processes.kill_all()
+        self.api.close()
         shutil.rmtree(self.folder)
 
     def start_etcd(self) -> None:
@@ -79,6 +81,7 @@ class ControlPlane:
     def kill_api_server(self) -> None:
         """kill -9, as a node that is lost does it."""
         self.processes.kill("kube-apiserver")
+        self.api.close()
 
     def start_controllers(self) -> None:
         """Controller manager and scheduler, where they are to be had."""
@@ -99,8 +102,8 @@ class ControlPlane:
 
     def _has_default_account(self) -> bool:
         try:
-            self.kubectl("get", "serviceaccount", "default", "--namespace=default")
-        except KubectlFailed:
+            self.api.request("GET", "/api/v1/namespaces/default/serviceaccounts/default")
+        except (Refused, OSError):
             return False
         return True
 
@@ -121,6 +124,7 @@ class ControlPlane:
             "--enable-admission-plugins=NodeRestriction",
             # On by default from Kubernetes 1.35 on: a pod learns the zone that it was placed in.
             "--feature-gates=PodTopologyLabelsAdmission=true",
+            "--enable-priority-and-fairness=false",
             "--allow-privileged=true",
             f"--service-cluster-ip-range={SERVICES}",
             "--service-account-issuer=https://kubernetes.default.svc.cluster.local",

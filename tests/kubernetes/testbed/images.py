@@ -5,7 +5,8 @@
 Dockerfile on a base made from the machine's own distribution (debootstrap). Root only.
 
 What is slow is kept in the cache folder: the base under the hash of how it is made, and the layers
-of the project's image, so that its packages are installed again only when they change.
+of the project's image, so that its packages are installed again only when they change. The last
+archives are kept under the hash of their sources: clusters side by side share one build.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ PYTHON = "localhost/python:{digest}"
 BUILDER = "localhost/python-with-pip:{digest}"
 STATOR = "localhost/stator:test"
 COMMAND_SECONDS = 900.0
+ARCHIVES_KEPT = 4
 # What the base has besides the smallest Debian, and what it can do without.
 BASE_PACKAGES = "python3,ca-certificates"
 NOT_NEEDED = ("usr/share/doc", "usr/share/man", "usr/share/locale", "usr/share/info", "var/cache")
@@ -67,7 +69,29 @@ def stator_archive(archive: Path, image: str = STATOR, source: Path = ROOT) -> N
     Raises Missing where a base cannot be made, and BuildFailed where the Dockerfile fails.
     """
     with locked("layers"):
-        _build_stator(archive, image, source)
+        recipe = f"{image}{_base()}{_contents(source)}"
+        folder = kept("archive", recipe, lambda new: _build_stator(new / "tar", image, source))
+        folder.touch()
+        archive.unlink(missing_ok=True)
+        try:
+            archive.hardlink_to(folder / "tar")
+        except OSError:  # another file system
+            shutil.copyfile(folder / "tar", archive)
+        by_use = sorted(CACHE.glob("archive-*"), key=lambda each: each.stat().st_mtime)
+        for old in by_use[:-ARCHIVES_KEPT]:
+            shutil.rmtree(old)
+
+
+def _contents(source: Path) -> list[tuple[str, str]]:
+    """Name and hash of the Dockerfile, and of each file that .dockerignore lets into a build."""
+    rules = (source / ".dockerignore").read_text().splitlines()
+    tops = [source / "Dockerfile", *(source / rule[1:] for rule in rules if rule.startswith("!"))]
+    return sorted(
+        (str(file.relative_to(source)), digest(file.read_text("latin-1")))
+        for top in tops
+        for file in (top, *top.rglob("*"))
+        if file.is_file() and "__pycache__" not in file.parts
+    )
 
 
 def _build_basic_images(folder: Path) -> None:

@@ -17,6 +17,9 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from testbed.processes import THRIFTY_GO
+from testbed.reader import Reader
+
 Object = dict[str, Any]
 
 COMMAND_SECONDS = 120.0
@@ -31,9 +34,10 @@ class KubectlFailed(Exception):
 class Kubectl:
     """`kubectl(...)` returns what kubectl printed; `get`, `apply` and the rest know objects."""
 
-    def __init__(self, program: Path, kubeconfig: Path) -> None:
+    def __init__(self, program: Path, kubeconfig: Path, reader: Reader | None = None) -> None:
         self.program = program
         self.kubeconfig = kubeconfig
+        self._reader = reader
 
     def __call__(
         self, *words: str, given: str | None = None, seconds: float = COMMAND_SECONDS
@@ -41,17 +45,27 @@ class Kubectl:
         """Run it with `given` on standard input. Raises KubectlFailed."""
         command = self.command(*words)
         done = subprocess.run(
-            command, input=given, capture_output=True, text=True, timeout=seconds, check=False
+            command,
+            env=os.environ | THRIFTY_GO,
+            input=given,
+            capture_output=True,
+            text=True,
+            timeout=seconds,
+            check=False,
         )
         if done.returncode:
             raise KubectlFailed(f"kubectl {' '.join(words)}: {done.stderr.strip()}")
         return done.stdout
 
     def command(self, *words: str) -> list[str]:
-        return [str(self.program), f"--kubeconfig={self.kubeconfig}", *words]
+        # Our clusters have one address, by which kubectl would mix up what it knows of them.
+        cache = [f"--cache-dir={self.kubeconfig.parent / 'cache'}"] if self._reader else []
+        return [str(self.program), f"--kubeconfig={self.kubeconfig}", *cache, *words]
 
     def get(self, *words: str) -> Any:
         """`kubectl get … -o json`, read."""
+        if self._reader and (found := self._reader.get(*words)):
+            return found
         return json.loads(self("get", *words, "--output=json"))
 
     def get_config(self) -> Object:

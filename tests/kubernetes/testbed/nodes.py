@@ -192,7 +192,7 @@ class Node:
 
     def tag(self, image: str, name: str) -> None:
         """Have the node know an image by another name as well. Raises NotReady."""
-        self._ctr("images", "tag", image, name)
+        self._ctr("images", "tag", "--force", image, name)
 
     def forget(self) -> None:
         """Remove the cgroups that the node has left; it must have been killed.

@@ -6,6 +6,7 @@ that started it goes (`setpriv --pdeathsig`). So a test run that dies leaves no 
 
 from __future__ import annotations
 
+import os
 import signal
 import subprocess
 import time
@@ -14,6 +15,8 @@ from pathlib import Path
 
 STOP_SECONDS = 10.0
 LINES_OF_LOG = 15
+# Dozens of Go programs share the processors: none spins on a second one, and each collects less.
+THRIFTY_GO = {"GOMAXPROCS": "1", "GOGC": "200"}
 
 
 class NotReady(Exception):
@@ -39,7 +42,7 @@ class Processes:
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                env=environment,
+                env={**(environment or os.environ), **THRIFTY_GO},
                 start_new_session=True,
             )
         return self._running[name].pid
@@ -93,4 +96,4 @@ class Processes:
                 raise NotReady(f"{name} ended before {what}:\n{self.log(name)}")
             if time.monotonic() > deadline:
                 raise NotReady(f"no {what} in {seconds} s:\n{self.log(name)}")
-            time.sleep(0.05)
+            time.sleep(0.2)

@@ -77,7 +77,7 @@ def go(folder: Path, *words: str) -> str:
     path = shutil.which("go") or shutil.which("go", path="/usr/local/go/bin:/usr/lib/go/bin")
     if path is None:
         raise Missing("there is no `go` on the path: install Go (https://go.dev/dl)")
-    return _run(folder, "env", "CGO_ENABLED=0", path, *words)
+    return _run(folder, "env", "CGO_ENABLED=0", "GOGC=400", path, *words)
 
 
 def _build(name: str, folder: Path) -> None:

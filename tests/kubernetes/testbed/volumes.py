@@ -24,7 +24,7 @@ PROVISIONER = "stator.dev/zonal-test-volumes"
 ZONE = "topology.kubernetes.io/zone"
 MACHINE = "kubernetes.io/hostname"
 BOUND_TO = "boundTo"  # a class's parameter: the label of nodes that a volume stays with
-LOOK_SECONDS = 0.4
+LOOK_SECONDS = 0.5
 CORE = "/api/v1"
 
 Object = dict[str, Any]
@@ -72,7 +72,7 @@ class Volumes:
             self._reclaim(volume)
 
     def _list(self, path: str) -> list[Object]:
-        items: list[Object] = self._api.request("GET", path)["items"]
+        items: list[Object] = self._api.request("GET", f"{path}?resourceVersion=0")["items"]
         return items
 
     def _serve(self, claim: Object, of_class: Object, volumes: dict[str, Object]) -> None:

@@ -1,0 +1,48 @@
+"""Which tests run side by side. Most of their time is waiting, so four lanes fit two processors.
+
+A lane is a worker of pytest-xdist with a cluster of its own, and runs its tests in their usual
+order. The lanes take about the same time: `--durations` shows which has room for a new file.
+"""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+# Files, and single tests that leave their file's lane.
+LANES = {
+    "life": ("test_pool_life_in_a_cluster.py",),
+    "chart": (
+        "test_cert_manager.py",
+        "test_chart_in_a_cluster.py",
+        "test_image.py",
+        "test_install_page.py",
+        "test_upgrade_in_a_cluster.py",
+    ),
+    "bad-days": (
+        "test_bad_days_in_a_cluster.py",
+        "test_tables_in_a_cluster.py",
+        "test_a_pod_restarts_in_place_while_the_api_server_is_away",
+        "test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another",
+    ),
+}
+REST = "rest"
+# What the clusters of all lanes need together.
+MEMORY_BYTES_MIN = 15 << 30
+INOTIFY_INSTANCES_MIN = 256
+INOTIFY_INSTANCES = Path("/proc/sys/fs/inotify/max_user_instances")
+
+
+def lane_of(file: str, test: str) -> str:
+    lanes = {name: lane for lane, names in LANES.items() for name in names}
+    return lanes.get(test) or lanes.get(file, REST)
+
+
+def workers() -> int:
+    """One for each lane. None on a given cluster or a small machine: one test after the other."""
+    if os.environ.get("KUBECONFIG") or not INOTIFY_INSTANCES.exists():
+        return 0
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    if memory < MEMORY_BYTES_MIN or int(INOTIFY_INSTANCES.read_text()) < INOTIFY_INSTANCES_MIN:
+        return 0
+    return len((*LANES, REST))
