@@ -197,7 +197,7 @@ def to_json(table: Table) -> dict[str, Any]:
     # Every report of a busy replica has it: `dataclasses.asdict` would take four times as long.
     written = orjson.dumps({name: getattr(table, name) for name in _STORED})
     stored: dict[str, Any] = orjson.loads(written)
-    stored["tags"] += tuple((STREAM_TAG + key, value) for key, value in stored.pop("stream_tags"))
+    stored["tags"] += [[STREAM_TAG + key, value] for key, value in stored.pop("stream_tags")]
     stored["descriptor_version"] = DESCRIPTOR_VERSION
     return stored
 

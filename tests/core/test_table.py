@@ -127,4 +127,4 @@ def test_a_streams_tags_are_stored_in_no_member_that_an_older_process_would_refu
     stored = to_json(active(create_body()).changed(tags=(("a", "1"),), stream_tags=(("a", "2"),)))
 
     assert "stream_tags" not in stored
-    assert stored["tags"] == (("a", "1"), ("aws:stream:a", "2"))
+    assert stored["tags"] == [["a", "1"], ["aws:stream:a", "2"]]
