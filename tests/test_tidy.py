@@ -20,6 +20,8 @@ ROOT = Path(__file__).resolve().parent.parent
 PRODUCT = ("core", "node", "operator")
 SOURCES = (*PRODUCT, "tests", "benchmarks")
 GENERATED = "node/stator_node/gateway/generated/"
+# The only files that are no text; tests/released/test_folders.py looks into them.
+PACKED = re.compile(r"tests/released/\w+/[\w-]+\.tar\.gz")
 
 LINE_COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70  # docstring not counted; 50 is the aim
@@ -235,7 +237,7 @@ def test_nothing_names_a_path_of_one_machine() -> None:
     found = [
         f"{path}:{number}"
         for path in tracked()
-        if path != own_path and not path.startswith(GENERATED)
+        if path != own_path and not path.startswith(GENERATED) and not PACKED.fullmatch(path)
         for number, line in enumerate(text_of(path).splitlines(), 1)
         if MACHINE_PATHS.search(line)
     ]

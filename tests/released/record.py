@@ -1,0 +1,165 @@
+"""Record a release: its surface, and the folders that it writes with what it answers of them.
+
+    PYTHONPATH=tests .venv/bin/python -m released.record COMMIT
+
+Each deployment hears the story twice. It is stopped after the first time, which leaves table files,
+and killed after the second, which leaves a write-ahead log, work on tables that is half done, and a
+replica that is behind. It runs in namespaces of its own (Linux: `unshare`, `ip`), because stores
+keep the host's name and their peers' ports. What is on record already is never written again.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+from pathlib import Path
+
+from cluster.frames import FramePeer, OperationCode, Status
+from cluster.zones import ZONES
+from released import answers, releases, stores, story, surface
+from released.deployments import DEPLOYMENTS, Pool, Replicated
+from stator_node import cluster_file
+
+# Its ports lie below those that tests and kernels give out.
+APART = """hostname released && ip link set lo up &&
+echo 12000 18999 > /proc/sys/net/ipv4/ip_local_port_range && RECORDING=1 exec "$@" """
+POOL_PORTS = (19_001, 19_002, 19_003)
+SLOW_TABLES = "--table-delay-seconds=4"
+LEFT_OUT = ("LOG", "LOCK")  # RocksDB's diary names paths, a lock names a process
+
+# All that is stored, but for `meta probe`: an empty value after a failed sync, which nobody reads.
+EVERYWHERE = [
+    *("item", "local index entry", "global index entry", "expiries"),
+    *("table ACTIVE", "meta identifiers"),
+    *(f"change {name}" for name in stores.CHANGES.values()),
+]
+REPLICATED = [
+    *("tombstone", "meta deleted", "meta supervisor", "meta members", "log A", "log B", "log H"),
+    *("replica of state version 1", "replica of state version 2", "replica destroyed"),
+    *("entry of membership", "entry of a new term", *(f"entry {name}" for name in stores.ENTRIES)),
+]
+KINDS = {
+    "one-process": [*EVERYWHERE, "meta stamps", "meta stream", "meta expiries"],
+    "three-zones": [*EVERYWHERE, *REPLICATED],
+    "pool": [*EVERYWHERE, *REPLICATED, "meta wanted"],
+}
+HALF_DONE = ["table CREATING", "table UPDATING", "table DELETING"]
+
+
+def tell(deployment, chapter):
+    """One chapter. With replicas, the last zone is frozen for the end of it, and stays so."""
+    story.make_tables(deployment, chapter)
+    story.use_tables(deployment, chapter)
+    if isinstance(deployment, Replicated):
+        # In this order: a node that has not seen a split lets the halves merge at once.
+        deployment.replace_disk(ZONES[1])
+        story.reshape(deployment, chapter)
+        deployment.lead_from(ZONES[0])
+        deployment.signal(ZONES[2], signal.SIGSTOP)
+        time.sleep(5)  # Until nobody counts on it.
+        _scrub_and_fail_to_merge(deployment, "Blobs" + chapter)
+    for name in story.tables(deployment.server):
+        story.write(deployment.server, name, 30 + int(chapter))
+    story.wait_until_done(deployment.server, story.tables(deployment.server))
+
+
+def _scrub_and_fail_to_merge(cluster, table):
+    """Ask leaders for what a supervisor asks once an hour, or just before a node goes away."""
+    left, right = cluster.steering.partitions(table)
+    leader = next(n for n in cluster.steering.status()["nodes"] if n["node_id"] == right["leader"])
+    place = cluster_file.Place(leader["node_id"], "127.0.0.1", _port(leader))
+    freeze = {"left": [left["partition_id"], left["range_epoch"]]}
+    with FramePeer(cluster_file.read(cluster.steering.data / "control"), place) as peer:
+        for operation, body in ((OperationCode.SCRUB, {}), (OperationCode.FREEZE, freeze)):
+            answer = peer.ask(operation, body, right["partition_id"])
+            assert answer.status is Status.RESULT, answer
+    story.wait_until(
+        lambda: cluster.steering.partitions(table)[0]["range_epoch"] > left["range_epoch"],
+        "the merge is given up",
+    )
+
+
+def _port(node):
+    return int(node["address"].rpartition(":")[2])
+
+
+def write_folders(deployment, release):
+    """Have a release write; returns what a later one is to find."""
+    is_replicated, is_pool = isinstance(deployment, Replicated), isinstance(deployment, Pool)
+    if is_pool:
+        deployment.pods.ports = dict(zip(ZONES, POOL_PORTS, strict=True))
+    deployment.start(release)
+    with deployment.keeping_tables():
+        for name in ("Updating", "Deleting"):
+            story.create(deployment.server, name, story.PLAIN)
+    tell(deployment, "1")
+    if is_replicated:
+        deployment.signal(ZONES[2], signal.SIGCONT)
+    deployment.settle()
+    deployment.stop()
+
+    deployment.start(release, SLOW_TABLES)
+    deployment.settle()
+    tell(deployment, "2")
+    server = deployment.server
+    quiet = [name for name in story.tables(server) if name not in ("Updating", "Deleting")]
+    nodes = deployment.steering.status()["nodes"] if is_replicated else []
+    found = {
+        "items": {name: story.items(server, name) for name in (*quiet, "Updating")},
+        "wishes": [w for w in deployment.wishes() if w["name"] in quiet] if is_pool else [],
+        "ports": sorted(set(map(_port, nodes))),
+        "exchanges": answers.everything(server, quiet),
+    }
+    with deployment.keeping_tables():
+        story.create(server, "Creating", story.PLAIN)
+        answers.call(server, "DeleteTable", TableName="Deleting")
+        story.add_index(server, "Updating")
+    deployment.kill()
+    found["items"]["Creating"] = []
+    return found | {"now": deployment.calendar.now()}
+
+
+def _anonymous(member):
+    if Path(member.name).name.startswith(LEFT_OUT):
+        return None
+    member.uid, member.gid, member.uname, member.gname, member.mtime = 0, 0, "", "", 0
+    return member
+
+
+def record_folders(release, name, target):
+    # A month ago: a test that leans on the machine's date fails at once, and not tomorrow.
+    then = time.time() - story.YEAR / 12
+    with tempfile.TemporaryDirectory() as scratch, DEPLOYMENTS[name](Path(scratch), then) as made:
+        found = write_folders(made, release)
+        found["kinds"] = {"table files": KINDS[name], "write-ahead log": KINDS[name] + HALF_DONE}
+        for place, kinds in stores.kinds(made.data).items():
+            odd = kinds ^ set(found["kinds"][place])
+            assert not odd, f"{name}, {place}: missing, or not in KINDS: {odd}"
+        Path(scratch, "expected.json").write_text(json.dumps(found, indent=1))
+        with tarfile.open(target, "w:gz") as packed:
+            for path in (Path(scratch, "expected.json"), *stores.under(made.data)):
+                packed.add(path, path.relative_to(scratch), filter=_anonymous)
+
+
+def main(release):
+    if "RECORDING" not in os.environ:
+        apart = ["unshare", "--map-root-user", "--uts", "--net", "sh", "-c", APART, "sh"]
+        sys.exit(subprocess.call([*apart, sys.executable, *sys.orig_argv[1:]]))
+    folder = releases.HERE / release
+    folder.mkdir(exist_ok=True)
+    for name in DEPLOYMENTS:
+        if not (target := folder / f"{name}.tar.gz").exists():
+            record_folders(release, name, target)
+    if not (target := folder / "surface.json").exists():
+        lines = (f"{json.dumps(k)}: {json.dumps(v)}" for k, v in surface.of(release).items())
+        target.write_text("{\n" + ",\n".join(lines) + "\n}\n")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

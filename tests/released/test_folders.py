@@ -1,0 +1,137 @@
+"""The first promise: the folders that a release wrote (`record.py`) open whole in today's code.
+
+The processes begin at the date on which the folders were left, whatever the machine's is.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+import socket
+import tarfile
+
+import pytest
+
+from released import answers, stores, story
+from released.deployments import DEPLOYMENTS, Pool, Replicated
+from released.releases import HERE, RELEASES
+
+pytestmark = pytest.mark.parametrize("release", RELEASES)
+NAMES = [
+    pytest.param(name, marks=[pytest.mark.long] if issubclass(kind, Replicated) else [])
+    for name, kind in DEPLOYMENTS.items()
+]
+
+
+def unpack(release, name, folder):
+    """Lay the folders out under `folder/data`; returns what is expected of them."""
+    with tarfile.open(HERE / release / f"{name}.tar.gz") as packed:
+        for member in filter(tarfile.TarInfo.isfile, packed):
+            (folder / member.name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / member.name).write_bytes(packed.extractfile(member).read())
+    return json.loads((folder / "expected.json").read_text())
+
+
+@contextlib.contextmanager
+def nobody_at(ports):
+    """Hold the ports at which nodes remember their peers, so that they meet no stranger there."""
+    with contextlib.ExitStack() as stack:
+        for port in ports:
+            held = stack.enter_context(socket.socket())
+            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+            held.bind(("127.0.0.1", port))
+        yield
+
+
+@pytest.mark.parametrize("name", DEPLOYMENTS)
+def test_the_folders_hold_every_kind_of_record_and_nothing_of_a_machine(release, name, tmp_path):
+    expected = unpack(release, name, tmp_path)
+
+    assert stores.kinds(tmp_path) == {at: set(kinds) for at, kinds in expected["kinds"].items()}
+    content = b"".join(path.read_bytes() for path in tmp_path.rglob("*") if path.is_file())
+    assert re.findall(rb"/(?:tmp|var|root|home|work)/\w+", content) == []
+    assert set(re.findall(rb'(?:host\.identity|"pod":")([a-z]{1,8})', content)) == {b"released"}
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_the_folders_are_read_written_and_verified(release, name, tmp_path):
+    expected = unpack(release, name, tmp_path)
+    with nobody_at(expected["ports"]), DEPLOYMENTS[name](tmp_path, expected["now"]) as deployment:
+        deployment.start(None)
+        everything_is_there(deployment, expected)
+        old_tables_take_writes(deployment, expected["items"])
+        a_new_table_is_apart_from_the_old(deployment)
+        count = old_items_expire(deployment)
+        deployment.settle()
+        deployment.stop()
+
+        said = deployment.verify()
+        for copy in deployment.copies():
+            assert f" {count} items" in said[copy]
+        stores.assert_same_items(deployment.copies())
+
+
+def everything_is_there(deployment, expected):
+    server, items = deployment.server, expected["items"]
+    story.wait_until(lambda: story.tables(server) == sorted(items), "the deletion goes on")
+    deployment.settle()
+    story.wait_until_done(server, items)
+    answers.assert_answered_alike(server, expected["exchanges"])
+    assert {name: story.items(server, name) for name in items} == items
+    added = answers.read(server, "Scan", TableName="Updating", IndexName="added")
+    assert len(added["Items"]) == len(items["Updating"]) > 0
+    if isinstance(deployment, Pool):
+        now = {each["name"]: each for each in deployment.wishes()}
+        then = {each["name"]: each for each in expected["wishes"]}
+        assert answers.cut_to(then, now) == then != {}
+
+
+def old_tables_take_writes(deployment, items):
+    """Indexes lose the entries of old items, and the stream goes on behind its old records."""
+    server = deployment.server
+    before = records_of(server, "Songs1")
+    for name, old in items.items():
+        table = answers.call(server, "DescribeTable", TableName=name)["Table"]
+        for item in [each for each in old if "ends" not in each][:1]:
+            key = {"TableName": name, "Key": answers.key_of(table, item)}
+            deleted = answers.call(server, "DeleteItem", **key, ReturnValues="ALL_OLD")
+            assert deleted["Attributes"] == item
+        answers.call(server, "PutItem", TableName=name, Item=story.item(51))
+        assert story.item(51) in story.items(server, name)
+    story.wait_until_done(server, items)
+    deployment.settle()
+    new = []
+    for old, now in zip(before, records_of(server, "Songs1"), strict=True):
+        assert now[: len(old)] == old
+        new += [each["eventName"] for each in now[len(old) :]]
+    assert sorted(new) == ["INSERT", "REMOVE"]
+
+
+def records_of(server, name):
+    return [
+        answers.read(server, "GetShardIterator", **at, ShardIteratorType="TRIM_HORIZON")["Records"]
+        for at in story.shards(server, name)
+    ]
+
+
+def a_new_table_is_apart_from_the_old(deployment):
+    with deployment.keeping_tables():
+        story.create(deployment.server, "Later", story.PLAIN)
+    story.wait_until_done(deployment.server, ["Later"])
+    assert story.items(deployment.server, "Later") == []
+
+
+def old_items_expire(deployment):
+    """A year later those that were to end have, and no others. Returns how many are left."""
+    server = deployment.server
+
+    def all_items():
+        return [each for name in story.tables(server) for each in story.items(server, name)]
+
+    lasting = [each for each in all_items() if "ends" not in each]
+    assert lasting != all_items()
+    deployment.calendar.advance(story.YEAR)
+    story.wait_until(lambda: all_items() == lasting, "items expire")
+    story.wait_until_done(server, story.tables(server))
+    return len(lasting)

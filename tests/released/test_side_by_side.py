@@ -1,0 +1,108 @@
+"""Processes of a release and of today's tree in one cluster, as amid a rolling upgrade.
+
+A gateway of each version serves the judged load throughout, from nodes that are all old at first
+and all new in the end. Twice on the way one node is of another version than the two others: it
+follows their log through a chapter of the story, and then gets their snapshots.
+"""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+
+from cluster.zones import TABLE, ZONES
+from history_doors import HttpDoor
+from history_load import judged_load
+from released import answers, stores, story
+from released.deployments import Pool
+from released.releases import RELEASES
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
+    first, second, third = ZONES
+    with Pool(tmp_path, time.time()) as pool:
+        pool.start(release)
+        make_table(pool, TABLE)
+        pool.pods.environment = pool.environment(None)
+        gateways = old, new = pool.server, pool.pods.start_gateway()
+        doors = [HttpDoor(lambda each=each: f"127.0.0.1:{each.port}") for each in gateways]
+
+        with judged_load(doors, tmp_path, 1, table=TABLE, pause_seconds=0.05) as load:
+            pool.server = new
+            story.make_tables(pool, "1")
+            assert_both_serve(pool, gateways, "1", 40)
+
+            upgrade(pool, pool.pods.nodes[first])
+            make_table(pool, "Mixed1")  # The old supervisor makes a partition on a new node.
+
+            # Before tables change: that of e30f333 may never finish a change while leaders move.
+            upgrade(pool, pool.pods.supervisor)
+            follow(pool, "1", leader=second, follower=first)
+
+            upgrade(pool, pool.pods.nodes[second])
+            pool.server = old
+            story.make_tables(pool, "2")
+            follow(pool, "2", leader=first, follower=third)
+
+            upgrade(pool, pool.pods.nodes[third])
+            assert_both_serve(pool, gateways, "2", 50)
+            load.wait_for_success()
+
+        pool.settle()
+        for each in (*gateways, pool.pods.supervisor, *pool.pods.nodes.values()):
+            assert "Traceback" not in each.written, each.written
+        streamed = pool.steering.partitions("Songs1") + pool.steering.partitions("Songs2")
+        pool.stop()
+        pool.verify()
+        stores.assert_same_items(pool.copies(), [each["partition_id"] for each in streamed])
+
+
+def make_table(pool, name):
+    with pool.keeping_tables():
+        story.create(pool.server, name, story.PLAIN)
+    story.wait_until_done(pool.server, [name])
+
+
+def upgrade(pool, process):
+    assert process.stop() == 0 and "Traceback" not in process.written, process.written
+    process.environment = pool.environment(None)
+    process.start()
+    pool.steering.wait_until_whole()
+
+
+def follow(pool, chapter, *, leader, follower):
+    """The follower applies the other version's entries, loses its disk, and is sent snapshots."""
+    pool.lead_from(leader)
+    story.use_tables(pool, chapter)
+    story.reshape(pool, chapter)
+    pool.settle(but=TABLE)
+    by_the_leader = answers.everything(pool.server, tables_of(pool, chapter))
+
+    def assert_follower_has_it():
+        with pool.led_only_from(follower):
+            answers.assert_answered_alike(pool.server, by_the_leader)
+        assert "Traceback" not in pool.pods.nodes[follower].written
+
+    assert_follower_has_it()
+    pool.replace_disk(follower)
+    assert_follower_has_it()
+
+
+def tables_of(pool, chapter):
+    return [name for name in story.tables(pool.server) if name.endswith(chapter)]
+
+
+def assert_both_serve(pool, gateways, chapter, number):
+    """Each gateway writes; what the old one then reads, the new one reads too."""
+    old, new = gateways
+    names = tables_of(pool, chapter)
+    for name in names:
+        story.write(old, name, number)
+        story.write(new, name, number + 4)
+    story.wait_until_done(new, names)
+    pool.settle(but=TABLE)
+    answers.assert_answered_alike(new, answers.everything(old, names))

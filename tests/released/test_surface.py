@@ -1,0 +1,22 @@
+"""The second promise: what a release offered to programs is offered still."""
+
+from __future__ import annotations
+
+import json
+
+from released import surface
+from released.narrowings import narrowings
+from released.releases import HERE, RELEASES
+
+# What the comparison tells -> why no program that worked can notice it.
+HARMLESS: dict[str, str] = {}
+
+
+def test_nothing_that_a_release_offered_is_gone_or_narrower():
+    assert RELEASES
+    today, found = surface.of(None), {}
+    for release in RELEASES:
+        found |= narrowings(json.loads((HERE / release / "surface.json").read_text()), today)
+
+    assert {what: how for what, how in found.items() if what not in HARMLESS} == {}
+    assert set(HARMLESS) <= set(found), "an excuse that is no longer needed"
