@@ -15,7 +15,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -206,6 +206,12 @@ class Load:
             assert not client.is_alive(), f"{client.name} hangs"
         self.raise_failure()
 
+    def abandon(self) -> None:
+        """The test has failed: leave nothing open that would fail the next one."""
+        with suppress(Exception):
+            self.stop()
+        self._sink.close()
+
     def raise_failure(self) -> None:
         """A client that ended by an answer which no client should have is a test that failed."""
         for client in self._clients:
@@ -252,12 +258,12 @@ def judged_load(
     try:
         load.wait_for_success()
         yield load
+        load.wait_for_success()
+        load.stop()
+        load.read_all()
     except BaseException:
-        load.stopping.set()
+        load.abandon()
         raise
-    load.wait_for_success()
-    load.stop()
-    load.read_all()
     judged(load)
 
 
