@@ -62,7 +62,7 @@ class BatchEntry:
     table: Table
     name: str  # of the table, as the client has it
     place: int
-    sent: Body
+    sent: Body | orjson.Fragment
 
 
 class ClusterRouter:
@@ -196,9 +196,10 @@ class ClusterRouter:
         tables = [self._view.serving(wanted.table_name) for wanted in request.tables]
         for wanted, table in zip(request.tables, tables, strict=True):
             wanted.check(table)
+            # As written: the node would take 1 and 1.0, once canonical, for one key given twice.
             entries += [
-                BatchEntry(table, wanted.sent_name, keys.hash_place(table, key), key)
-                for key in wanted.keys
+                BatchEntry(table, wanted.sent_name, keys.hash_place(table, key), sent)
+                for key, sent in zip(wanted.keys, map(orjson.Fragment, wanted.written), strict=True)
             ]
         eventual = {wanted.sent_name: not wanted.consistent_read for wanted in request.tables}
 

@@ -207,3 +207,17 @@ def test_a_batch_finds_all_its_tables_before_it_looks_at_a_key(operation, wrong)
                 await cluster.execute(operation, RequestItems={"Music": wrong, "Nothing": wrong})
 
     virtual_hosts.run(run())
+
+
+def test_a_batch_reads_a_number_in_two_spellings_as_one_process_does() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            number = [{"AttributeName": "pk", "AttributeType": "N"}]
+            await cluster.create_table(AttributeDefinitions=number)
+            one = {"pk": {"N": "1"}}
+            await cluster.execute("PutItem", TableName="Music", Item=one)
+            wanted = {"Keys": [one, {"pk": {"N": "1.0"}}], "ConsistentRead": True}
+            answer = await cluster.execute("BatchGetItem", RequestItems={"Music": wanted})
+            assert answer["Responses"] == {"Music": [one, one]}
+
+    virtual_hosts.run(run())

@@ -87,7 +87,7 @@ class TableKeys:
     """The keys wanted of one table.
 
     `sent_name` is the table's name as the caller wrote it, which may be an ARN; `settings` the rest
-    of its request, as it was sent.
+    of its request, as it was sent; `written` the JSON of each key before it became canonical.
     """
 
     table_name: str
@@ -96,6 +96,7 @@ class TableKeys:
     projection: Projection | None
     consistent_read: bool
     settings: dict[str, Any]
+    written: list[bytes]
 
     def check(self, table: Table) -> None:
         """Every key against the schema, and the projection against nested use of keys."""
@@ -305,7 +306,7 @@ def _table(name: str, wanted: dict[str, Any], layer: Layer) -> TableKeys:
     substitutions = Substitutions.parse(wanted, layer)
     wanted_keys: list[Item] = wanted["Keys"]
     # Keys are compared as they are written: 1 and 1.0 are two here (captured 2026-10).
-    written = {_written(key) for key in wanted_keys}
+    written = [_written(key) for key in wanted_keys]
     for key in wanted_keys:
         try:
             validate_item(key)
@@ -319,7 +320,7 @@ def _table(name: str, wanted: dict[str, Any], layer: Layer) -> TableKeys:
     elif "ProjectionExpression" in wanted:
         projection = compile_projection(wanted["ProjectionExpression"], substitutions)
         substitutions.check_all_used(layer)
-    if len(written) < len(wanted_keys):
+    if len(set(written)) < len(wanted_keys):
         raise ValidationException(DUPLICATES)
     settings = {member: value for member, value in wanted.items() if member != "Keys"}
     return TableKeys(
@@ -329,6 +330,7 @@ def _table(name: str, wanted: dict[str, Any], layer: Layer) -> TableKeys:
         projection=projection,
         consistent_read=wanted.get("ConsistentRead", False),
         settings=settings,
+        written=written,
     )
 
 
