@@ -10,7 +10,9 @@ from typing import Any
 import orjson
 
 from one_node import Node, item, table_body
-from stator_core import expiry, item_format, keys
+from stator_core.followers import expiry
+from stator_core.formats import item_format
+from stator_core.keys import keys
 
 NAME = "Music"
 

@@ -11,7 +11,7 @@ from typing import Any
 import orjson
 
 from slow_disk import LoopSyncs, SlowDisk
-from stator_core.table import Table
+from stator_core.tables.table import Table
 from stator_node.catalog import Catalog
 from stator_node.doors import Caller
 from stator_node.group_commit import GroupCommit

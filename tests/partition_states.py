@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from stator_core.entry_format import EntryKind
-from stator_core.partition_changes import (
+from stator_core.formats.entry_format import EntryKind
+from stator_core.partitions.changes import (
     Changed,
     apply_change,
     describe_body,
     follow_body,
     split_body,
 )
-from stator_core.partition_descriptor import WHOLE_SPACE, new_partition
-from stator_core.partition_state import Follower, PartitionState
+from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
+from stator_core.partitions.state import Follower, PartitionState
 from stator_core.raft.messages import Configuration
-from stator_core.requests import create_table
-from stator_core.table import StreamSpecification, Table
+from stator_core.requests.tables import create_table
+from stator_core.tables.table import StreamSpecification, Table
 from table_bodies import attributes, create_body, index
 
 

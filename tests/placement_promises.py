@@ -7,9 +7,9 @@ from collections import Counter
 from itertools import pairwise
 
 from placement_world import GIB, Group, Machine, World
-from stator_core.partition_descriptor import Replica
-from stator_core.placement import explain, plan
-from stator_core.placement_types import (
+from stator_core.partitions.descriptor import Replica
+from stator_core.placement.planner import explain, plan
+from stator_core.placement.types import (
     Action,
     AddLearner,
     CreatePartition,

@@ -12,16 +12,16 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from stator_core import partition_descriptor as descriptors
-from stator_core.key_format import HASH_SPACE
-from stator_core.partition_descriptor import (
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions import descriptor as descriptors
+from stator_core.partitions.descriptor import (
     ChangeRefused,
     HashRange,
     PartitionDescriptor,
     Replica,
     Role,
 )
-from stator_core.placement_types import (
+from stator_core.placement.types import (
     Action,
     AddLearner,
     Configuration,

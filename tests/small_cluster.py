@@ -16,7 +16,7 @@ from typing import Any
 
 import orjson
 
-from stator_core.placement_types import Configuration
+from stator_core.placement.types import Configuration
 from stator_core.raft.settings import Settings
 from stator_node.catalog import Catalog
 from stator_node.cluster_router import ClusterRouter

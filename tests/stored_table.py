@@ -1,7 +1,8 @@
 """A table's entries in memory, and the walk over them that the shell does for a Query or Scan.
 
-Imported by tests/core as `stored_table`. It follows the three rules of `range_read.py` and nothing
-else: ranges in order, `seek` for interleaved reads, `base_key` for reads that fetch items.
+Imported by tests/core as `stored_table`. It follows the three rules of `requests/ranges/read.py`
+and nothing else: ranges in order, `seek` for interleaved reads, `base_key` for reads that fetch
+items.
 """
 
 from __future__ import annotations
@@ -11,13 +12,13 @@ from typing import Any
 
 import orjson
 
-from stator_core import keys
-from stator_core.indexes import index_changes
-from stator_core.item import Item, validate_item
-from stator_core.requests import query, scan
-from stator_core.requests.page import PageReader
-from stator_core.requests.range_read import RangeRead
-from stator_core.table import Table
+from stator_core.followers.indexes import index_changes
+from stator_core.keys import keys
+from stator_core.requests.ranges import query, scan
+from stator_core.requests.ranges.page import PageReader
+from stator_core.requests.ranges.read import RangeRead
+from stator_core.tables.table import Table
+from stator_core.values.item import Item, validate_item
 
 
 class StoredTable:

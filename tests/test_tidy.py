@@ -58,8 +58,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/doors.py": "Protocols alone; each implementation has its tests",
     "node/stator_node/surroundings.py": "a Protocol alone; partition_host has its tests",
     "node/stator_node/local_zones.py": "wiring; every test in tests/cluster starts it",
-    "node/stator_node/gateway_process.py": "wiring; tests/cluster/test_separate_processes.py",
-    "node/stator_node/supervisor_process.py": "wiring; tests/cluster/test_separate_processes.py",
+    "node/stator_node/gateway_process.py": "wiring; test_separate_processes",
+    "node/stator_node/supervisor_process.py": "wiring; test_separate_processes",
     "node/stator_node/local_table_work.py": "the work of test_table_life, which runs on it",
     "node/stator_node/supervisor_requests.py": "asked by the command, as people ask: "
     "tests/cluster/test_cluster_command.py",
@@ -138,7 +138,7 @@ def body_lines(function: ast.FunctionDef | ast.AsyncFunctionDef) -> int:
 
 
 def module_name(path: str) -> str:
-    """`core/stator_core/requests/page.py` -> `stator_core.requests.page`."""
+    """`core/stator_core/requests/ranges/page.py` -> `stator_core.requests.ranges.page`."""
     parts = path.removesuffix(".py").split("/")[1:]
     return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
 
@@ -306,7 +306,7 @@ def test_the_core_reads_no_clock_and_has_no_coroutine() -> None:
 
 
 def test_every_core_and_node_module_has_a_test_file_of_its_name() -> None:
-    """`core/stator_core/item.py` has `tests/core/test_item.py`, so both are easy to find."""
+    """Tests lie in the same rooms as what they test, so both are easy to find."""
     tests = {Path(path).stem for path in python_files("tests")}
     untested = [
         path

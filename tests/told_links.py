@@ -14,12 +14,13 @@ from typing import Any
 
 import orjson
 
-from stator_core import partition_descriptor, table
-from stator_core.key_format import HASH_SPACE
-from stator_core.partition_descriptor import HashRange, PartitionDescriptor, new_partition
-from stator_core.requests import create_table
-from stator_core.table import Table
-from stator_core.table_status import table_active
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
+from stator_core.requests.tables import create_table
+from stator_core.tables import table
+from stator_core.tables.status import table_active
+from stator_core.tables.table import Table
 from stator_node.operation_codes import OperationCode
 from stator_node.pending import Pending
 from stator_node.transport.frame_format import Hello, Status

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from stator_core.indexes import IndexChange
+from stator_core.followers.indexes import IndexChange
 from stator_core.limits import READ_UNIT_BYTES, WRITE_UNIT_BYTES
 
 _NO_INDEXES: Final[Mapping[str, float]] = {}

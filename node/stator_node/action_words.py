@@ -1,12 +1,12 @@
 """The planner's actions in words, for the log: what happens to which partition, and where.
 
-In: actions of `stator_core.placement_types`. Out: a line for people, who know partitions by number
+In: actions of `stator_core.placement.types`. Out: a line for people, who know partitions by number
 and nodes by the beginnings of their ids. Called by `supervisor.py`.
 """
 
 from __future__ import annotations
 
-from stator_core.placement_types import (
+from stator_core.placement.types import (
     Action,
     AddLearner,
     CreatePartition,

@@ -15,9 +15,10 @@ from typing import Protocol
 
 import orjson
 
-from stator_core import item_format, table
 from stator_core.errors import ResourceNotFoundException
-from stator_core.table import Table
+from stator_core.formats import item_format
+from stator_core.tables import table
+from stator_core.tables.table import Table
 from stator_node.doors import ItemStore, Operation
 
 TABLE_PREFIX = b"table/"

@@ -2,8 +2,8 @@
 
 In: the replicas of the pod, and the reports of the nodes that hold their peers, asked for again and
 again. Out: it returns, and `node_process.py` has the pod say that it serves (`health.py`). What is
-waited for is `stator_core.catch_up`'s affair. Invariant: nothing that pods need of each other waits
-for this: replicas vote, follow, lead and are read meanwhile.
+waited for is `stator_core.partitions.catch_up`'s affair. Invariant: nothing that pods need of each
+other waits for this: replicas vote, follow, lead and are read meanwhile.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from typing import Any
 
 import orjson
 
-from stator_core import partition_descriptor
-from stator_core.catch_up import CatchUp, HeldReplica, LeaderSaid
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.partitions.catch_up import CatchUp, HeldReplica, LeaderSaid
 from stator_node.cluster_view import REPORT_SECONDS_MAX, ClusterView
 from stator_node.hosted_partition import HostedPartition
 from stator_node.operation_codes import OperationCode

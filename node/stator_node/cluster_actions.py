@@ -1,6 +1,6 @@
 """From the planner's actions to requests: what `placement` decides, pods are asked to do.
 
-In: actions of `stator_core.placement_types`. Out: requests to the node that the action is for, and
+In: actions of `stator_core.placement.types`. Out: requests to the node that the action is for, and
 whether it was taken. Called by `supervisor.py`. Each request may be sent twice: a pod refuses what
 no longer fits its own log. Invariant: nothing is decided here.
 """
@@ -13,10 +13,12 @@ from typing import Any
 
 import orjson
 
-from stator_core import merge_steps, partition_changes, partition_state
-from stator_core.partition_descriptor import Epochs, PartitionDescriptor
-from stator_core.partition_state import PartitionState
-from stator_core.placement_types import (
+from stator_core.partitions import changes as partition_changes
+from stator_core.partitions import merge_steps
+from stator_core.partitions import state as partition_state
+from stator_core.partitions.descriptor import Epochs, PartitionDescriptor
+from stator_core.partitions.state import PartitionState
+from stator_core.placement.types import (
     AddLearner,
     CreatePartition,
     DeletePartition,
@@ -27,7 +29,7 @@ from stator_core.placement_types import (
     SplitPartition,
     TransferLeader,
 )
-from stator_core.table import Table
+from stator_core.tables.table import Table
 from stator_node.cluster_view import ClusterView
 from stator_node.operation_codes import OperationCode
 from stator_node.pending import wait

@@ -15,12 +15,12 @@ import logging
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from stator_core.entry_format import EntryKind
-from stator_core.item_format import Damaged
-from stator_core.key_format import hash_of, identifier_of
-from stator_core.partition_changes import follow_body
-from stator_core.partition_state import EXPIRIES, Follower, place_key
-from stator_core.table import Table
+from stator_core.formats.entry_format import EntryKind
+from stator_core.formats.item_format import Damaged
+from stator_core.keys.key_format import hash_of, identifier_of
+from stator_core.partitions.changes import follow_body
+from stator_core.partitions.state import EXPIRIES, Follower, place_key
+from stator_core.tables.table import Table
 from stator_node.catalog import SERVING
 from stator_node.doors import Clock, StorageDamaged
 from stator_node.expiry_filling import fill_slice, settle

@@ -12,7 +12,7 @@ from typing import Any
 
 import orjson
 
-from stator_core import log_format
+from stator_core.formats import log_format
 from stator_node.cluster_view import ClusterView
 from stator_node.doors import ItemStore
 from stator_node.transport.frame_format import Hello

@@ -15,28 +15,27 @@ from typing import Any
 
 import orjson
 
-from stator_core import keys
 from stator_core.errors import (
     ProvisionedThroughputExceededException,
     ServiceUnavailable,
     ThrottlingException,
     UnknownOperationException,
 )
-from stator_core.key_format import HASH_SPACE, hash_of, identifier_of
-from stator_core.partition import WriteRequest
-from stator_core.partition_descriptor import PartitionDescriptor
-from stator_core.requests import (
+from stator_core.keys import keys
+from stator_core.keys.key_format import HASH_SPACE, hash_of, identifier_of
+from stator_core.partitions.descriptor import PartitionDescriptor
+from stator_core.partitions.partition import WriteRequest
+from stator_core.requests.items import (
     batch_get_item,
     batch_write_item,
     delete_item,
     get_item,
     put_item,
-    query,
-    scan,
     update_item,
 )
-from stator_core.requests.range_read import RangeRead
-from stator_core.table import Table
+from stator_core.requests.ranges import query, scan
+from stator_core.requests.ranges.read import RangeRead
+from stator_core.tables.table import Table
 from stator_node.batch_totals import merge_consumed
 from stator_node.cluster_pages import ScanOverPartitions
 from stator_node.cluster_view import ClusterView

@@ -10,12 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from stator_core import key_format, partition_descriptor
 from stator_core.clock import milliseconds_of
-from stator_core.partition_descriptor import HashRange, PartitionDescriptor, Role
-from stator_core.partition_state import index_follower
-from stator_core.placement_types import NodeState
-from stator_core.table_status import DELETED, DELETED_MARK
+from stator_core.keys import key_format
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.partitions.descriptor import HashRange, PartitionDescriptor, Role
+from stator_core.partitions.state import index_follower
+from stator_core.placement.types import NodeState
+from stator_core.tables.status import DELETED, DELETED_MARK
 from stator_node.cluster_view import ClusterView, NodeView
 
 Report = dict[str, Any]

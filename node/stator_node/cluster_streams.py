@@ -15,15 +15,15 @@ import logging
 from collections.abc import Callable, Iterable, Iterator
 from typing import Protocol
 
-from stator_core import stream, stream_shards
-from stator_core.change_format import ChangeDamaged
 from stator_core.errors import InternalServerError, ServiceUnavailable
-from stator_core.key_format import HASH_SPACE
-from stator_core.partition_descriptor import HashRange
-from stator_core.requests.get_records import FeedPage
-from stator_core.stream import Stream
-from stator_core.stream_shards import Shard
-from stator_core.table import Table
+from stator_core.followers import stream, stream_shards
+from stator_core.followers.stream import Stream
+from stator_core.followers.stream_shards import Shard
+from stator_core.formats.change_format import ChangeDamaged
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions.descriptor import HashRange
+from stator_core.requests.streams.get_records import FeedPage
+from stator_core.tables.table import Table
 from stator_node.cluster_view import ClusterView, FeedView
 from stator_node.errand import Errands
 from stator_node.feed_reading import ChangesPage, read_answer, read_changes_body

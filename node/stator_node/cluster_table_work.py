@@ -12,9 +12,9 @@ import asyncio
 import logging
 from collections.abc import Callable
 
-from stator_core import table_status
-from stator_core.table import Index, Table
-from stator_core.table_description import TableStatistics
+from stator_core.tables import status as table_status
+from stator_core.tables.description import TableStatistics
+from stator_core.tables.table import Index, Table
 from stator_node.catalog import Catalog
 from stator_node.cluster_view import POLL_SECONDS, ClusterView
 from stator_node.doors import StorageFailed

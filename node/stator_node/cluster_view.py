@@ -18,14 +18,15 @@ from typing import Any
 
 import orjson
 
-from stator_core import partition_descriptor, partition_map
 from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
-from stator_core.partition_descriptor import PartitionDescriptor, Role
-from stator_core.partition_map import LeaderHint, LeaderHints, PartitionMap, PartitionReport
-from stator_core.stream_shards import Shards
-from stator_core.table import Table
-from stator_core.table_description import IndexStatistics, TableStatistics
-from stator_core.table_status import DELETED
+from stator_core.followers.stream_shards import Shards
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.partitions import map as partition_map
+from stator_core.partitions.descriptor import PartitionDescriptor, Role
+from stator_core.partitions.map import LeaderHint, LeaderHints, PartitionMap, PartitionReport
+from stator_core.tables.description import IndexStatistics, TableStatistics
+from stator_core.tables.status import DELETED
+from stator_core.tables.table import Table
 from stator_node.doors import Clock
 from stator_node.operation_codes import OperationCode
 from stator_node.pending import wait

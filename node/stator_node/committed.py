@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import dataclass, field
 
-from stator_core.partition_state import PartitionState
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.messages import Configuration, Entry
 from stator_node.doors import Operation
 from stator_node.group_commit import Group

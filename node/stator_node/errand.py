@@ -19,7 +19,7 @@ import orjson
 
 from stator_core import errors
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
-from stator_core.partition_descriptor import PartitionDescriptor
+from stator_core.partitions.descriptor import PartitionDescriptor
 from stator_node.cluster_view import ClusterView
 from stator_node.doors import Clock
 from stator_node.operation_codes import OperationCode

@@ -13,9 +13,10 @@ from collections.abc import Callable
 
 import orjson
 
-from stator_core import expiry, item_format
-from stator_core.item_format import Damaged
-from stator_core.table import Table
+from stator_core.followers import expiry
+from stator_core.formats import item_format
+from stator_core.formats.item_format import Damaged
+from stator_core.tables.table import Table
 from stator_node.doors import Operation
 from stator_node.group_commit import Commit
 from stator_node.pending import wait

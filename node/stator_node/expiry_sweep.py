@@ -21,10 +21,12 @@ from typing import Any, Protocol
 
 import orjson
 
-from stator_core import expiry, item_format, keys
-from stator_core.item_format import Damaged
-from stator_core.requests.delete_item import DeleteItem
-from stator_core.table import Table
+from stator_core.followers import expiry
+from stator_core.formats import item_format
+from stator_core.formats.item_format import Damaged
+from stator_core.keys import keys
+from stator_core.requests.items.delete_item import DeleteItem
+from stator_core.tables.table import Table
 from stator_node.doors import Clock, Operation, StorageDamaged
 from stator_node.pending import Pending, wait
 from stator_node.replica import Replica

@@ -1,9 +1,9 @@
 """Has the feeds of the partitions that this pod leads rolled and trimmed on time.
 
-In: the replicas of this pod, and time. Each second it asks `stator_core.feed_keeping` what is due
-for each partition that is led here. Out: ROLL and TRIM entries, proposed by
-`hosted_partition.py`. Started by `node.py`. Invariant: an entry is proposed again only when the
-one before it is applied, or lost with its term.
+In: the replicas of this pod, and time. Each second it asks `stator_core.partitions.feed_keeping`
+what is due for each partition that is led here. Out: ROLL and TRIM entries, proposed by
+`hosted_partition.py`. Started by `node.py`. Invariant: an entry is proposed again only when the one
+before it is applied, or lost with its term.
 """
 
 from __future__ import annotations
@@ -13,9 +13,11 @@ import logging
 from collections.abc import Mapping
 from functools import partial
 
-from stator_core import change_format, feed_keeping, partition_changes
-from stator_core.entry_format import EntryKind
-from stator_core.partition_state import EXPIRIES, PartitionState
+from stator_core.formats import change_format
+from stator_core.formats.entry_format import EntryKind
+from stator_core.partitions import changes as partition_changes
+from stator_core.partitions import feed_keeping
+from stator_core.partitions.state import EXPIRIES, PartitionState
 from stator_core.raft.refusals import Refusal
 from stator_node.doors import Clock, ItemStore, StorageFailed
 from stator_node.hosted_partition import HostedPartition

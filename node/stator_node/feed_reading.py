@@ -13,9 +13,9 @@ from typing import NamedTuple
 
 import orjson
 
-from stator_core.change_format import Change, change_key, decode, feed_bounds, stamp_of
+from stator_core.formats.change_format import Change, change_key, decode, feed_bounds, stamp_of
 from stator_core.limits import GET_RECORDS_BYTES_MAX
-from stator_core.partition_state import PartitionState
+from stator_core.partitions.state import PartitionState
 from stator_node.doors import ItemStore
 
 SLICE_RECORDS = 16

@@ -1,10 +1,10 @@
 """A supervisor without a record asks the pods first: they may hold a cluster that is not new.
 
 In: an empty control store, and the storage pods that are found. Out: where pods hold anything, a
-catalog and a record in that store, rebuilt of what they say (`stator_core.catalog_rebuilding`).
-Called by `supervisor_process.py` and `local_zones.py`, before there is a supervisor. Invariants:
-until it returns nothing is made, deleted or planned, and no table operation answered; what it
-writes is one synced batch.
+catalog and a record in that store, rebuilt of what they say
+(`stator_core.partitions.catalog_rebuilding`). Called by `supervisor_process.py` and
+`local_zones.py`, before there is a supervisor. Invariants: until it returns nothing is made,
+deleted or planned, and no table operation answered; what it writes is one synced batch.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ import asyncio
 import logging
 from collections.abc import Callable
 
-from stator_core import catalog_rebuilding
-from stator_core.catalog_rebuilding import Hearing, RebuiltCatalog, Witness
+from stator_core.partitions import catalog_rebuilding
+from stator_core.partitions.catalog_rebuilding import Hearing, RebuiltCatalog, Witness
 from stator_node import supervisor_record
 from stator_node.catalog import Catalog
 from stator_node.cluster_actions import ClusterActions

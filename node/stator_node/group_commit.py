@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Protocol
 
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_core.key_format import PREFIX_BYTES
+from stator_core.keys.key_format import PREFIX_BYTES
 from stator_node.doors import Clock, ItemStore, Operation, StorageFailed
 from stator_node.pending import Pending, wait
 from stator_node.stamp_mark import StampMark

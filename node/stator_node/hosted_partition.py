@@ -24,8 +24,8 @@ import contextlib
 import logging
 from collections.abc import Callable
 
-from stator_core import expiry, partition_changes
-from stator_core.entry_format import (
+from stator_core.followers import expiry
+from stator_core.formats.entry_format import (
     EntryKind,
     change_body,
     decode_writes,
@@ -33,9 +33,10 @@ from stator_core.entry_format import (
     encode_writes,
     read_header,
 )
-from stator_core.partition_changes import WALLS
-from stator_core.partition_descriptor import Generation
-from stator_core.partition_state import PartitionState
+from stator_core.partitions import changes as partition_changes
+from stator_core.partitions.changes import WALLS
+from stator_core.partitions.descriptor import Generation
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
 from stator_core.raft.messages import (
     Configuration,

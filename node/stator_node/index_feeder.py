@@ -2,10 +2,10 @@
 
 In: a word from `partition_host.py` when something followed was applied here. For each led partition
 and each of its table's indexes a task reads the changes behind the index's cursor, makes entries of
-them (`stator_core.index_entries`), and has the partitions of the index store them (INDEX_WRITE,
-through `errand.py` and this pod's own view of the cluster). An index that was added to a table with
-items is filled in the same way, slice by slice, while changes go on. Out: entries, and how far they
-have come, as FOLLOW entries in the partition's own log.
+them (`stator_core.followers.index_entries`), and has the partitions of the index store them
+(INDEX_WRITE, through `errand.py` and this pod's own view of the cluster). An index that was added
+to a table with items is filled in the same way, slice by slice, while changes go on. Out: entries,
+and how far they have come, as FOLLOW entries in the partition's own log.
 
 Only what is applied is sent, so it is committed. What comes twice does no harm: a leader that does
 not know yet that it was deposed may go on, and its successor begins at the cursor. Invariants: a
@@ -21,18 +21,19 @@ import logging
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from stator_core import change_format, index_entries
-from stator_core.change_format import ChangeDamaged
 from stator_core.clock import milliseconds_of
-from stator_core.entry_format import EntryKind
 from stator_core.errors import DynamoDBError
-from stator_core.index_entries import IndexEntry
-from stator_core.item_format import Damaged
-from stator_core.key_format import hash_of
-from stator_core.partition_changes import follow_body
-from stator_core.partition_state import Follower, index_follower, place_key
+from stator_core.followers import index_entries
+from stator_core.followers.index_entries import IndexEntry
+from stator_core.formats import change_format
+from stator_core.formats.change_format import ChangeDamaged
+from stator_core.formats.entry_format import EntryKind
+from stator_core.formats.item_format import Damaged
+from stator_core.keys.key_format import hash_of
+from stator_core.partitions.changes import follow_body
+from stator_core.partitions.state import Follower, index_follower, place_key
 from stator_core.raft.refusals import Refusal
-from stator_core.table import Index, Table
+from stator_core.tables.table import Index, Table
 from stator_node.cluster_view import ClusterView
 from stator_node.doors import Clock, StorageFailed
 from stator_node.errand import Errands, Scattered

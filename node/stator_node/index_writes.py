@@ -1,19 +1,19 @@
 """INDEX_WRITE at the partition of a global index: entries that follow from a table's changes.
 
-In: a batch of entries (`stator_core.index_entries`) from the leader of a partition of the table,
-for the leader of this one. Each is held against what is stored and in flight under its key; what is
-newer goes into the log, and what is not does nothing. Out: an answer once all of the batch is
-stored by a quorum, whoever brought it. Called by `partition_requests.py`. Invariant: an entry
+In: a batch of entries (`stator_core.followers.index_entries`) from the leader of a partition of the
+table, for the leader of this one. Each is held against what is stored and in flight under its key;
+what is newer goes into the log, and what is not does nothing. Out: an answer once all of the batch
+is stored by a quorum, whoever brought it. Called by `partition_requests.py`. Invariant: an entry
 outside the range is not touched, and then none of its batch.
 """
 
 from __future__ import annotations
 
-from stator_core import index_entries
 from stator_core.errors import InternalServerError
-from stator_core.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_SECONDS
-from stator_core.partition import NOTHING
-from stator_core.table import Table
+from stator_core.followers import index_entries
+from stator_core.followers.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_SECONDS
+from stator_core.partitions.partition import NOTHING
+from stator_core.tables.table import Table
 from stator_node.doors import Clock, Operation
 from stator_node.item_operations import Answer, Fence
 from stator_node.pending import Pending

@@ -13,25 +13,25 @@ from typing import Any
 
 import orjson
 
-from stator_core import item_format, keys
-from stator_core.key_format import PREFIX_BYTES, hash_of, identifier_of
+from stator_core.formats import item_format
+from stator_core.keys import keys
+from stator_core.keys.key_format import PREFIX_BYTES, hash_of, identifier_of
 from stator_core.limits import PAGE_BYTES_MAX
-from stator_core.partition import WriteRequest
-from stator_core.partition_state import place_key
-from stator_core.requests import (
+from stator_core.partitions.partition import WriteRequest
+from stator_core.partitions.state import place_key
+from stator_core.requests.items import (
     batch_get_item,
     batch_write_item,
     delete_item,
     get_item,
     put_item,
-    query,
-    scan,
     update_item,
 )
-from stator_core.requests.batch_get_item import BatchGetAnswer, BatchGetItem
-from stator_core.requests.batch_write_item import BatchWriteAnswer, BatchWriteItem
-from stator_core.requests.range_read import RangeRead
-from stator_core.table import Table
+from stator_core.requests.items.batch_get_item import BatchGetAnswer, BatchGetItem
+from stator_core.requests.items.batch_write_item import BatchWriteAnswer, BatchWriteItem
+from stator_core.requests.ranges import query, scan
+from stator_core.requests.ranges.read import RangeRead
+from stator_core.tables.table import Table
 from stator_node.batch_totals import merge_consumed, merge_metrics
 from stator_node.pending import Pending
 from stator_node.replica import Replica

@@ -11,7 +11,7 @@ import asyncio
 import logging
 import os
 
-from stator_core.item_format import Damaged
+from stator_core.formats.item_format import Damaged
 from stator_node import process
 from stator_node.catalog import Catalog
 from stator_node.cli import LocalSettings

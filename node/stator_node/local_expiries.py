@@ -14,10 +14,11 @@ from collections.abc import Sequence
 
 import orjson
 
-from stator_core import expiry, keys
-from stator_core.item_format import Damaged
-from stator_core.key_format import IDENTIFIER_BYTES, identifier_of
-from stator_core.table import Table
+from stator_core.followers import expiry
+from stator_core.formats.item_format import Damaged
+from stator_core.keys import keys
+from stator_core.keys.key_format import IDENTIFIER_BYTES, identifier_of
+from stator_core.tables.table import Table
 from stator_node.catalog import SERVING, Catalog
 from stator_node.doors import Clock, ItemStore, StorageDamaged
 from stator_node.expiry_filling import fill_slice, settle

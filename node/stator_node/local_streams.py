@@ -24,15 +24,18 @@ from typing import Any
 
 import orjson
 
-from stator_core import change_format, feed_keeping, item_format, stream, stream_shards, table
-from stator_core.change_format import ChangeDamaged
 from stator_core.clock import stamp_at
 from stator_core.errors import InternalServerError
+from stator_core.followers import stream, stream_shards
+from stator_core.followers.stream import Stream
+from stator_core.followers.stream_shards import Shard, Shards
+from stator_core.formats import change_format, item_format
+from stator_core.formats.change_format import ChangeDamaged
 from stator_core.limits import GET_RECORDS_BYTES_MAX
-from stator_core.requests.get_records import FeedPage
-from stator_core.stream import Stream
-from stator_core.stream_shards import Shard, Shards
-from stator_core.table import Table
+from stator_core.partitions import feed_keeping
+from stator_core.requests.streams.get_records import FeedPage
+from stator_core.tables import table
+from stator_core.tables.table import Table
 from stator_node.catalog import Catalog
 from stator_node.doors import Clock, ItemStore, Operation, StorageFailed
 from stator_node.feed_reading import read_feed

@@ -13,12 +13,15 @@ import logging
 
 import orjson
 
-from stator_core import expiry, item_format, keys, table_status
-from stator_core.indexes import index_change
-from stator_core.key_format import IDENTIFIER_BYTES
-from stator_core.partition import index_writes
-from stator_core.table import Index, Table
-from stator_core.table_description import TableStatistics
+from stator_core.followers import expiry
+from stator_core.followers.indexes import index_change
+from stator_core.formats import item_format
+from stator_core.keys import keys
+from stator_core.keys.key_format import IDENTIFIER_BYTES
+from stator_core.partitions.partition import index_writes
+from stator_core.tables import status as table_status
+from stator_core.tables.description import TableStatistics
+from stator_core.tables.table import Index, Table
 from stator_node.catalog import Catalog
 from stator_node.doors import StorageFailed
 from stator_node.replica import SLICE_ENTRIES, Replica

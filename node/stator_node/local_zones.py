@@ -16,9 +16,9 @@ import os
 import random
 from collections.abc import Callable
 
-from stator_core.item_format import Damaged
-from stator_core.log_format import LogDamaged
-from stator_core.placement_types import Configuration
+from stator_core.formats.item_format import Damaged
+from stator_core.formats.log_format import LogDamaged
+from stator_core.placement.types import Configuration
 from stator_node import cluster_file, process
 from stator_node.catalog import Catalog
 from stator_node.cli import LocalSettings

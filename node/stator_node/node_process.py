@@ -16,7 +16,7 @@ import random
 from collections.abc import Coroutine
 from typing import Any
 
-from stator_core.log_format import LogDamaged
+from stator_core.formats.log_format import LogDamaged
 from stator_core.raft.settings import Settings
 from stator_node import process
 from stator_node.cli import NodeSettings

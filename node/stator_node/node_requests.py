@@ -3,7 +3,7 @@
 In: REQUEST frames with the codes from 32 up, from the supervisor, from `stator cluster` and from
 peers (chunks of snapshots). Out: ANSWER frames whose body is JSON. Each is safe to ask twice: it
 says what shall be, and a pod where it is so already says so. The pod obeys only what fits its own
-log; nobody outside decides a range or a member (`partition_changes.py`).
+log; nobody outside decides a range or a member (`partitions/changes.py`).
 """
 
 from __future__ import annotations
@@ -16,15 +16,13 @@ from typing import Any
 
 import orjson
 
-from stator_core import (
-    partition_changes,
-    partition_merge,
-    partition_state,
-    table,
-)
-from stator_core.entry_format import EntryKind
+from stator_core.formats.entry_format import EntryKind
+from stator_core.partitions import changes as partition_changes
+from stator_core.partitions import merge as partition_merge
+from stator_core.partitions import state as partition_state
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
 from stator_core.raft.refusals import NotLeader, Refusal
+from stator_core.tables import table
 from stator_node.cluster_expiries import ClusterExpiries
 from stator_node.cluster_members import ClusterMembers
 from stator_node.hosted_partition import HostedPartition
@@ -297,7 +295,7 @@ class NodeRequests:
             raise ValueError("most of the voters that were left do not answer, or are far behind")
         request.answer(Status.RESULT, OK)
 
-    # The steps of a merge (`stator_core.merge_steps`).
+    # The steps of a merge (`stator_core.partitions.merge_steps`).
 
     def _freeze(self, request: Request) -> None:
         """The partition is to wait for its left neighbour to take it over."""

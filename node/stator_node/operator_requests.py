@@ -25,7 +25,7 @@ from collections.abc import Awaitable, Callable
 from http import HTTPStatus
 from typing import Any
 
-from stator_core.placement_types import NodeState
+from stator_core.placement.types import NodeState
 from stator_node import cluster_status
 from stator_node.cluster_view import ClusterView, NodeView
 from stator_node.doors import Clock

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from stator_core import desired_table
-from stator_core.table import Table
-from stator_core.table_description import description
+from stator_core.tables.description import description
+from stator_core.tables.table import Table
+from stator_core.wishes import desired_table
 from stator_node import cluster_status
 from stator_node.catalog import Catalog
 from stator_node.cluster_table_work import ClusterTableWork

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from stator_core.partition_state import PartitionState
+from stator_core.partitions.state import PartitionState
 from stator_node.doors import ItemStore
 
 

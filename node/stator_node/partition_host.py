@@ -15,12 +15,12 @@ import logging
 from collections.abc import Callable
 from dataclasses import replace
 
-from stator_core import raft_message_format
 from stator_core.clock import HybridClock
-from stator_core.entry_format import EntryRefused
-from stator_core.log_format import REPLICA_MAX
-from stator_core.partition_changes import first_configuration
-from stator_core.partition_state import PartitionState
+from stator_core.formats import raft_message_format
+from stator_core.formats.entry_format import EntryRefused
+from stator_core.formats.log_format import REPLICA_MAX
+from stator_core.partitions.changes import first_configuration
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.messages import (
     AppendEntries,
     Configuration,

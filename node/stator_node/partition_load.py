@@ -18,7 +18,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from stator_core.partition_state import PartitionState
+from stator_core.partitions.state import PartitionState
 from stator_node.doors import Clock, ItemStore, StorageFailed
 from stator_node.hosted_partition import HostedPartition
 from stator_node.range_count import CountedRange, Figures, Sample, Walk, carried_on, is_walk_due

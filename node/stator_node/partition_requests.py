@@ -16,8 +16,6 @@ from functools import partial
 
 import orjson
 
-from stator_core import partition_descriptor
-from stator_core.change_format import ChangeDamaged
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
@@ -26,8 +24,10 @@ from stator_core.errors import (
     ServiceUnavailable,
     ThrottlingException,
 )
-from stator_core.index_entries import BatchRefused
-from stator_core.table import Index, Table
+from stator_core.followers.index_entries import BatchRefused
+from stator_core.formats.change_format import ChangeDamaged
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.tables.table import Index, Table
 from stator_node.doors import StorageFailed
 from stator_node.feed_reading import read_changes
 from stator_node.hosted_partition import HostedPartition

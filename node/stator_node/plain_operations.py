@@ -17,15 +17,15 @@ from typing import Any
 
 import orjson
 
-from stator_core import item_format
 from stator_core.clock import HybridClock
 from stator_core.errors import InternalServerError, ResourceNotFoundException
-from stator_core.key_format import identifier_of
-from stator_core.partition import NOTHING
-from stator_core.requests.get_item import GetItem
-from stator_core.requests.put_item import PutItem
-from stator_core.requests.return_values import NONE
-from stator_core.table import Table
+from stator_core.formats import item_format
+from stator_core.keys.key_format import identifier_of
+from stator_core.partitions.partition import NOTHING
+from stator_core.requests.items.get_item import GetItem
+from stator_core.requests.items.put_item import PutItem
+from stator_core.requests.members.return_values import NONE
+from stator_core.tables.table import Table
 from stator_node.doors import Clock
 from stator_node.item_operations import Answer, Fence, ItemOperation
 from stator_node.raft_commit import RaftCommit

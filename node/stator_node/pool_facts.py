@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from stator_core.key_format import HASH_SPACE
-from stator_core.placement_types import Configuration, NodeState
-from stator_core.placement_view import majority
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.placement.types import Configuration, NodeState
+from stator_core.placement.view import majority
 
 Line = dict[str, Any]
 

@@ -19,8 +19,8 @@ import logging
 from collections import deque
 from collections.abc import Callable, Sequence
 
-from stator_core.entry_format import StoredWrite
 from stator_core.errors import DynamoDBError, InternalServerError
+from stator_core.formats.entry_format import StoredWrite
 from stator_node.doors import ItemStore, Operation
 from stator_node.group_commit import Group
 from stator_node.pending import Pending

@@ -15,9 +15,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from stator_core import item_format, keys
-from stator_core.key_format import PREFIX_BYTES
-from stator_core.table import Index
+from stator_core.formats import item_format
+from stator_core.keys import keys
+from stator_core.keys.key_format import PREFIX_BYTES
+from stator_core.tables.table import Index
 from stator_node.doors import Family, ItemStore
 
 SAMPLE_ENTRIES = 1_000  # a millisecond or two

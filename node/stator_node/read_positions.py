@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from stator_core import change_format
+from stator_core.formats import change_format
 from stator_node.doors import ItemStore
 from stator_node.feed_reading import ReadPosition
 

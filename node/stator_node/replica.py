@@ -1,9 +1,9 @@
 """The drive loop of one partition replica: requests in, bytes to storage, answers out.
 
-In: checked requests from `router.py`. It evaluates writes with `stator_core.partition` against what
-is applied plus what is in flight, hands the bytes to `group_commit.py`, and answers when they are
-durable; reads are answered at once, or after the sync that is under way if they touch its keys.
-Invariant: an answer never tells of something that a crash could still take back.
+In: checked requests from `router.py`. It evaluates writes with `stator_core.partitions.partition`
+against what is applied plus what is in flight, hands the bytes to `group_commit.py`, and answers
+when they are durable; reads are answered at once, or after the sync that is under way if they touch
+its keys. Invariant: an answer never tells of something that a crash could still take back.
 """
 
 from __future__ import annotations
@@ -12,16 +12,16 @@ import asyncio
 import itertools
 from collections.abc import Callable, Iterator, Sequence
 
-from stator_core import keys
 from stator_core.clock import HybridClock
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_core.item_format import contents_of, payload_and_size
-from stator_core.key_format import PREFIX_BYTES
-from stator_core.partition import NOTHING, View, WriteRequest, answer_get, evaluate_write
-from stator_core.requests.get_item import GetItem
-from stator_core.requests.page import PageReader, whole_page
-from stator_core.requests.range_read import RangeRead
-from stator_core.table import Table
+from stator_core.formats.item_format import contents_of, payload_and_size
+from stator_core.keys import keys
+from stator_core.keys.key_format import PREFIX_BYTES
+from stator_core.partitions.partition import NOTHING, View, WriteRequest, answer_get, evaluate_write
+from stator_core.requests.items.get_item import GetItem
+from stator_core.requests.ranges.page import PageReader, whole_page
+from stator_core.requests.ranges.read import RangeRead
+from stator_core.tables.table import Table
 from stator_node.doors import Clock, Cursor, ItemStore
 from stator_node.group_commit import STORAGE_FAILED, Commit, Group
 from stator_node.pending import Pending

@@ -15,7 +15,9 @@ from typing import Any
 
 import orjson
 
-from stator_core import partition_descriptor, stream_shards, table
+from stator_core.followers import stream_shards
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.tables import table
 from stator_node.cluster_expiries import ClusterExpiries
 from stator_node.feed_keeper import has_delivered, oldest_change
 from stator_node.hosted_partition import HostedPartition

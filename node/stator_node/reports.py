@@ -11,12 +11,15 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from stator_core import partition_descriptor, partition_state, stream_shards, table
-from stator_core.merge_steps import ReplicaSeen
-from stator_core.partition_descriptor import PartitionDescriptor
-from stator_core.placement_types import ReplicaReport
-from stator_core.stream_shards import Shards
-from stator_core.table import Table
+from stator_core.followers import stream_shards
+from stator_core.followers.stream_shards import Shards
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.partitions import state as partition_state
+from stator_core.partitions.descriptor import PartitionDescriptor
+from stator_core.partitions.merge_steps import ReplicaSeen
+from stator_core.placement.types import ReplicaReport
+from stator_core.tables import table
+from stator_core.tables.table import Table
 
 Members = dict[str, Any]
 

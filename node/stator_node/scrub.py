@@ -18,8 +18,8 @@ from typing import Any
 
 from xxhash import xxh3_64
 
-from stator_core.item_format import Damaged
-from stator_core.partition_state import PartitionState
+from stator_core.formats.item_format import Damaged
+from stator_core.partitions.state import PartitionState
 from stator_node.doors import Cursor, ItemStore, StorageFailed
 
 logger = logging.getLogger(__name__)

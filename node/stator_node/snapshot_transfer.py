@@ -25,15 +25,16 @@ from typing import Any
 
 import orjson
 
-from stator_core import partition_state, raft_message_format
-from stator_core.entry_format import (
+from stator_core.formats import raft_message_format
+from stator_core.formats.entry_format import (
     EntryKind,
     StoredWrite,
     decode_writes,
     encode_writes,
     read_header,
 )
-from stator_core.partition_state import PartitionState
+from stator_core.partitions import state as partition_state
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.messages import InstallSnapshot
 from stator_node.doors import ItemStore, StorageFailed
 from stator_node.operation_codes import OperationCode

@@ -13,11 +13,11 @@ from collections.abc import Iterable
 
 import orjson
 
-from stator_core import keys
 from stator_core.errors import InternalServerError
-from stator_core.item_format import Damaged
-from stator_core.key_format import IDENTIFIER_BYTES
-from stator_core.table import Table
+from stator_core.formats.item_format import Damaged
+from stator_core.keys import keys
+from stator_core.keys.key_format import IDENTIFIER_BYTES
+from stator_core.tables.table import Table
 from stator_node.doors import StorageDamaged, StorageFailed
 
 logger = logging.getLogger(__name__)

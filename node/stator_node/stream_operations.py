@@ -15,15 +15,20 @@ from typing import Any, Protocol
 
 import orjson
 
-from stator_core import stream
 from stator_core.clock import HybridClock, milliseconds_of
 from stator_core.errors import ResourceNotFoundException, TrimmedDataAccessException
-from stator_core.requests import describe_stream, get_records, get_shard_iterator, list_streams
-from stator_core.requests.get_records import FeedPage, RecordsAnswer
-from stator_core.requests.get_shard_iterator import Position, latest_position
-from stator_core.stream import ShardIterator, Stream
-from stator_core.stream_readers import ShardReaders
-from stator_core.stream_shards import Shard
+from stator_core.followers import stream
+from stator_core.followers.stream import ShardIterator, Stream
+from stator_core.followers.stream_readers import ShardReaders
+from stator_core.followers.stream_shards import Shard
+from stator_core.requests.streams import (
+    describe_stream,
+    get_records,
+    get_shard_iterator,
+    list_streams,
+)
+from stator_core.requests.streams.get_records import FeedPage, RecordsAnswer
+from stator_core.requests.streams.get_shard_iterator import Position, latest_position
 from stator_node.doors import Caller, Clock
 from stator_node.item_operations import Answer
 from stator_node.pending import Pending

@@ -16,15 +16,12 @@ import logging
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from stator_core import (
-    merge_steps,
-    partition_state,
-    placement,
-    table_status,
-)
-from stator_core.key_format import HASH_SPACE
-from stator_core.partition_descriptor import PartitionDescriptor
-from stator_core.placement_types import (
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions import merge_steps
+from stator_core.partitions import state as partition_state
+from stator_core.partitions.descriptor import PartitionDescriptor
+from stator_core.placement import planner as placement
+from stator_core.placement.types import (
     Action,
     Configuration,
     CreatePartition,
@@ -43,8 +40,9 @@ from stator_core.placement_types import (
     TableSpecification,
     TransferLeader,
 )
-from stator_core.table import Index, Table
-from stator_core.table_status import DELETED
+from stator_core.tables import status as table_status
+from stator_core.tables.status import DELETED
+from stator_core.tables.table import Index, Table
 from stator_node import supervisor_record
 from stator_node.action_words import words
 from stator_node.catalog import Catalog

@@ -11,8 +11,9 @@ from typing import Any
 
 import orjson
 
-from stator_core import log_format, partition_descriptor
-from stator_core.partition_descriptor import PartitionDescriptor
+from stator_core.formats import log_format
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.partitions.descriptor import PartitionDescriptor
 from stator_node.doors import ItemStore, Operation
 
 RECORD_KEY = b"supervisor"

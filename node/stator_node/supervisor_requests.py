@@ -15,10 +15,10 @@ from typing import Any
 
 import orjson
 
-from stator_core import partition_descriptor
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_core.partition_descriptor import ChangeRefused, PartitionDescriptor
-from stator_core.placement_types import (
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.partitions.descriptor import ChangeRefused, PartitionDescriptor
+from stator_core.placement.types import (
     MergePartitions,
     NodeState,
     SplitPartition,

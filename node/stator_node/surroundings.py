@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol
 
 from stator_core.clock import HybridClock
-from stator_core.partition_state import PartitionState
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.messages import InstallSnapshot, Message
 from stator_core.raft.settings import Settings
 from stator_node.doors import ItemStore, Operation

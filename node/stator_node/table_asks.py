@@ -18,7 +18,6 @@ import uuid
 from dataclasses import dataclass, field
 from typing import Any
 
-from stator_core import desired_table
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
@@ -28,7 +27,8 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX
-from stator_core.table_status import IN_USE
+from stator_core.tables.status import IN_USE
+from stator_core.wishes import desired_table
 from stator_node.doors import Caller, StorageFailed
 from stator_node.pending import Pending
 from stator_node.stream_operations import StreamOperation

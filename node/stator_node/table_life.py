@@ -22,10 +22,9 @@ from typing import Any, Protocol
 
 import orjson
 
-from stator_core import table_status
 from stator_core.errors import LimitExceededException
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
-from stator_core.requests import (
+from stator_core.requests.tables import (
     create_table,
     delete_table,
     describe_table,
@@ -33,8 +32,9 @@ from stator_core.requests import (
     time_to_live,
     update_table,
 )
-from stator_core.table import Index, Table
-from stator_core.table_description import TableStatistics
+from stator_core.tables import status as table_status
+from stator_core.tables.description import TableStatistics
+from stator_core.tables.table import Index, Table
 from stator_node.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.doors import Caller, Clock, StorageFailed
 from stator_node.pending import Pending

@@ -12,17 +12,17 @@ from typing import Any
 
 import orjson
 
-from stator_core import table_status
-from stator_core.arn import ResourceArn
-from stator_core.requests import (
+from stator_core.requests.tables import (
     describe_table,
     limits_and_endpoints,
     list_tables,
     tags,
     time_to_live,
 )
-from stator_core.table import Table
-from stator_core.table_description import TableStatistics
+from stator_core.tables import status as table_status
+from stator_core.tables.arn import ResourceArn
+from stator_core.tables.description import TableStatistics
+from stator_core.tables.table import Table
 from stator_node.doors import Caller, Clock
 
 TableOperation = Callable[[dict[str, Any], Caller], bytes]

@@ -16,9 +16,10 @@ from dataclasses import dataclass, field
 
 import orjson
 
-from stator_core import item_format, keys
-from stator_core.table import Index, Table
-from stator_core.table_description import NOTHING_COUNTED, IndexStatistics, TableStatistics
+from stator_core.formats import item_format
+from stator_core.keys import keys
+from stator_core.tables.description import NOTHING_COUNTED, IndexStatistics, TableStatistics
+from stator_core.tables.table import Index, Table
 from stator_node.doors import Clock, ItemStore, StorageFailed
 from stator_node.range_count import CountedRange, Figures, Sample, Walk, carried_on, is_walk_due
 

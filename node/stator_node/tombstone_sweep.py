@@ -12,10 +12,10 @@ import asyncio
 import logging
 from collections.abc import Mapping
 
-from stator_core import index_entries
 from stator_core.errors import DynamoDBError
-from stator_core.index_entries import TOMBSTONE_SECONDS
-from stator_core.item_format import Damaged
+from stator_core.followers import index_entries
+from stator_core.followers.index_entries import TOMBSTONE_SECONDS
+from stator_core.formats.item_format import Damaged
 from stator_node.doors import Clock, Operation, StorageFailed
 from stator_node.hosted_partition import HostedPartition
 from stator_node.pending import wait

@@ -2,7 +2,8 @@
 
 In: what the operator says of each object (`operator_requests.py`), and the tables that there are.
 Out: table operations for `table_life.py`, as a client would ask for them
-(`stator_core.table_steps`), and how far each table has come. Wired by `supervisor_process.py`.
+(`stator_core.wishes.table_steps`), and how far each table has come. Wired by
+`supervisor_process.py`.
 
 Invariants: a wish is in the control store before anything follows from it, so steps go on where the
 operator, or this process, has gone meanwhile; a table has one object, and only who names the object
@@ -21,15 +22,16 @@ from typing import Any
 
 import orjson
 
-from stator_core import desired_table, log_format, table_steps
-from stator_core.desired_table import DesiredTable
 from stator_core.errors import (
     DynamoDBError,
     LimitExceededException,
     ResourceInUseException,
 )
-from stator_core.table import Table
-from stator_core.table_steps import Step, Waiting
+from stator_core.formats import log_format
+from stator_core.tables.table import Table
+from stator_core.wishes import desired_table, table_steps
+from stator_core.wishes.desired_table import DesiredTable
+from stator_core.wishes.table_steps import Step, Waiting
 from stator_node.catalog import Catalog
 from stator_node.doors import Caller, Clock, ItemStore, StorageFailed
 from stator_node.operator_http import Refused

@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
-from stator_core.table_status import IN_USE
+from stator_core.tables.status import IN_USE
 from stator_operator import naming
 from stator_operator.custom_resource import API_VERSION, GROUP
 from stator_operator.spec_merging import spec_patch

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from stator_core.table_status import DELETED_MARK
+from stator_core.tables.status import DELETED_MARK
 from stator_operator import naming
 from stator_operator.conditions import Condition, merged
 from stator_operator.custom_resource import API_VERSION

@@ -14,7 +14,7 @@ from cluster.load import under_load
 from cluster.separate import ZONES as PLACES
 from cluster.separate import Pods, client_of, create_music, has, put
 from cluster.zones import TABLE, Zones
-from stator_core.catalog_rebuilding import NUMBERS_MARGIN
+from stator_core.partitions.catalog_rebuilding import NUMBERS_MARGIN
 from stream_reader import StreamReader
 
 INDEX = {

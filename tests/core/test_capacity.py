@@ -12,8 +12,8 @@ from stator_core.capacity import (
     read_units,
     write_units,
 )
-from stator_core.indexes import IndexChange
-from stator_core.table import Index
+from stator_core.followers.indexes import IndexChange
+from stator_core.tables.table import Index
 
 GLOBAL = global_index(schema("S"))
 LOCAL = local_index(schema("S", "S"))

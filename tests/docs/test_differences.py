@@ -22,7 +22,7 @@ from blackbox import Connection, Start
 from docs.pages import ROOT, table_rows
 from fuzz.world import World, run
 from stator_core import requests
-from stator_core.requests.shapes import Structure
+from stator_core.requests.members.shapes import Structure
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 SERVICES = ("dynamodb", "dynamodbstreams")
@@ -75,8 +75,8 @@ def test_an_operation_that_is_not_there_is_an_unknown_operation(
 def known_members() -> dict[str, set[str]]:
     """What each operation's shape knows, by operation."""
     modules = [
-        importlib.import_module(f"stator_core.requests.{module.name}")
-        for module in pkgutil.iter_modules(requests.__path__)
+        importlib.import_module(module.name)
+        for module in pkgutil.walk_packages(requests.__path__, f"{requests.__name__}.")
     ]
     shapes = [shape for m in modules for shape in vars(m).values() if isinstance(shape, Structure)]
     return {

@@ -25,10 +25,10 @@ from stator_core.expressions.key_condition import compile_key_condition
 from stator_core.expressions.projection import compile_projection
 from stator_core.expressions.substitutions import Layer, Substitutions
 from stator_core.expressions.update import compile_update
-from stator_core.item import validate_item
-from stator_core.item_format import Damaged, read
+from stator_core.formats.item_format import Damaged, read
 from stator_core.limits import NESTING_LEVELS_MAX
-from stator_core.table import KeyAttribute, KeySchema
+from stator_core.tables.table import KeyAttribute, KeySchema
+from stator_core.values.item import validate_item
 from stator_node.gateway.access_key_forms import parse_file
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.grpc_convert import (

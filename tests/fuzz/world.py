@@ -17,13 +17,15 @@ from typing import Any
 
 import orjson
 
-from stator_core import item, item_format, keys
 from stator_core.clock import HybridClock
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_core.indexes import index_change
-from stator_core.requests import create_table
-from stator_core.table import Index, Table
-from stator_core.table_status import table_active
+from stator_core.followers.indexes import index_change
+from stator_core.formats import item_format
+from stator_core.keys import keys
+from stator_core.requests.tables import create_table
+from stator_core.tables.status import table_active
+from stator_core.tables.table import Index, Table
+from stator_core.values import item
 from stator_node.catalog import Catalog
 from stator_node.doors import Caller, Family
 from stator_node.group_commit import GroupCommit

@@ -6,8 +6,8 @@ import typing
 
 import pytest
 
-from stator_core.partition_descriptor import Epochs, HashRange, new_partition
-from stator_core.placement_types import (
+from stator_core.partitions.descriptor import Epochs, HashRange, new_partition
+from stator_core.placement.types import (
     Action,
     AddLearner,
     CreatePartition,

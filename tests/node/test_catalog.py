@@ -7,12 +7,12 @@ import itertools
 import orjson
 import pytest
 
-from stator_core import item_format
 from stator_core.errors import ResourceNotFoundException
-from stator_core.item_format import Damaged
-from stator_core.requests import create_table
-from stator_core.table import Table
-from stator_core.table_status import table_active
+from stator_core.formats import item_format
+from stator_core.formats.item_format import Damaged
+from stator_core.requests.tables import create_table
+from stator_core.tables.status import table_active
+from stator_core.tables.table import Table
 from stator_node.catalog import IDENTIFIERS_KEY, TABLE_PREFIX, Catalog, read_descriptors
 from stator_node.doors import StorageFailed
 from stator_node.memory import MemoryItemStore

@@ -9,7 +9,7 @@ import pytest
 
 import virtual_hosts
 from small_cluster import Pod, SmallCluster
-from stator_core import catch_up
+from stator_core.partitions import catch_up
 from stator_node.catching_up import leaders_of
 
 

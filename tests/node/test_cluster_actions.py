@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from stator_core import partition_state
-from stator_core.partition_descriptor import Epochs
-from stator_core.placement_types import (
+from stator_core.partitions import state as partition_state
+from stator_core.partitions.descriptor import Epochs
+from stator_core.placement.types import (
     AddLearner,
     CreatePartition,
     DeletePartition,

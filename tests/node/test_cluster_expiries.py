@@ -10,12 +10,12 @@ import pytest
 
 import virtual_hosts
 from small_cluster import Pod, SmallCluster
-from stator_core import expiry
 from stator_core.errors import InternalServerError
-from stator_core.expiry import entry_key, partition_bounds, second_of
-from stator_core.item_format import payload_of
-from stator_core.key_format import HASH_SPACE, hash_of
-from stator_core.partition_state import EXPIRIES
+from stator_core.followers import expiry
+from stator_core.followers.expiry import entry_key, partition_bounds, second_of
+from stator_core.formats.item_format import payload_of
+from stator_core.keys.key_format import HASH_SPACE, hash_of
+from stator_core.partitions.state import EXPIRIES
 from stator_node.cluster_expiries import ClusterPlace
 from stator_node.expiry_filling import SLICE_ENTRIES
 from stator_node.hosted_partition import HostedPartition

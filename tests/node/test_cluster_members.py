@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from stator_core.log_format import LogDamaged
+from stator_core.formats.log_format import LogDamaged
 from stator_node.cluster_members import MEMBERS_KEY, ClusterMembers
 from stator_node.cluster_view import ClusterView
 from stator_node.memory import ManualClock, MemoryItemStore

@@ -11,11 +11,11 @@ import orjson
 
 import virtual_hosts
 from small_cluster import SmallCluster
-from stator_core.entry_format import EntryKind
 from stator_core.errors import InternalServerError
-from stator_core.log_format import REPLICA_MAX
-from stator_core.partition_merge import freeze_body, refuse_body
-from stator_core.placement_types import MergePartitions
+from stator_core.formats.entry_format import EntryKind
+from stator_core.formats.log_format import REPLICA_MAX
+from stator_core.partitions.merge import freeze_body, refuse_body
+from stator_core.placement.types import MergePartitions
 from stator_node.hosted_partition import HostedPartition
 from stator_node.operation_codes import OperationCode
 from stator_node.storage.log_store import read_replica, stored_partitions

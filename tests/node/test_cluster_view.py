@@ -10,7 +10,7 @@ import orjson
 import pytest
 
 from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
-from stator_core.key_format import HASH_SPACE
+from stator_core.keys.key_format import HASH_SPACE
 from stator_node.cluster_view import (
     FIRST_NEWS_SECONDS,
     REPORT_AGE_SECONDS_MAX,

@@ -17,7 +17,7 @@ from stator_core.errors import (
     InternalServerError,
     ServiceUnavailable,
 )
-from stator_core.key_format import HASH_SPACE
+from stator_core.keys.key_format import HASH_SPACE
 from stator_node.cluster_view import ClusterView
 from stator_node.errand import (
     HEDGE_LOOK_SECONDS,

@@ -6,9 +6,9 @@ import asyncio
 
 from expiring_table import NAME, ending, entries, expected_entries
 from one_node import Node, table_body
-from stator_core import keys
-from stator_core.item_format import Damaged
-from stator_core.table import Table, TimeToLive
+from stator_core.formats.item_format import Damaged
+from stator_core.keys import keys
+from stator_core.tables.table import Table, TimeToLive
 from stator_node.expiry_filling import SLICE_ENTRIES, fill_slice, settle
 from virtual_time import run
 

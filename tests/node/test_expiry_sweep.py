@@ -10,9 +10,11 @@ import pytest
 
 from expiring_table import NAME, ending, entries, expected_entries, expiring, names
 from one_node import Node, key, table_body
-from stator_core import change_format, expiry, keys
-from stator_core.change_format import ChangeFlag
-from stator_core.expiry import PAST_SECONDS_MAX
+from stator_core.followers import expiry
+from stator_core.followers.expiry import PAST_SECONDS_MAX
+from stator_core.formats import change_format
+from stator_core.formats.change_format import ChangeFlag
+from stator_core.keys import keys
 from stator_node.doors import StorageDamaged, StorageFailed
 from stator_node.expiry_sweep import ROUND_SECONDS, SLICE_ENTRIES, Rounds, SweepCounts
 from stator_node.group_commit import REOPEN_SECONDS

@@ -7,7 +7,7 @@ from typing import Any
 
 import virtual_hosts
 from small_cluster import SmallCluster
-from stator_core.partition_state import PartitionState
+from stator_core.partitions.state import PartitionState
 from stator_node.feed_keeper import FeedKeeper
 from stator_node.hosted_partition import HostedPartition
 from table_bodies import attributes, index

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from small_stream import LABEL, change, music, stored
-from stator_core import stream_shards
-from stator_core.change_format import ChangeDamaged
-from stator_core.partition_descriptor import WHOLE_SPACE, new_partition
-from stator_core.partition_state import PartitionState
+from stator_core.followers import stream_shards
+from stator_core.formats.change_format import ChangeDamaged
+from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
+from stator_core.partitions.state import PartitionState
 from stator_node.feed_reading import (
     read_answer,
     read_changes,

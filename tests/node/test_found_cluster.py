@@ -8,8 +8,8 @@ import pytest
 
 import virtual_hosts
 from small_cluster import CLUSTER, CONFIGURATION, SmallCluster
-from stator_core.catalog_rebuilding import NUMBERS_MARGIN
-from stator_core.table import Table
+from stator_core.partitions.catalog_rebuilding import NUMBERS_MARGIN
+from stator_core.tables.table import Table
 from stator_node import supervisor_record
 from stator_node.catalog import Catalog
 from stator_node.cluster_view import ClusterView

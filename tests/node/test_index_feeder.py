@@ -10,9 +10,9 @@ import pytest
 import virtual_hosts
 from small_cluster import SmallCluster
 from stator_core.errors import InternalServerError, ThrottlingException
-from stator_core.key_format import HASH_SPACE
-from stator_core.partition_state import index_follower
-from stator_core.placement_types import SplitPartition
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions.state import index_follower
+from stator_core.placement.types import SplitPartition
 from stator_node.hosted_partition import HostedPartition
 from stator_node.movable_clock import MovableClock
 from table_bodies import attributes, index

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from stator_core import index_entries
 from stator_core.errors import InternalServerError
-from stator_core.index_entries import BATCH_SECONDS_MAX, BatchRefused, IndexEntry
-from stator_core.item_format import encode
+from stator_core.followers import index_entries
+from stator_core.followers.index_entries import BATCH_SECONDS_MAX, BatchRefused, IndexEntry
+from stator_core.formats.item_format import encode
 from stator_node.index_writes import IndexWrites
 from stator_node.item_operations import Fence, OutsideRange
 from stator_node.memory import ManualClock, MemoryItemStore

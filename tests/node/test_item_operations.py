@@ -8,11 +8,11 @@ import orjson
 import pytest
 
 from one_node import Node, item, table_body
-from stator_core import keys
-from stator_core.key_format import HASH_SPACE
-from stator_core.partition_state import place_key
-from stator_core.requests import scan
-from stator_core.table import Table
+from stator_core.keys import keys
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions.state import place_key
+from stator_core.requests.ranges import scan
+from stator_core.tables.table import Table
 from stator_node.item_operations import (
     END_PLACE,
     PAGE_BYTES,

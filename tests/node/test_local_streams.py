@@ -10,13 +10,14 @@ import pytest
 
 from one_node import Node, item, key, table_body
 from slow_disk import SlowDisk
-from stator_core import change_format, stream_shards
 from stator_core.errors import (
     ExpiredIteratorException,
     InternalServerError,
     ResourceNotFoundException,
     TrimmedDataAccessException,
 )
+from stator_core.followers import stream_shards
+from stator_core.formats import change_format
 from stator_node.doors import StorageFailed
 from stator_node.local_streams import STREAM_END, STREAM_PREFIX, read_feeds
 from stator_node.pending import Pending, wait

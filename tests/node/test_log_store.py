@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_core.log_format import LogDamaged, entry_key, record_key, seal
-from stator_core.partition_descriptor import WHOLE_SPACE, new_partition
-from stator_core.partition_state import PartitionState
+from stator_core.formats.log_format import LogDamaged, entry_key, record_key, seal
+from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     Configuration,
@@ -18,7 +18,7 @@ from stator_core.raft.messages import (
     SnapshotMetadata,
 )
 from stator_core.raft.refusals import Compacted
-from stator_core.requests import create_table
+from stator_core.requests.tables import create_table
 from stator_node.doors import Operation
 from stator_node.memory import MemoryItemStore
 from stator_node.storage.log_store import (

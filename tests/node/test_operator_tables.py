@@ -12,8 +12,8 @@ import pytest
 
 import virtual_hosts
 from small_cluster import CALLER, CLUSTER, SmallCluster
-from stator_core.desired_table import body_of
 from stator_core.errors import ResourceInUseException
+from stator_core.wishes.desired_table import body_of
 from stator_node.cluster_table_work import ClusterTableWork
 from stator_node.operator_http import OperatorRequest, Refused
 from stator_node.operator_requests import OperatorRequests

@@ -10,11 +10,11 @@ import pytest
 
 import virtual_hosts
 from small_cluster import FAST, Pod, SmallCluster
-from stator_core import raft_message_format
-from stator_core.entry_format import EntryKind, EntryRefused, encode_change
 from stator_core.errors import InternalServerError
-from stator_core.partition_descriptor import WHOLE_SPACE, new_partition
-from stator_core.partition_state import PartitionState
+from stator_core.formats import raft_message_format
+from stator_core.formats.entry_format import EntryKind, EntryRefused, encode_change
+from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.log import BOOTSTRAP_INDEX
 from stator_core.raft.messages import HardState, Heartbeat, RequestVote
 from stator_node.operation_codes import OperationCode

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from stator_core import item_format
-from stator_core.key_format import HASH_SPACE
-from stator_core.partition_state import PartitionState, place_key
+from stator_core.formats import item_format
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions.state import PartitionState, place_key
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.partition_load import (
     FREE_BYTES_UNKNOWN,

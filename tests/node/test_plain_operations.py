@@ -6,9 +6,9 @@ import orjson
 
 import virtual_hosts
 from small_cluster import SmallCluster
-from stator_core import keys
-from stator_core.requests import get_item, put_item
-from stator_core.table import Table
+from stator_core.keys import keys
+from stator_core.requests.items import get_item, put_item
+from stator_core.tables.table import Table
 from stator_node.errand import refused_error
 from stator_node.operation_codes import OperationCode
 from stator_node.pending import wait

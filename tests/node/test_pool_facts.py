@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from stator_core.key_format import HASH_SPACE
+from stator_core.keys.key_format import HASH_SPACE
 from stator_node.pool_facts import LAG_ENTRIES_MAX, is_lacking, pool_facts
 
 STATES = {"n1": "ALIVE", "n2": "ALIVE", "n3": "DRAINING", "n4": "SUSPECT"}

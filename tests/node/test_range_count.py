@@ -6,9 +6,9 @@ import random
 
 import pytest
 
-from stator_core import item_format
-from stator_core.key_format import HASH_SPACE
-from stator_core.partition_state import place_key
+from stator_core.formats import item_format
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions.state import place_key
 from stator_node.memory import MemoryItemStore
 from stator_node.range_count import (
     SAMPLE_ENTRIES,

@@ -17,7 +17,7 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ServiceUnavailable,
 )
-from stator_core.table_description import NOTHING_COUNTED
+from stator_core.tables.description import NOTHING_COUNTED
 from stator_node.memory import ManualClock
 from stator_node.operation_codes import OperationCode
 from stator_node.partition_requests import refusal

@@ -10,8 +10,9 @@ import pytest
 
 from one_node import Node, item, key, table_body
 from slow_disk import SlowDisk
-from stator_core import item_format, keys
 from stator_core.errors import ConditionalCheckFailedException, InternalServerError
+from stator_core.formats import item_format
+from stator_core.keys import keys
 from stator_node.pending import Pending, wait
 from stator_node.replica import SLICE_ENTRIES
 from table_bodies import index

@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 
 from partition_states import INDEXED, MUSIC
-from stator_core import partition_descriptor, table
-from stator_core.partition_descriptor import Generation
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.partitions.descriptor import Generation
+from stator_core.tables import table
 from stator_node.reports import HeardReplica, heard, identifiers_of
 
 REPLICA: dict[str, Any] = {

@@ -12,11 +12,11 @@ from hypothesis import strategies as st
 
 import frame_peers
 from frame_peers import HOST, Pod
-from stator_core.entry_format import EntryKind, StoredWrite, encode_change
-from stator_core.partition_descriptor import HashRange, new_partition
-from stator_core.partition_state import PartitionState, place_key, to_json
+from stator_core.formats.entry_format import EntryKind, StoredWrite, encode_change
+from stator_core.partitions.descriptor import HashRange, new_partition
+from stator_core.partitions.state import PartitionState, place_key, to_json
 from stator_core.raft.messages import Configuration, InstallSnapshot, SnapshotMetadata
-from stator_core.requests import create_table
+from stator_core.requests.tables import create_table
 from stator_node.doors import StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.operation_codes import OperationCode

@@ -8,9 +8,10 @@ import pytest
 
 from one_node import Node, item, key, table_body
 from slow_disk import SlowDisk
-from stator_core import item_format, keys
 from stator_core.clock import COUNTER_BITS, milliseconds_of
 from stator_core.errors import InternalServerError
+from stator_core.formats import item_format
+from stator_core.keys import keys
 from stator_node.group_commit import REOPEN_SECONDS
 from stator_node.memory import MemoryItemStore
 from stator_node.stamp_mark import AHEAD_MILLISECONDS, MARK_KEY, StampMark

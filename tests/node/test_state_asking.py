@@ -7,7 +7,7 @@ from typing import Any
 
 import orjson
 
-from stator_core.partition_descriptor import WHOLE_SPACE, new_partition
+from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_node.operation_codes import OperationCode
 from stator_node.state_asking import ASK_MILLISECONDS, StateAsking
 

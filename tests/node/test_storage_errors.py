@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core import keys
 from stator_core.errors import InternalServerError, ValidationException
-from stator_core.item_format import Damaged
-from stator_core.table import Table
+from stator_core.formats.item_format import Damaged
+from stator_core.keys import keys
+from stator_core.tables.table import Table
 from stator_node.doors import StorageFailed
 from stator_node.storage_errors import for_client, name_of
 from table_bodies import active, attributes, create_body, index

@@ -16,9 +16,9 @@ from stator_core.errors import (
     ServiceUnavailable,
     ValidationException,
 )
-from stator_core.requests.get_records import PAGE_RECORDS, FeedPage
-from stator_core.stream import Stream
-from stator_core.stream_shards import Shard
+from stator_core.followers.stream import Stream
+from stator_core.followers.stream_shards import Shard
+from stator_core.requests.streams.get_records import PAGE_RECORDS, FeedPage
 from stator_node.doors import Caller
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending, wait

@@ -6,10 +6,10 @@ from socket import gethostname
 
 import virtual_hosts
 from small_cluster import CONFIGURATION, Pod, SmallCluster
-from stator_core.placement_types import Configuration, NodeState
-from stator_core.placement_view import ClusterView as PlannedView
-from stator_core.requests import create_table
-from stator_core.table import to_json
+from stator_core.placement.types import Configuration, NodeState
+from stator_core.placement.view import ClusterView as PlannedView
+from stator_core.requests.tables import create_table
+from stator_core.tables.table import to_json
 from stator_node.cluster_view import ClusterView
 from stator_node.supervisor import DEAD_SECONDS, Supervisor
 from stator_node.transport.links import Address

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core import log_format
-from stator_core.log_format import LogDamaged
-from stator_core.partition_descriptor import WHOLE_SPACE, new_partition
+from stator_core.formats import log_format
+from stator_core.formats.log_format import LogDamaged
+from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_node import supervisor_record
 from stator_node.memory import MemoryItemStore
 from stator_node.supervisor_record import RECORD_KEY, SupervisorRecord

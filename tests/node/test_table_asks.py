@@ -10,7 +10,6 @@ import orjson
 import pytest
 
 from one_node import CALLER, Node
-from stator_core.desired_table import body_of
 from stator_core.errors import (
     InternalServerError,
     ResourceInUseException,
@@ -18,6 +17,7 @@ from stator_core.errors import (
     ServiceUnavailable,
     ValidationException,
 )
+from stator_core.wishes.desired_table import body_of
 from stator_node.pending import Pending, wait
 from stator_node.remote_tables import REQUEST_SECONDS_MAX
 from stator_node.table_asks import ASK_SECONDS_MAX, Ask, TableAsks

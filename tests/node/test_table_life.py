@@ -11,13 +11,14 @@ import pytest
 
 from one_node import DELAY_SECONDS, Node, item, key, table_body
 from slow_disk import SlowDisk
-from stator_core import item_format, keys
 from stator_core.errors import (
     InternalServerError,
     LimitExceededException,
     ResourceNotFoundException,
 )
-from stator_core.indexes import index_change
+from stator_core.followers.indexes import index_change
+from stator_core.formats import item_format
+from stator_core.keys import keys
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
 from stator_node.replica import SLICE_ENTRIES
 from stator_node.table_life import SETTLING_SECONDS_AFTER

@@ -8,7 +8,7 @@ import orjson
 import pytest
 
 from stator_core.errors import AccessDeniedException, ResourceNotFoundException
-from stator_core.table_description import TableStatistics
+from stator_core.tables.description import TableStatistics
 from stator_node.doors import Caller
 from stator_node.memory import ManualClock
 from stator_node.table_reading import READS, TableReading

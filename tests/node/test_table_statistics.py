@@ -9,7 +9,7 @@ import pytest
 
 from one_node import Node, item, key, table_body
 from slow_disk import SlowDisk
-from stator_core.table import Table
+from stator_core.tables.table import Table
 from stator_node.doors import Family, StorageFailed
 from stator_node.memory import MemoryCursor
 from stator_node.range_count import SAMPLE_ENTRIES

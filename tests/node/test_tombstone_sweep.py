@@ -6,7 +6,7 @@ from typing import Any
 
 import virtual_hosts
 from small_cluster import SmallCluster
-from stator_core.index_entries import TOMBSTONE_SECONDS
+from stator_core.followers.index_entries import TOMBSTONE_SECONDS
 from stator_node.hosted_partition import HostedPartition
 from stator_node.tombstone_sweep import SLICE_TOMBSTONES, sweep
 from table_bodies import attributes, index

@@ -13,11 +13,14 @@ import pytest
 
 from damaged_files import copy_of, flip
 from one_node import item, table_body
-from stator_core import expiry, item_format, keys, stream_shards
-from stator_core.partition import View, evaluate_write
-from stator_core.requests import create_table, put_item
-from stator_core.table import Table, TimeToLive
-from stator_core.table_status import table_active, table_deleting
+from stator_core.followers import expiry, stream_shards
+from stator_core.formats import item_format
+from stator_core.keys import keys
+from stator_core.partitions.partition import View, evaluate_write
+from stator_core.requests.items import put_item
+from stator_core.requests.tables import create_table
+from stator_core.tables.status import table_active, table_deleting
+from stator_core.tables.table import Table, TimeToLive
 from stator_node.catalog import TABLE_PREFIX, Catalog
 from stator_node.doors import Operation
 from stator_node.local_expiries import mark_key, setting_of

@@ -12,7 +12,7 @@ import pytest
 import virtual_hosts
 from one_node import item, key, table_body
 from small_cluster import SmallCluster
-from stator_core.log_format import entry_key, record_key
+from stator_core.formats.log_format import entry_key, record_key
 from stator_node.doors import FAMILIES
 from stator_node.operation_codes import OperationCode
 from stator_node.storage.folder import DataFolder

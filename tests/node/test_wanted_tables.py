@@ -10,8 +10,8 @@ import orjson
 import pytest
 
 from one_node import CALLER, Node
-from stator_core import log_format
-from stator_core.desired_table import body_of
+from stator_core.formats import log_format
+from stator_core.wishes.desired_table import body_of
 from stator_node.operator_http import Refused
 from stator_node.wanted_tables import WANTED_PREFIX, Wanted, WantedTables
 from table_bodies import attributes, create_body, index, keys, ranged_body

@@ -10,8 +10,8 @@ from aiohttp import web
 
 from pretended_api import Asked, refusal
 from real_supervisor import NAMESPACE, Kept, play
-from stator_core import desired_table, table_steps
 from stator_core.errors import DynamoDBError, ResourceInUseException, ValidationException
+from stator_core.wishes import desired_table, table_steps
 from stator_operator.kubernetes_errors import ApiError
 from stator_operator.table_object import FINALIZER
 from stator_operator.table_request import desired_body

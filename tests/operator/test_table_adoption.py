@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from real_supervisor import NAMESPACE, Kept, play
-from stator_core.desired_table import body_of
+from stator_core.wishes.desired_table import body_of
 from stator_operator.metrics import Metrics
 from stator_operator.table_adoption import TableAdoption
 from stator_operator.table_request import desired_body

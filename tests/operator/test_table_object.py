@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sample_table import an_entry, ending, table_body
-from stator_core import desired_table
+from stator_core.wishes import desired_table
 from stator_operator.table_object import FINALIZER, owning_table, table_object, wish
 from table_specs import rich
 

@@ -11,7 +11,7 @@ from aiohttp import web
 from pretended_api import Asked, refusal
 from pretended_cluster import pool_body
 from real_supervisor import NAMESPACE, Kept, play
-from stator_core.desired_table import body_of
+from stator_core.wishes.desired_table import body_of
 from stator_operator import naming
 from stator_operator.kubernetes_errors import ApiError
 from stator_operator.table_object import FINALIZER

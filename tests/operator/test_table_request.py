@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import table_specs
-from stator_core import desired_table
 from stator_core.errors import ValidationException
+from stator_core.wishes import desired_table
 from stator_operator.table_request import NotAnObject, desired_body, spec_of_body
 from table_specs import REFUSED, Refused
 

@@ -20,10 +20,11 @@ from simulation.promise import PromiseBroken
 from simulation.stream_checker import PartitionFeed, check_stream
 from simulation.workloads import TABLES, Workload, item_of
 from simulation.world import Node
-from stator_core import change_format, item_format, key_format, keys
-from stator_core.indexes import index_changes
-from stator_core.partition_state import EXPIRIES
-from stator_core.table import Table
+from stator_core.followers.indexes import index_changes
+from stator_core.formats import change_format, item_format
+from stator_core.keys import key_format, keys
+from stator_core.partitions.state import EXPIRIES
+from stator_core.tables.table import Table
 from stator_node.hosted_partition import HostedPartition
 
 VOTERS = 3

@@ -19,12 +19,13 @@ from simulation.log_agreement_checker import LogAgreementChecker
 from simulation.one_leader_per_term_checker import OneLeaderPerTermChecker
 from simulation.promise import PromiseBroken
 from simulation.stamp_order_checker import StampOrderChecker
-from stator_core import change_format, item_format, log_format, partition_state
-from stator_core.entry_format import EntryKind as ChangeKind
-from stator_core.entry_format import change_body, decode_writes, read_header
-from stator_core.key_format import hash_of, identifier_of
-from stator_core.log_format import entry_key
-from stator_core.partition_descriptor import PartitionDescriptor
+from stator_core.formats import change_format, item_format, log_format
+from stator_core.formats.entry_format import EntryKind as ChangeKind
+from stator_core.formats.entry_format import change_body, decode_writes, read_header
+from stator_core.formats.log_format import entry_key
+from stator_core.keys.key_format import hash_of, identifier_of
+from stator_core.partitions import state as partition_state
+from stator_core.partitions.descriptor import PartitionDescriptor
 from stator_core.raft.log import BOOTSTRAP_INDEX
 from stator_core.raft.messages import EntryKind
 from stator_node.doors import Cursor, Family, Operation, StorageFailed

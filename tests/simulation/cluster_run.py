@@ -34,7 +34,7 @@ from simulation.stream_consumer import StreamConsumers
 from simulation.workloads import SPREAD, STREAMED, TABLES, Workload, execute_until_done, keys_of
 from simulation.world import SimulationFailed
 from stator_core.raft.settings import Settings
-from stator_core.table import Table, TimeToLive
+from stator_core.tables.table import Table, TimeToLive
 
 WARM_UP_SECONDS = 30.0  # at most; it ends when every table is served
 STORM_SECONDS = (2.0, 6.0)

@@ -20,11 +20,11 @@ from typing import Any
 from simulation.cluster_observer import ClusterObserver, ObservedDisk
 from simulation.network import LinkSettings
 from simulation.world import Node, World
-from stator_core.key_format import HASH_SPACE
-from stator_core.partition_descriptor import HashRange, PartitionDescriptor, new_partition
-from stator_core.placement_types import Configuration
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
+from stator_core.placement.types import Configuration
 from stator_core.raft.settings import Settings
-from stator_core.table import Table
+from stator_core.tables.table import Table
 from stator_node import node as storage_node
 from stator_node.catalog import Catalog
 from stator_node.cluster_router import ClusterRouter

@@ -17,15 +17,17 @@ from typing import Any
 import orjson
 
 from simulation.cluster_world import CONSOLE, ClusterWorld
-from stator_core import partition_descriptor, partition_state, table
-from stator_core.entry_format import EntryKind
-from stator_core.key_format import HASH_SPACE
-from stator_core.merge_steps import Refuse, Step, TakeOver, frozen_partitions, next_steps
-from stator_core.partition_changes import begun
-from stator_core.partition_descriptor import PartitionDescriptor
-from stator_core.partition_state import PartitionState
+from stator_core.formats.entry_format import EntryKind
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions import descriptor as partition_descriptor
+from stator_core.partitions import state as partition_state
+from stator_core.partitions.changes import begun
+from stator_core.partitions.descriptor import PartitionDescriptor
+from stator_core.partitions.merge_steps import Refuse, Step, TakeOver, frozen_partitions, next_steps
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.refusals import Refusal
-from stator_core.table import TimeToLive
+from stator_core.tables import table
+from stator_core.tables.table import TimeToLive
 from stator_node.cluster_actions import ClusterActions
 from stator_node.hosted_partition import HostedPartition
 from stator_node.operation_codes import OperationCode

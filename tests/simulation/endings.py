@@ -21,8 +21,6 @@ from simulation.cluster_observer import owned_content
 from simulation.cluster_world import CONSOLE, ClusterWorld, Gateway
 from simulation.promise import PromiseBroken
 from simulation.workloads import HASH, RANGE, execute, make_table
-from stator_core import change_format, expiry
-from stator_core.change_format import ChangeFlag
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
@@ -30,10 +28,13 @@ from stator_core.errors import (
     ServiceUnavailable,
     ThrottlingException,
 )
-from stator_core.item_format import payload_of
-from stator_core.key_format import hash_of
-from stator_core.partition_state import EXPIRIES
-from stator_core.table import StreamSpecification, TimeToLive
+from stator_core.followers import expiry
+from stator_core.formats import change_format
+from stator_core.formats.change_format import ChangeFlag
+from stator_core.formats.item_format import payload_of
+from stator_core.keys.key_format import hash_of
+from stator_core.partitions.state import EXPIRIES
+from stator_core.tables.table import StreamSpecification, TimeToLive
 from stator_node.doors import StorageFailed
 from stator_node.hosted_partition import HostedPartition
 

@@ -21,8 +21,6 @@ from simulation.promise import PromiseBroken
 from simulation.stream_checker import PartitionFeed, records_of
 from simulation.workloads import execute
 from simulation.world import World
-from stator_core import keys
-from stator_core.arn import stream_arn
 from stator_core.errors import (
     DynamoDBError,
     ExpiredIteratorException,
@@ -31,8 +29,10 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ServiceUnavailable,
 )
-from stator_core.stream import sequence_number, stamp_of_sequence_number
-from stator_core.table import Table
+from stator_core.followers.stream import sequence_number, stamp_of_sequence_number
+from stator_core.keys import keys
+from stator_core.tables.arn import stream_arn
+from stator_core.tables.table import Table
 
 TURN_SECONDS = 0.1
 DESCRIBE_LIMITS = (1, 2, 100)

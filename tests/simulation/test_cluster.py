@@ -16,7 +16,7 @@ import pytest
 
 from simulation import cluster_run, commands
 from simulation.world import SimulationFailed
-from stator_core import expiry
+from stator_core.followers import expiry
 from stator_node import cluster_expiries, hosted_partition
 from stator_node.cluster_streams import ClusterStreams
 from stator_node.raft_commit import RaftCommit

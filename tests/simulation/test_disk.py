@@ -7,8 +7,8 @@ import random
 import pytest
 
 from simulation.disk import DiskSettings, SimulatedDisk
-from stator_core import item_format
 from stator_core.errors import DynamoDBError
+from stator_core.formats import item_format
 from stator_node.doors import StorageFailed
 
 

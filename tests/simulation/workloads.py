@@ -19,7 +19,6 @@ import orjson
 from simulation.cluster_world import CONSOLE, Gateway
 from simulation.history import Event
 from simulation.world import World
-from stator_core import keys
 from stator_core.errors import (
     ConditionalCheckFailedException,
     DynamoDBError,
@@ -28,7 +27,8 @@ from stator_core.errors import (
     ServiceUnavailable,
     ThrottlingException,
 )
-from stator_core.table import (
+from stator_core.keys import keys
+from stator_core.tables.table import (
     Index,
     IndexProjection,
     KeyAttribute,

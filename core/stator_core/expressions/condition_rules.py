@@ -30,8 +30,8 @@ from stator_core.expressions.syntax import (
     walk,
 )
 from stator_core.expressions.tokens import invalid
-from stator_core.item import AttributeValue, compare, type_of
 from stator_core.limits import IN_OPERANDS_MAX
+from stator_core.values.item import AttributeValue, compare, type_of
 
 # Given the values of a request: what is wrong with them, or None.
 Check = Callable[[Mapping[str, AttributeValue]], str | None]

@@ -13,7 +13,7 @@ from typing import Any, Final
 from stator_core.errors import ValidationException
 from stator_core.expressions.paths import lookup
 from stator_core.expressions.syntax import Elements
-from stator_core.item import AttributeValue, Item
+from stator_core.values.item import AttributeValue, Item
 
 INVALID_PATH: Final = "The document path provided in the update expression is invalid for update"
 

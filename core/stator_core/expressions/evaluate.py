@@ -38,7 +38,7 @@ from stator_core.expressions.syntax import (
     operands_of,
     walk,
 )
-from stator_core.item import AttributeValue, Item, compare
+from stator_core.values.item import AttributeValue, Item, compare
 
 Values = Mapping[str, AttributeValue]
 Matches = Callable[[Item, Values], bool]

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from binascii import a2b_base64
 
-from stator_core.item import AttributeValue, binary_length
+from stator_core.values.item import AttributeValue, binary_length
 
 # The member of a set type that its elements would have as values.
 _SET_OF = {"S": "SS", "N": "NS", "B": "BS"}

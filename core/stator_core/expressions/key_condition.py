@@ -2,7 +2,7 @@
 
 In: the text and the request's `Substitutions`; or, by `legacy.py`, KeyConditions. Out: at first
 `KeyConditionClauses`, which is all that can be said without a table; then, by `resolve`, the
-`keys.KeyCondition` of a key schema. Called by `requests/query.py` before and after the table
+`keys.KeyCondition` of a key schema. Called by `requests/ranges/query.py` before and after the table
 lookup. The grammar is that of conditions; what a key cannot be asked is refused here.
 """
 
@@ -35,10 +35,10 @@ from stator_core.expressions.syntax import (
     operands_of,
 )
 from stator_core.expressions.tokens import invalid
-from stator_core.item import AttributeValue
-from stator_core.key_rules import check_key_value, surely_fits
-from stator_core.keys import KeyCondition
-from stator_core.table import KeyAttribute, KeySchema
+from stator_core.keys.keys import KeyCondition
+from stator_core.keys.rules import check_key_value, surely_fits
+from stator_core.tables.table import KeyAttribute, KeySchema
+from stator_core.values.item import AttributeValue
 
 PARAMETER: Final = "KeyConditionExpression"
 _KEY_OPERATORS: Final = frozenset(("=", "<", "<=", ">", ">=", "BETWEEN", "begins_with"))

@@ -30,7 +30,7 @@ from stator_core.expressions.syntax import (
 )
 from stator_core.expressions.update import Update, template_of
 from stator_core.expressions.update_values import LEGACY_MISMATCH
-from stator_core.item import AttributeValue, compare, type_of, validate_value
+from stator_core.values.item import AttributeValue, compare, type_of, validate_value
 
 _INVALID: Final = "One or more parameter values were invalid: "
 _ONE: Final = (1, 1)

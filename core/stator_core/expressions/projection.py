@@ -18,9 +18,9 @@ from stator_core.expressions.recent import Recent
 from stator_core.expressions.substitutions import Substitutions
 from stator_core.expressions.syntax import Elements, ParsedProjection, placeholders
 from stator_core.expressions.tokens import END
-from stator_core.item import AttributeValue, Item
 from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX
-from stator_core.value_rules import LONG_NAME
+from stator_core.values.item import AttributeValue, Item
+from stator_core.values.rules import LONG_NAME
 
 PARAMETER: Final = "ProjectionExpression"
 _NO_KEYWORDS: Final[frozenset[str]] = frozenset()

@@ -17,13 +17,19 @@ from typing import Any
 
 from stator_core.errors import SerializationException, ValidationException
 from stator_core.expressions.recent import Recent
-from stator_core.item import EMPTY_NAME, AttributeValue, ValueRefused, utf8_length, validate_value
 from stator_core.limits import (
     ATTRIBUTE_NAME_BYTES_MAX,
     SUBSTITUTION_BYTES_MAX,
     SUBSTITUTIONS_TOTAL_BYTES_MAX,
 )
-from stator_core.value_rules import LONG_NAME
+from stator_core.values.item import (
+    EMPTY_NAME,
+    AttributeValue,
+    ValueRefused,
+    utf8_length,
+    validate_value,
+)
+from stator_core.values.rules import LONG_NAME
 
 ENVELOPE = "1 validation error detected: "
 NAMES = "ExpressionAttributeNames"

@@ -43,7 +43,7 @@ from stator_core.expressions.update_values import (
     joined,
     without,
 )
-from stator_core.item import AttributeValue, Item, value_size
+from stator_core.values.item import AttributeValue, Item, value_size
 
 MISSING_ATTRIBUTE: Final = (
     "The provided expression refers to an attribute that does not exist in the item"

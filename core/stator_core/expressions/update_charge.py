@@ -22,7 +22,7 @@ from stator_core.expressions.syntax import (
     Value,
     walk,
 )
-from stator_core.item import utf8_length
+from stator_core.values.item import utf8_length
 
 # All in bytes.
 _STATEMENT: Final = 3

@@ -30,7 +30,7 @@ from stator_core.expressions.syntax import (
 )
 from stator_core.expressions.tokens import invalid
 from stator_core.expressions.update_parser import PARAMETER
-from stator_core.item import AttributeValue
+from stator_core.values.item import AttributeValue
 
 _ALLOWED: Final = {
     "ADD": frozenset(("N", "SS", "NS", "BS")),

@@ -11,10 +11,10 @@ from __future__ import annotations
 from binascii import a2b_base64
 from typing import Final
 
-from stator_core import number
 from stator_core.errors import ValidationException
-from stator_core.item import AttributeValue
 from stator_core.limits import NESTING_LEVELS_MAX
+from stator_core.values import number
+from stator_core.values.item import AttributeValue
 
 INCORRECT_TYPE: Final = "An operand in the update expression has an incorrect data type"
 LEGACY_MISMATCH: Final = "Type mismatch for attribute to update"

@@ -35,7 +35,7 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.limits import REQUEST_BYTES_MAX
-from stator_core.value_rules import NESTING
+from stator_core.values.rules import NESTING
 from stator_node import open_files
 from stator_node.doors import Caller, Clock, Executor
 from stator_node.gateway import grpc_errors, grpc_signature

@@ -15,9 +15,10 @@ from typing import Any
 
 import orjson
 
-from stator_core import log_format, partition_state
-from stator_core.log_format import entry_key, record_key
-from stator_core.partition_state import PartitionState
+from stator_core.formats import log_format
+from stator_core.formats.log_format import entry_key, record_key
+from stator_core.partitions import state as partition_state
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.log import BOOTSTRAP_INDEX, BOOTSTRAP_TERM, size_of
 from stator_core.raft.messages import Configuration, Entry, HardState, SnapshotMetadata
 from stator_core.raft.refusals import Compacted

@@ -21,13 +21,15 @@ from typing import TextIO
 
 import orjson
 
-from stator_core import change_format, expiry, index_entries, item_format, keys
-from stator_core.change_format import ChangeDamaged
-from stator_core.indexes import IndexChange, index_change
-from stator_core.item_format import Damaged
-from stator_core.partition_state import EXPIRIES, PartitionState
-from stator_core.stream_shards import Shards
-from stator_core.table import Index, Table
+from stator_core.followers import expiry, index_entries
+from stator_core.followers.indexes import IndexChange, index_change
+from stator_core.followers.stream_shards import Shards
+from stator_core.formats import change_format, item_format
+from stator_core.formats.change_format import ChangeDamaged
+from stator_core.formats.item_format import Damaged
+from stator_core.keys import keys
+from stator_core.partitions.state import EXPIRIES, PartitionState
+from stator_core.tables.table import Index, Table
 from stator_node.catalog import TABLE_PREFIX, read_descriptors
 from stator_node.doors import FAMILIES, Family, StorageFailed
 from stator_node.local_expiries import mark_key, setting_of

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from stator_core import log_format
-from stator_core.log_format import LogDamaged
-from stator_core.partition_state import PartitionState
+from stator_core.formats import log_format
+from stator_core.formats.log_format import LogDamaged
+from stator_core.partitions.state import PartitionState
 from stator_node.cluster_members import MEMBERS_KEY
 from stator_node.doors import ItemStore, StorageFailed
 from stator_node.storage.log_store import LogStore, read_replica, stored_partitions

@@ -1,0 +1,20 @@
+"""Expressions that reach into a key attribute, which must be a scalar.
+
+Called by every request with expressions once the table is known. The keys of all indexes count,
+whichever is read. As DynamoDB answers: the table's keys first, never enveloped.
+"""
+
+from __future__ import annotations
+
+from stator_core.expressions.evaluate import Condition
+from stator_core.expressions.paths import check_scalar_keys
+from stator_core.expressions.projection import Projection
+from stator_core.expressions.update import Update
+from stator_core.tables.table import Table
+
+
+def check_nested_keys(table: Table, *expressions: Condition | Projection | Update | None) -> None:
+    """Refuse `.` and `[]` behind a key of the table or an index. Raises ValidationException."""
+    for expression in expressions:
+        if expression is not None and expression.nested_names:
+            check_scalar_keys(expression.nested_names, table.key_names, table.index_key_names)
