@@ -23,7 +23,8 @@ from typing import Any
 from clusters import ZONES, node_folder, stator_zones, storage_pid
 from load import Connections, ask
 from servers import SIGNER, Server
-from stator_node import cli, cluster_command, cluster_file
+from stator_node.commands import cli, cluster_file
+from stator_node.commands import cluster as cluster_command
 from workloads import ITEMS, create_table, fill, item, put_item, requests_of
 
 TABLE = "items"

@@ -28,7 +28,7 @@ from stator_core.errors import (
     ServiceUnavailable,
 )
 from stator_node.client import Client, RetryPolicy
-from stator_node.gateway.grpc_errors import STATUS_DETAILS
+from stator_node.gateway.grpc.errors import STATUS_DETAILS
 
 ANSWER_SECONDS = 15.0
 NOT_BEGUN = "ServiceUnavailable"

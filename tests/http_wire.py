@@ -22,9 +22,9 @@ from botocore.credentials import Credentials
 
 from stator_node.doors import Caller
 from stator_node.gateway.access_keys import AccessKeys
-from stator_node.gateway.http import HttpDoor
-from stator_node.gateway.http_limits import HttpLimits
-from stator_node.gateway.http_parser import RequestParser
+from stator_node.gateway.http.door import HttpDoor
+from stator_node.gateway.http.limits import HttpLimits
+from stator_node.gateway.http.parser import RequestParser
 from stator_node.gateway.sigv4 import SignatureVerifier
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending

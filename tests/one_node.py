@@ -12,19 +12,19 @@ import orjson
 
 from slow_disk import LoopSyncs, SlowDisk
 from stator_core.tables.table import Table
-from stator_node.catalog import Catalog
+from stator_node.commit.group_commit import GroupCommit
+from stator_node.commit.replica import Replica
 from stator_node.doors import Caller
-from stator_node.group_commit import GroupCommit
-from stator_node.local_expiries import LocalExpiries
-from stator_node.local_streams import LocalStreams
-from stator_node.local_table_work import LocalTableWork
 from stator_node.memory import ManualClock
+from stator_node.operations.streams import StreamOperations
 from stator_node.pending import Pending, wait
-from stator_node.replica import Replica
-from stator_node.router import Router
-from stator_node.stream_operations import StreamOperations
-from stator_node.table_life import TableLife
-from stator_node.table_statistics import TableCounter
+from stator_node.single.expiries import LocalExpiries
+from stator_node.single.router import Router
+from stator_node.single.streams import LocalStreams
+from stator_node.single.table_work import LocalTableWork
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import TableLife
+from stator_node.tables.statistics import TableCounter
 from table_bodies import attributes, create_body, keys
 
 ACCOUNT = "123456789012"

@@ -10,9 +10,9 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Sequence
 
+from stator_node.commit.sync_thread import SyncThread
 from stator_node.doors import Operation, StorageFailed
 from stator_node.memory import MemoryItemStore
-from stator_node.sync_thread import SyncThread
 
 HELD_SECONDS_MAX = 10.0
 SYNC_TURNS = 12  # of the event loop, that a sync of `LoopSyncs` takes

@@ -18,22 +18,22 @@ import orjson
 
 from stator_core.placement.types import Configuration
 from stator_core.raft.settings import Settings
-from stator_node.catalog import Catalog
-from stator_node.cluster_router import ClusterRouter
-from stator_node.cluster_streams import ClusterStreams
-from stator_node.cluster_table_work import ClusterTableWork
-from stator_node.cluster_view import ClusterView
+from stator_node.cluster.errand import Errands
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.cluster.view import ClusterView
 from stator_node.doors import Caller
-from stator_node.errand import Errands
-from stator_node.found_cluster import FoundCluster
-from stator_node.hosted_partition import HostedPartition
 from stator_node.memory import MemoryItemStore
-from stator_node.node import Node, build
-from stator_node.operation_codes import OperationCode
+from stator_node.operations.streams import StreamOperations
+from stator_node.partitions.hosted import HostedPartition
 from stator_node.pending import Pending, wait
-from stator_node.stream_operations import StreamOperations
-from stator_node.supervisor import Supervisor
-from stator_node.table_life import TableLife
+from stator_node.routing.router import ClusterRouter
+from stator_node.routing.streams import ClusterStreams
+from stator_node.storage_node.node import Node, build
+from stator_node.supervisor.found_cluster import FoundCluster
+from stator_node.supervisor.supervisor import Supervisor
+from stator_node.supervisor.table_work import ClusterTableWork
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import TableLife
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Answer, Links
 from told_links import LoopClock

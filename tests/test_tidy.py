@@ -54,14 +54,14 @@ ENTRANCES: dict[str, str] = {
 # Modules that need no test file of their own name, and why; a folder stands for all in it.
 TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
-    "node/stator_node/local.py": "wiring; every black-box test starts it",
+    "node/stator_node/commands/local.py": "wiring; every black-box test starts it",
     "node/stator_node/doors.py": "Protocols alone; each implementation has its tests",
-    "node/stator_node/surroundings.py": "a Protocol alone; partition_host has its tests",
-    "node/stator_node/local_zones.py": "wiring; every test in tests/cluster starts it",
-    "node/stator_node/gateway_process.py": "wiring; test_separate_processes",
-    "node/stator_node/supervisor_process.py": "wiring; test_separate_processes",
-    "node/stator_node/local_table_work.py": "the work of test_table_life, which runs on it",
-    "node/stator_node/supervisor_requests.py": "asked by the command, as people ask: "
+    "node/stator_node/partitions/surroundings.py": "a Protocol alone; partition_host has its tests",
+    "node/stator_node/commands/local_zones.py": "wiring; every test in tests/cluster starts it",
+    "node/stator_node/commands/gateway_process.py": "wiring; test_separate_processes",
+    "node/stator_node/commands/supervisor_process.py": "wiring; test_separate_processes",
+    "node/stator_node/single/table_work.py": "the work of test_table_life, which runs on it",
+    "node/stator_node/supervisor/requests.py": "asked by the command, as people ask: "
     "tests/cluster/test_cluster_command.py",
     "core/stator_core/expressions/reserved_words.py": "data; test_substitutions and test_parser",
 }

@@ -21,7 +21,7 @@ from stator_core.requests.tables import create_table
 from stator_core.tables import table
 from stator_core.tables.status import table_active
 from stator_core.tables.table import Table
-from stator_node.operation_codes import OperationCode
+from stator_node.cluster.operation_codes import OperationCode
 from stator_node.pending import Pending
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.links import Address, Answer

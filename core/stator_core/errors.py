@@ -1,8 +1,9 @@
 """Every error that a client can be answered with: one class per DynamoDB error, one HTTP table.
 
-Raised anywhere in the core, caught only by the doors (`gateway/http.py`, `gateway/grpc.py`), which
-write `body()` with `http_status`. On the wire, as DynamoDB answers, `__type` is a prefix, a `#` and
-the class name; some errors spell their text member `Message`, all others `message`.
+Raised anywhere in the core, caught only by the doors (`gateway/http/door.py`,
+`gateway/grpc/door.py`), which write `body()` with `http_status`. On the wire, as DynamoDB answers,
+`__type` is a prefix, a `#` and the class name; some errors spell their text member `Message`, all
+others `message`.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@
 
 Arrives: DynamoDB's members as keywords, values typed (`{"S": "a"}`, binary as bytes). Leaves: the
 answer as a dict, or the exception of `stator_core.errors` that the server raised. Imported by
-users; `gateway/grpc.py` is the other end. docs/how-to/use-grpc.md shows it at work.
+users; `gateway/grpc/door.py` is the other end. docs/how-to/use-grpc.md shows it at work.
 
 What must hold: every call has a deadline, which its repetitions share; a call that may have changed
 something is never repeated unless changing it twice is the same.
@@ -27,9 +27,10 @@ import grpc.aio
 from stator_core import errors
 from stator_core.errors import DynamoDBError
 from stator_core.limits import REQUEST_BYTES_MAX
-from stator_node.gateway import grpc_errors, grpc_signature
 from stator_node.gateway.access_keys import AccessKey
-from stator_node.gateway.grpc_convert import OPERATIONS, PYTHON, NotInContract, Operation
+from stator_node.gateway.grpc import errors as grpc_errors
+from stator_node.gateway.grpc import signature as grpc_signature
+from stator_node.gateway.grpc.convert import OPERATIONS, PYTHON, NotInContract, Operation
 
 __all__ = ["Client", "NotInContract", "RetryPolicy"]
 

@@ -1,8 +1,8 @@
 """The doors to everything outside the core: Protocols with a real and an in-memory twin each.
 
-`Executor` stands between the two front doors (`gateway/http.py`, `gateway/grpc.py`) and the router;
-`ItemStore` between the replica and the disk (`storage/rocksdb.py`, `memory.py`); `Clock` between
-everybody and time (`clock.py`, `memory.py`).
+`Executor` stands between the two front doors (`gateway/http/door.py`, `gateway/grpc/door.py`) and
+the router; `ItemStore` between the replica and the disk (`storage/rocksdb.py`, `memory.py`);
+`Clock` between everybody and time (`clock.py`, `memory.py`).
 """
 
 from __future__ import annotations

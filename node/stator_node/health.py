@@ -1,6 +1,6 @@
 """How a pod is, for whoever keeps it running: starting, catching up, serving, draining or fenced.
 
-In: plain HTTP on a port of its own, from a kubelet's probes and from `drain_command.py`. Out: 200
+In: plain HTTP on a port of its own, from a kubelet's probes and from `commands/drain.py`. Out: 200
 or 503, and a word that says why.
 
     GET  /started   200 once the pod has begun to serve

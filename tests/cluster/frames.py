@@ -13,8 +13,8 @@ from typing import Any
 
 import orjson
 
-from stator_node.cluster_file import ClusterFile, Place
-from stator_node.operation_codes import OperationCode
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.commands.cluster_file import ClusterFile, Place
 from stator_node.transport.frame_format import (
     ANSWER_HEADER,
     FRAME_HEADER,

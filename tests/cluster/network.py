@@ -18,9 +18,9 @@ from contextlib import contextmanager
 
 from cluster.frames import FramePeer
 from cluster.zones import ZONES, Zones
-from stator_node import cluster_file
-from stator_node.cluster_file import Place
-from stator_node.operation_codes import OperationCode
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.commands import cluster_file
+from stator_node.commands.cluster_file import Place
 from stator_node.transport.frame_format import Status
 
 PIECE_BYTES = 65_536

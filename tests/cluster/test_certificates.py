@@ -13,7 +13,7 @@ import pytest
 from blackbox import boto3_client, wait_for
 from certificates import Authority, laid, refusal_of
 from cluster.zones import TABLE, ZONES, Zones
-from stator_node import cluster_file
+from stator_node.commands import cluster_file
 from stator_node.transport.tls_files import TlsFiles
 
 ANSWER_SECONDS = 5.0

@@ -8,7 +8,7 @@ from pathlib import Path
 from blackbox import boto3_client, wait_for
 from cluster.load import under_load, write_much
 from cluster.zones import TABLE, ZONES, Zones
-from stator_node.cluster_command import NotDone
+from stator_node.commands.cluster import NotDone
 
 ERRORS_MAX = 6  # of thousands: requests that were under way when leaders changed
 

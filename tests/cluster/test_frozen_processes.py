@@ -9,8 +9,8 @@ from cluster.frames import FrameAnswer, FramePeer
 from cluster.load import under_load
 from cluster.zones import TABLE, Zones
 from history_load import item_of, request_of
-from stator_node import cluster_file
-from stator_node.operation_codes import OperationCode
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.commands import cluster_file
 from stator_node.transport.frame_format import Status
 
 SLEEP_SECONDS = 3.0

@@ -11,7 +11,7 @@ import pytest
 
 from blackbox import boto3_client, wait_for
 from cluster.zones import TABLE, Zones
-from stator_node.cluster_file import FILE_NAME
+from stator_node.commands.cluster_file import FILE_NAME
 
 
 @pytest.fixture

@@ -19,7 +19,8 @@ from pathlib import Path
 from typing import Any
 
 from blackbox import Stator, boto3_client, wait_for, wait_until_active
-from stator_node import cli, cluster_command, cluster_file
+from stator_node.commands import cli, cluster_file
+from stator_node.commands import cluster as cluster_command
 
 TABLE = "History"
 ZONES = ("zone-1", "zone-2", "zone-3")

@@ -12,8 +12,8 @@ import pytest
 from docs.pages import ROOT, table_rows
 from stator_core import errors, limits
 from stator_core.errors import DynamoDBError
-from stator_node import cli
-from stator_node.gateway.http_limits import HttpLimits
+from stator_node.commands import cli
+from stator_node.gateway.http.limits import HttpLimits
 from stator_node.plugin import command_line
 
 REFERENCE = ROOT / "docs" / "reference"

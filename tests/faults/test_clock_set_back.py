@@ -15,7 +15,7 @@ from blackbox import Connection, Start, wait_for
 from faulty_load import CREATE_TABLE, TABLE, call
 from stator_core.clock import COUNTER_BITS
 from stator_core.formats import item_format
-from stator_node.stamp_mark import MARK_KEY
+from stator_node.commit.stamp_mark import MARK_KEY
 from stator_node.storage.rocksdb import RocksItemStore
 
 DAY_MILLISECONDS = 86_400_000

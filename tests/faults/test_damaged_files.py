@@ -13,7 +13,7 @@ import pytest
 from blackbox import STATOR, Connection, ServerFailed, Start, Stator
 from damaged_files import copy_of, flip, log_of, manifest_of
 from faulty_load import CREATE_TABLE, TABLE, call
-from stator_node.storage.verify import run
+from stator_node.commands.verify import run
 
 ITEMS = 400
 VERIFY_SECONDS_MAX = 60.0

@@ -16,7 +16,7 @@ import pytest
 
 from blackbox import STATOR, Answer, Connection, ServerFailed, Start, boto3_streams, wait_for
 from faulty_load import call
-from stator_node.group_commit import REOPEN_SECONDS
+from stator_node.commit.group_commit import REOPEN_SECONDS
 from stream_reader import StreamReader
 
 DISK_BYTES = 72 * 1024 * 1024

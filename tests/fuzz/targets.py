@@ -31,16 +31,16 @@ from stator_core.tables.table import KeyAttribute, KeySchema
 from stator_core.values.item import validate_item
 from stator_node.gateway.access_key_forms import parse_file
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
-from stator_node.gateway.grpc_convert import (
+from stator_node.gateway.grpc.convert import (
     JSON,
     OPERATIONS,
     PYTHON,
     NotInContract,
     Operation,
 )
-from stator_node.gateway.http_limits import HttpLimits
-from stator_node.gateway.http_parser import Refused, RequestParser
-from stator_node.gateway.http_request import NotAnOperation, RequestReader
+from stator_node.gateway.http.limits import HttpLimits
+from stator_node.gateway.http.parser import Refused, RequestParser
+from stator_node.gateway.http.request import NotAnOperation, RequestReader
 from stator_node.gateway.sigv4 import SignatureVerifier
 from stator_node.memory import ManualClock
 

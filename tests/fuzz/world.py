@@ -26,18 +26,18 @@ from stator_core.requests.tables import create_table
 from stator_core.tables.status import table_active
 from stator_core.tables.table import Index, Table
 from stator_core.values import item
-from stator_node.catalog import Catalog
+from stator_node.commit.group_commit import GroupCommit
+from stator_node.commit.replica import Replica
 from stator_node.doors import Caller, Family
-from stator_node.group_commit import GroupCommit
-from stator_node.local_streams import LocalStreams
-from stator_node.local_table_work import LocalTableWork
 from stator_node.memory import ManualClock, MemoryItemStore
+from stator_node.operations.streams import StreamOperations
 from stator_node.pending import Pending, wait
-from stator_node.replica import Replica
-from stator_node.router import Router
-from stator_node.stream_operations import StreamOperations
-from stator_node.table_life import TableLife
-from stator_node.table_statistics import TableCounter
+from stator_node.single.router import Router
+from stator_node.single.streams import LocalStreams
+from stator_node.single.table_work import LocalTableWork
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import TableLife
+from stator_node.tables.statistics import TableCounter
 
 ACCOUNT = "000000000000"
 REGION = "us-east-1"

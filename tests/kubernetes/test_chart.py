@@ -17,8 +17,8 @@ from small_table import SmallTable
 from stator_core.exposition import text
 from stator_node.clock import SystemClock
 from stator_node.doors import Caller
-from stator_node.request_figures import CountedExecutor
-from stator_node.storage_figures import storage_families
+from stator_node.operations.request_figures import CountedExecutor
+from stator_node.storage_node.figures import storage_families
 from stator_operator.access_rules import own_rules, served_rules
 from stator_operator.metrics import Metrics
 from stator_operator.objects.gateway_deployment import gateway_deployment

@@ -19,8 +19,8 @@ from stator_core import errors
 from stator_core.errors import DynamoDBError
 from stator_node.client import Client, NotInContract, RetryPolicy
 from stator_node.gateway.access_keys import AccessKey, AccessKeys
-from stator_node.gateway.grpc import GrpcLimits
-from stator_node.gateway.grpc_convert import OPERATIONS
+from stator_node.gateway.grpc.convert import OPERATIONS
+from stator_node.gateway.grpc.door import GrpcLimits
 from stator_node.pending import Pending
 
 Scenario = Callable[[Client], Awaitable[None]]

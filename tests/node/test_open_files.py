@@ -13,7 +13,7 @@ import pytest
 import uvloop
 
 from stator_node import open_files
-from stator_node.gateway.http import HttpDoor
+from stator_node.gateway.http.door import HttpDoor
 from stator_node.memory import ManualClock
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.server import FrameServer

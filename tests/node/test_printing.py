@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from stator_node.node_processes import READY
+from stator_node.commands.node_processes import READY
 from stator_node.printing import host_and_port
 
 

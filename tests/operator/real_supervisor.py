@@ -19,13 +19,13 @@ from pretended_api import Object, PretendedApi
 from pretended_cluster import pool_body
 from sample_table import table_body
 from small_cluster import CALLER, CLUSTER, SmallCluster
-from stator_node.cluster_table_work import ClusterTableWork
-from stator_node.operator_http import OperatorRequest, Refused
-from stator_node.operator_requests import OperatorRequests
-from stator_node.operator_tables import OperatorTables
 from stator_node.pending import Pending, wait
-from stator_node.table_asks import TableAsks
-from stator_node.wanted_tables import WantedTables
+from stator_node.supervisor.operator_http import OperatorRequest, Refused
+from stator_node.supervisor.operator_requests import OperatorRequests
+from stator_node.supervisor.operator_tables import OperatorTables
+from stator_node.supervisor.table_asks import TableAsks
+from stator_node.supervisor.table_work import ClusterTableWork
+from stator_node.supervisor.wanted_tables import WantedTables
 from stator_operator import naming
 from stator_operator.applied import Applied
 from stator_operator.apply import Writer

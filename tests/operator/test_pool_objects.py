@@ -9,7 +9,13 @@ from typing import Any
 import pytest
 
 from sample_pool import SETTINGS, a_pool
-from stator_node.cli import DrainSettings, GatewaySettings, NodeSettings, SupervisorSettings, parse
+from stator_node.commands.cli import (
+    DrainSettings,
+    GatewaySettings,
+    NodeSettings,
+    SupervisorSettings,
+    parse,
+)
 from stator_operator.naming import certificate_names
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.network_policies import gateway_policy, storage_policy

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 from sample_pool import SETTINGS, a_pool
-from stator_node.operator_door import OperatorDoor
-from stator_node.operator_http import Members, OperatorRequest
+from stator_node.supervisor.operator_door import OperatorDoor
+from stator_node.supervisor.operator_http import Members, OperatorRequest
 from stator_node.transport.tls_files import TlsFiles, for_listening
 from stator_operator.objects.supervisor import supervisor_set
 from stator_operator.pool_secrets import plan_secrets

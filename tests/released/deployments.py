@@ -20,7 +20,7 @@ from cluster.keeper import Keeper
 from cluster.separate import Pods
 from cluster.zones import HEAL_SECONDS, ZONES, Zones
 from released import releases, stores
-from stator_node.cluster_command import NotDone
+from stator_node.commands.cluster import NotDone
 
 QUICK_SWEEP = "--ttl-round-seconds=0.1"
 ROUND_SECONDS = 0.3  # in which a supervisor hears of what has happened

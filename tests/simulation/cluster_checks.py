@@ -25,7 +25,7 @@ from stator_core.formats import change_format, item_format
 from stator_core.keys import key_format, keys
 from stator_core.partitions.state import EXPIRIES
 from stator_core.tables.table import Table
-from stator_node.hosted_partition import HostedPartition
+from stator_node.partitions.hosted import HostedPartition
 
 VOTERS = 3
 Replicas = dict[int, list[tuple[Node, HostedPartition]]]

@@ -29,7 +29,7 @@ from stator_core.partitions.descriptor import PartitionDescriptor
 from stator_core.raft.log import BOOTSTRAP_INDEX
 from stator_core.raft.messages import EntryKind
 from stator_node.doors import Cursor, Family, Operation, StorageFailed
-from stator_node.hosted_partition import HostedPartition
+from stator_node.partitions.hosted import HostedPartition
 from stator_node.storage.log_store import read_replica, stored_partitions
 
 CUTS = (ChangeKind.DESCRIBE, ChangeKind.ROLL, ChangeKind.SPLIT)

@@ -1,8 +1,8 @@
 """A cluster in the simulated world: storage nodes, gateways and a supervisor, all of the product.
 
-Each storage node is `stator_node.node.build` over a `SimulatedDisk`; a gateway is the product's
-`ClusterView`, `Errands` and `ClusterRouter`; the supervisor, where a `Shape` asks for one, is the
-product's over a simulated control store. They talk through the product's transport over
+Each storage node is `stator_node.storage_node.node.build` over a `SimulatedDisk`; a gateway is the
+product's `ClusterView`, `Errands` and `ClusterRouter`; the supervisor, where a `Shape` asks for
+one, is the product's over a simulated control store. They talk through the product's transport over
 `streams.py`. Beside them stands a person's console (`commands.py`), which meets no faults.
 
 What a node logs with a traceback ends the run, as does an exception in a callback: the product
@@ -25,17 +25,17 @@ from stator_core.partitions.descriptor import HashRange, PartitionDescriptor, ne
 from stator_core.placement.types import Configuration
 from stator_core.raft.settings import Settings
 from stator_core.tables.table import Table
-from stator_node import node as storage_node
-from stator_node.catalog import Catalog
-from stator_node.cluster_router import ClusterRouter
-from stator_node.cluster_streams import ClusterStreams
-from stator_node.cluster_view import POLL_SECONDS, ClusterView
+from stator_node.cluster.errand import Errands
+from stator_node.cluster.reports import identifiers_of
+from stator_node.cluster.view import POLL_SECONDS, ClusterView
 from stator_node.doors import StorageFailed
-from stator_node.errand import Errands
-from stator_node.hosted_partition import HostedPartition
-from stator_node.reports import identifiers_of
-from stator_node.stream_operations import StreamOperations
-from stator_node.supervisor import Supervisor
+from stator_node.operations.streams import StreamOperations
+from stator_node.partitions.hosted import HostedPartition
+from stator_node.routing.router import ClusterRouter
+from stator_node.routing.streams import ClusterStreams
+from stator_node.storage_node import node as storage_node
+from stator_node.supervisor.supervisor import Supervisor
+from stator_node.tables.catalog import Catalog
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Links
 
@@ -255,7 +255,7 @@ class ClusterWorld:
             asyncio.get_running_loop().call_later(0.5, self._give_up, supervisor, lost)
 
     async def _activate(self, catalog: Catalog, supervisor: Supervisor) -> None:
-        """What `table_life.py` does with a table that is ready."""
+        """What `tables/life.py` does with a table that is ready."""
         for table in self.tables:
             if catalog.tables[table.name].status != "CREATING":
                 continue

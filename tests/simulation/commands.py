@@ -28,10 +28,10 @@ from stator_core.partitions.state import PartitionState
 from stator_core.raft.refusals import Refusal
 from stator_core.tables import table
 from stator_core.tables.table import TimeToLive
-from stator_node.cluster_actions import ClusterActions
-from stator_node.hosted_partition import HostedPartition
-from stator_node.operation_codes import OperationCode
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.partitions.hosted import HostedPartition
 from stator_node.pending import wait
+from stator_node.supervisor.actions import ClusterActions
 from stator_node.transport.frame_format import Status
 
 FIRST_CHILD_ID = 100_000  # beyond what a supervisor gives away

@@ -36,7 +36,7 @@ from stator_core.keys.key_format import hash_of
 from stator_core.partitions.state import EXPIRIES
 from stator_core.tables.table import StreamSpecification, TimeToLive
 from stator_node.doors import StorageFailed
-from stator_node.hosted_partition import HostedPartition
+from stator_node.partitions.hosted import HostedPartition
 
 WITHOUT = make_table(
     "ending",

@@ -17,9 +17,10 @@ import pytest
 from simulation import cluster_run, commands
 from simulation.world import SimulationFailed
 from stator_core.followers import expiry
-from stator_node import cluster_expiries, hosted_partition
-from stator_node.cluster_streams import ClusterStreams
-from stator_node.raft_commit import RaftCommit
+from stator_node.commit.raft_commit import RaftCommit
+from stator_node.followers import cluster_expiries
+from stator_node.partitions import hosted as hosted_partition
+from stator_node.routing.streams import ClusterStreams
 
 FIRST_SEED = 0
 STREAMED_SEEDS = [seed for seed in range(40) if cluster_run.has_stream(seed)]

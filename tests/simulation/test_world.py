@@ -19,7 +19,7 @@ from simulation.network import LinkSettings
 from simulation.no_lost_write_checker import NoLostWriteChecker
 from simulation.world import Node, SimulationFailed, World
 from stator_node.doors import StorageFailed
-from stator_node.sync_loop import SyncLoop
+from stator_node.partitions.sync_loop import SyncLoop
 
 NAMES = ("n1", "n2", "n3")
 HOSTILE = LinkSettings(loss=0.05, duplicate=0.05, reorder=0.1)

@@ -2,8 +2,8 @@
 
 In: what storage pods say of their replicas, and of which other nodes they know. Out: the tables,
 identifiers and partition ids that nothing has or had, and, before that, why to go on listening.
-Called by `node/stator_node/found_cluster.py`. The same input gives the same answer, in whatever
-order pods are listed.
+Called by `node/stator_node/supervisor/found_cluster.py`. The same input gives the same answer, in
+whatever order pods are listed.
 
 Invariants: what cannot be told is not made up: no deletion is inferred from what is missing, and no
 hole is filled; what is left out is left alone, with its numbers never given to anything else.

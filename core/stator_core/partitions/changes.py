@@ -2,7 +2,7 @@
 
 In: an entry that is not of kind WRITES (`entry_format.EntryKind`), or a new Raft configuration.
 Out: the next `PartitionState`, and for a split the child's. Every replica applies the same entries
-to the same state, so all of them hold the same. Called by `hosted_partition.py`; the bodies are
+to the same state, so all of them hold the same. Called by `partitions/hosted.py`; the bodies are
 made by whoever proposes an entry. Invariant: whether an entry fits is decided from state and entry
 alone; one that does not fit changes nothing.
 """

@@ -1,7 +1,7 @@
 """What time brings to the feed of a partition: when its shard is rolled, and what is trimmed.
 
 In: a partition's state and the time. Out: what its leader should propose (`feed_keeper.py`). In one
-process `local_streams.py` asks the same of trimming. Invariants: nothing is trimmed that a stream
+process `single/streams.py` asks the same of trimming. Invariants: nothing is trimmed that a stream
 still shows, or that an index has not stored; of a table with neither, everything is.
 """
 

@@ -1,8 +1,8 @@
 """Request ids: the 52 characters in every answer's `x-amzn-RequestId`.
 
-Called once per answer by `http_answer.py`. An id is a random prefix of the process, a block number
-and a counter, in base32; cheap to make, and no two processes share one. Invariant: never repeats
-within a process.
+Called once per answer by `gateway/http/answer.py`. An id is a random prefix of the process, a block
+number and a counter, in base32; cheap to make, and no two processes share one. Invariant: never
+repeats within a process.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Signature Version 4: did the holder of a known key sign this request?
 
-Called by `http_request.py` for every request. In: the request as received. Out: a `Caller`, or one
-of DynamoDB's authentication errors. Two lanes: `Prepared.accepts` takes a request whose
+Called by `gateway/http/request.py` for every request. In: the request as received. Out: a `Caller`,
+or one of DynamoDB's authentication errors. Two lanes: `Prepared.accepts` takes a request whose
 Authorization prefix was seen before, with one hash of the body, one of the canonical request and
 one prepared HMAC; everything else goes through `_verify_in_order`, which raises the right error.
 Invariants: the quick lane accepts only what the key's secret signed within 15 minutes; signatures

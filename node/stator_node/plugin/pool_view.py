@@ -11,7 +11,7 @@ import ipaddress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from stator_node.cluster_command import aligned, partition_tables, status_tables
+from stator_node.commands.cluster import aligned, partition_tables, status_tables
 
 Object = dict[str, Any]
 

@@ -1,10 +1,10 @@
 """The durable Raft log of one partition replica, in the family `log` of the pod's database.
 
-The shell's side of `stator_core.raft.log.Storage`. In: what a Ready says, from `partition_host.py`,
-as operations that go into the pod's next synced batch (`sync_loop.py`). Out: entries and positions
-for `Raft`. The newest entries are in Raft's own memory; what is read here is for slow peers and
-after a restart. Invariant: what the reading methods show is durable, since `written` is called only
-then.
+The shell's side of `stator_core.raft.log.Storage`. In: what a Ready says, from
+`partitions/host.py`, as operations that go into the pod's next synced batch (`sync_loop.py`). Out:
+entries and positions for `Raft`. The newest entries are in Raft's own memory; what is read here is
+for slow peers and after a restart. Invariant: what the reading methods show is durable, since
+`written` is called only then.
 """
 
 from __future__ import annotations

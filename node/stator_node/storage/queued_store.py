@@ -21,10 +21,10 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 
+from stator_node.commit.sync_pace import stall_pauses
 from stator_node.doors import FAMILIES, Cursor, Family, Operation, StorageFailed
 from stator_node.memory import MemoryCursor
 from stator_node.storage.rocksdb import RocksItemStore
-from stator_node.sync_pace import stall_pauses
 
 logger = logging.getLogger(__name__)
 

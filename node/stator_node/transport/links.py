@@ -1,7 +1,7 @@
 """Outbound links: one connection to each node, kept up, and the requests under way on it.
 
 A node's links carry its Raft messages and snapshots; a gateway's links carry requests. Used by
-`partition_host.py` and `cluster_view.py`. Nothing here waits: a message that cannot go now is
+`partitions/host.py` and `cluster/view.py`. Nothing here waits: a message that cannot go now is
 refused at once, and the caller knows what to do about it. Invariants: a request is resolved exactly
 once (answer, deadline, or loss of the link, which says whether it was begun); a slow or dead node
 costs the others nothing; `on_up` and `on_down` take turns for a node.

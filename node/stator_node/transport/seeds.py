@@ -1,7 +1,7 @@
 """Finding pods by a name: every address of it is asked who is there, again and again.
 
 In: names with ports, such as that of a headless Service, and a HELLO that names no receiver. Out:
-who answered, with the address, to whoever keeps links (`cluster_view.py`, `remote_tables.py`).
+who answered, with the address, to whoever keeps links (`cluster/view.py`, `remote_tables.py`).
 Used by `gateway_process.py` and `supervisor_process.py`. Invariants: a name that is not answered
 changes nothing, so pods that were found stay known while nobody resolves names; an address whose
 pod is linked is not asked again; one that is taken over by another pod is.

@@ -1,0 +1,99 @@
+"""Answers as bytes: status line, headers, body, in one piece.
+
+Called by `connection.py` once per request; the door's sweep calls `set_date` once a second.
+The usual answer (200, JSON, connection kept) is one formatting of a prepared head. Invariant: the
+CRC-32 and the length are those of the bytes as sent, after compression (SDKs retry on a mismatch).
+"""
+
+from __future__ import annotations
+
+import email.utils
+import zlib
+from collections.abc import Callable
+from dataclasses import dataclass
+from http import HTTPStatus
+
+import orjson
+
+from stator_core.errors import DynamoDBError
+
+JSON_TYPE = b"application/x-amz-json-1.0"
+PLAIN_JSON_TYPE = b"application/json"
+TEXT_TYPE = b"text/plain"
+CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
+# Browsers hide all other headers of an answer from scripts.
+CORS_HEADERS = (
+    b"Access-Control-Allow-Origin: *\r\n"
+    b"Access-Control-Expose-Headers: x-amzn-RequestId,x-amz-crc32,Content-Length,Date\r\n"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """An answer that is not the usual one: `headers` are whole lines, each with its CRLF."""
+
+    status: int
+    body: bytes = b""
+    content_type: bytes = JSON_TYPE  # empty: no such header
+    headers: bytes = b""
+    send_body: bool = True  # False for HEAD: the length is told, the body is not sent
+    close: bool = False
+
+
+class Answers:
+    """Writes answers. `request_id()` gives a new id each time."""
+
+    def __init__(self, request_id: Callable[[], bytes]) -> None:
+        self._request_id = request_id
+        self._date = b""
+        self._usual: dict[bytes | None, bytes] = {}  # by content type
+
+    def set_date(self, now: float) -> None:
+        """Date every following answer `now`, in seconds since the epoch."""
+        self._date = email.utils.formatdate(now, usegmt=True).encode()
+        for content_type in (JSON_TYPE, PLAIN_JSON_TYPE):
+            self._usual[content_type] = (
+                b"HTTP/1.1 200 OK\r\nServer: Server\r\nDate: %b\r\nContent-Type: %b\r\n"
+                b"Content-Length: %%d\r\nConnection: keep-alive\r\nx-amzn-RequestId: %%b\r\n"
+                b"x-amz-crc32: %%d\r\n\r\n%%b" % (self._date, content_type)
+            )
+
+    def usual(self, body: bytes, asked_in: bytes | None = JSON_TYPE) -> bytes:
+        """A result on a connection that stays open, for a request of this content type."""
+        form = self._usual.get(asked_in) or self._usual[json_type(asked_in)]
+        return form % (len(body), self._request_id(), zlib.crc32(body), body)
+
+    def write(self, answer: Answer, request_id: bytes | None = None) -> bytes:
+        """Any other answer."""
+        body = answer.body
+        head = (
+            b"HTTP/1.1 %d %b\r\nServer: Server\r\nDate: %b\r\n%b"
+            b"Content-Length: %d\r\nConnection: %b\r\nx-amzn-RequestId: %b\r\nx-amz-crc32: %d\r\n"
+            b"%b\r\n"
+        ) % (
+            answer.status,
+            HTTPStatus(answer.status).phrase.encode(),
+            self._date,
+            b"Content-Type: %b\r\n" % answer.content_type if answer.content_type else b"",
+            len(body),
+            b"close" if answer.close else b"keep-alive",
+            request_id or self._request_id(),
+            zlib.crc32(body),
+            answer.headers,
+        )
+        return head + body if answer.send_body else head
+
+    def new_request_id(self) -> bytes:
+        """An id for an answer that is also logged."""
+        return self._request_id()
+
+
+def error_body(error: DynamoDBError) -> bytes:
+    """The JSON of an error."""
+    return orjson.dumps(error.body())
+
+
+def json_type(asked_in: bytes | None) -> bytes:
+    """The content type of a JSON answer: that of its request."""
+    is_plain = asked_in is not None and asked_in.lower().startswith(PLAIN_JSON_TYPE)
+    return PLAIN_JSON_TYPE if is_plain else JSON_TYPE
