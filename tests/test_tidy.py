@@ -45,10 +45,10 @@ ENTRANCES: dict[str, str] = {
     "stator_node.client": "imported by users: the asynchronous Python client",
     "stator_core.raft.memory_storage": "the log's in-memory twin, likewise",
     "stator_node.memory": "the doors' twins in memory: tests, and whoever needs no disk",
-    "stator_operator.write_crds": "`make crds`",
+    "stator_operator.install.write_crds": "`make crds`",
     "stator_operator.apply_crds": "the chart's Job, before an install or an upgrade",
     "stator_operator.__main__": "the `stator-operator` command",
-    "stator_operator.access_rules": "the chart's roles are held against it",
+    "stator_operator.install.access_rules": "the chart's roles are held against it",
 }
 
 # Modules that need no test file of their own name, and why; a folder stands for all in it.

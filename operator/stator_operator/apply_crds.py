@@ -14,11 +14,11 @@ import asyncio
 import logging
 import sys
 
-from stator_operator.custom_resources import RESOURCES
-from stator_operator.kubernetes_api import KubernetesApi
-from stator_operator.kubernetes_connection import Connection, NoCluster
-from stator_operator.kubernetes_errors import ApiError
-from stator_operator.kubernetes_kinds import Object
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.connection import Connection, NoCluster
+from stator_operator.kubernetes.errors import ApiError
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.resources.custom_resources import RESOURCES
 
 logger = logging.getLogger(__name__)
 

@@ -1,7 +1,7 @@
 """Does what is to be done for every pool that there is, each thing in a task of its own.
 
 In: the pools of the API server, looked at every few seconds. Out: calls of what is to be done,
-again and again: `ask_listening.py`, `table_adoption.py`, `partition_publishing.py`,
+again and again: `ask_listening.py`, `tables/adoption.py`, `partitions/publishing.py`,
 `access_key_spreading.py`. Run by `operator_process.py`.
 Invariants: a pool that cannot be asked holds up no other; what fails for one is done again.
 """
@@ -13,9 +13,9 @@ import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 
-from stator_operator.kubernetes_api import KubernetesApi
-from stator_operator.kubernetes_errors import ApiError
-from stator_operator.supervisor_client import SupervisorAway, SupervisorRefused
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.errors import ApiError
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 
 logger = logging.getLogger(__name__)
 

@@ -13,8 +13,8 @@ import socket
 
 from aiohttp import web
 
+from stator_operator.kubernetes.watch_freshness import WatchFreshness
 from stator_operator.metrics import CONTENT_TYPE, Metrics
-from stator_operator.watch_freshness import WatchFreshness
 
 
 class HealthDoor:

@@ -18,33 +18,33 @@ import time
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from stator_operator.access_key_spreading import AccessKeySpreader
-from stator_operator.applied import Applied
-from stator_operator.apply import Writer
-from stator_operator.ask_listening import AskListener
-from stator_operator.ask_taking import AskTaker
+from stator_operator.certificates.access_key_spreading import AccessKeySpreader
 from stator_operator.each_pool import EachPool
-from stator_operator.events import EventPoster
 from stator_operator.health_door import HealthDoor
-from stator_operator.kubernetes_api import KubernetesApi
-from stator_operator.kubernetes_connection import Connection, NoCluster
-from stator_operator.kubernetes_errors import ApiError, NotFound
-from stator_operator.lease import LeaseHolder, LeaseLost
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.applied import Applied
+from stator_operator.kubernetes.connection import Connection, NoCluster
+from stator_operator.kubernetes.errors import ApiError, NotFound
+from stator_operator.kubernetes.events import EventPoster
+from stator_operator.kubernetes.lease import LeaseHolder, LeaseLost
+from stator_operator.kubernetes.status_writing import StatusWriter
+from stator_operator.kubernetes.watch_freshness import WatchFreshness
+from stator_operator.kubernetes.watches import OWN_OBJECTS, Watch, its_pool, itself, watch
+from stator_operator.kubernetes.work_queue import Reconcile, WorkQueue
 from stator_operator.metrics import Metrics
-from stator_operator.observe import CHILD_KINDS, Observer
 from stator_operator.operator_settings import OperatorSettings
-from stator_operator.partition_publishing import PartitionPublisher
-from stator_operator.pool_reconcile import PoolReconcile
+from stator_operator.partitions.publishing import PartitionPublisher
+from stator_operator.pools.apply import Writer
+from stator_operator.pools.observe import CHILD_KINDS, Observer
+from stator_operator.pools.reconcile import PoolReconcile
+from stator_operator.pools.supervisor_client import SupervisorClient
 from stator_operator.resync import Resync
-from stator_operator.status_writing import StatusWriter
-from stator_operator.supervisor_client import SupervisorClient
-from stator_operator.table_adoption import TableAdoption
-from stator_operator.table_observing import TableObserver
-from stator_operator.table_reconcile import TableReconcile
-from stator_operator.table_writing import TableWriter
-from stator_operator.watch_freshness import WatchFreshness
-from stator_operator.watches import OWN_OBJECTS, Watch, its_pool, itself, watch
-from stator_operator.work_queue import Reconcile, WorkQueue
+from stator_operator.tables.adoption import TableAdoption
+from stator_operator.tables.ask_listening import AskListener
+from stator_operator.tables.ask_taking import AskTaker
+from stator_operator.tables.observing import TableObserver
+from stator_operator.tables.reconcile import TableReconcile
+from stator_operator.tables.writing import TableWriter
 
 logger = logging.getLogger(__name__)
 

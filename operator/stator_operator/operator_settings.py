@@ -11,7 +11,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from stator_operator.storage_pool import SECRET_SPREAD_SECONDS, VOLUME_GROUP, PodSettings
+from stator_operator.resources.storage_pool import SECRET_SPREAD_SECONDS, VOLUME_GROUP, PodSettings
 
 PORT = 8_080
 LEASE_NAME = "stator-operator"

@@ -11,11 +11,11 @@ import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from stator_operator.kubernetes_api import KubernetesApi
-from stator_operator.kubernetes_errors import ApiError
-from stator_operator.kubernetes_kinds import Object
-from stator_operator.watch_freshness import WatchFreshness
-from stator_operator.work_queue import Key
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.errors import ApiError
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.watch_freshness import WatchFreshness
+from stator_operator.kubernetes.work_queue import Key
 
 logger = logging.getLogger(__name__)
 

@@ -1,7 +1,7 @@
 """The operator as a process of its own beside a cluster, as a ServiceAccount with just its rules.
 
 Used by the tests in this folder. The process is this tree's; what it may do is what
-`stator_operator.access_rules` says, bound to an account that is made for it.
+`stator_operator.install.access_rules` says, bound to an account that is made for it.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from stator_operator.access_rules import own_rules, served_rules
-from stator_operator.custom_resources import RESOURCES
+from stator_operator.install.access_rules import own_rules, served_rules
 from stator_operator.operator_settings import LEASE_NAME
+from stator_operator.resources.custom_resources import RESOURCES
 from testbed.kubectl import Kubectl
 
 Object = dict[str, Any]

@@ -21,7 +21,7 @@ from pools import ZONES, Pool
 from stator_node.transport.tls_files import TlsFiles
 from stator_operator import naming
 from stator_operator.objects.stateful_set import FRAMES_PORT
-from stator_operator.pool_actions import Reason
+from stator_operator.pools.actions import Reason
 from testbed.cert_manager import cert_manager, certificate, is_present, issuers
 
 SPREAD_SECONDS = 150.0  # a kubelet brings a Secret to its pods within two minutes

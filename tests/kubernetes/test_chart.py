@@ -19,7 +19,7 @@ from stator_node.clock import SystemClock
 from stator_node.doors import Caller
 from stator_node.operations.request_figures import CountedExecutor
 from stator_node.storage_node.figures import storage_families
-from stator_operator.access_rules import own_rules, served_rules
+from stator_operator.install.access_rules import own_rules, served_rules
 from stator_operator.metrics import Metrics
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.pod import HEALTH_PORT

@@ -14,7 +14,7 @@ import yaml
 from blackbox import wait_for
 from released.releases import source
 from resource_changes import table
-from stator_operator.kubernetes_api import FIELD_MANAGER
+from stator_operator.kubernetes.api import FIELD_MANAGER
 from testbed.chart import CHART, RELEASE, ZONES, Helm, HelmFailed, the_one
 from testbed.control_plane import ControlPlane
 from testbed.kubectl import NUMBERS, KubectlFailed

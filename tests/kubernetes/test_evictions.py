@@ -14,12 +14,12 @@ from blackbox import wait_for
 from operators import define_resources
 from resource_changes import pool
 from sample_pool import SETTINGS
-from stator_operator.kubernetes_api import FIELD_MANAGER, KubernetesApi
-from stator_operator.kubernetes_connection import Connection
-from stator_operator.kubernetes_errors import BudgetsOverlap, TooManyRequests
+from stator_operator.kubernetes.api import FIELD_MANAGER, KubernetesApi
+from stator_operator.kubernetes.connection import Connection
+from stator_operator.kubernetes.errors import BudgetsOverlap, TooManyRequests
 from stator_operator.objects.pod_disruption_budgets import storage_budget
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.storage_pool import pool_of
+from stator_operator.resources.storage_pool import pool_of
 
 SERVING = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
 

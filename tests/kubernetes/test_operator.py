@@ -16,7 +16,7 @@ import pytest
 
 from operators import ACCOUNT, WAIT_SECONDS, OperatorProcess, account_objects, define_resources
 from resource_changes import pool
-from stator_operator.access_rules import served_rules
+from stator_operator.install.access_rules import served_rules
 from stator_operator.naming import ACCESS_KEYS_VERSION_ANNOTATION, COMPONENT_LABEL
 from stator_operator.operator_settings import LEASE_NAME
 from testbed.control_plane import ControlPlane

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from random import Random
 
-from stator_operator.pool_observation import ObservedNode
+from stator_operator.pools.observation import ObservedNode
 
 COPIES = 3
 MAJORITY = 2

@@ -3,7 +3,7 @@
 Pods, claims and StatefulSets are as Kubernetes' controllers keep them; volumes have identities and
 replicas, and a pretended supervisor moves those. The planner's actions are carried out here, in
 part where the operator is killed, and every one of them is held against what a planner promises.
-`test_pool_plan.py` drives it. The world itself loses a volume only while all others are whole, so
+`pools/test_plan.py` drives it. The world itself loses a volume only while all others are whole, so
 that what else is lost is the planner's doing.
 """
 
@@ -15,7 +15,8 @@ from random import Random
 
 from pool_data import COPIES, MAJORITY, Data, Volume
 from stator_operator import naming
-from stator_operator.pool_actions import (
+from stator_operator.kubernetes.quantity import amount
+from stator_operator.pools.actions import (
     Action,
     Apply,
     DeleteClaim,
@@ -27,15 +28,14 @@ from stator_operator.pool_actions import (
     OrphanSet,
     RestartPod,
 )
-from stator_operator.pool_disruption import SETTLED_SECONDS
-from stator_operator.pool_observation import (
+from stator_operator.pools.disruption import SETTLED_SECONDS
+from stator_operator.pools.observation import (
     ObservedClaim,
     ObservedPod,
     ObservedPool,
     ObservedSet,
 )
-from stator_operator.quantity import amount
-from stator_operator.storage_pool import Pool
+from stator_operator.resources.storage_pool import Pool
 
 STEP_SECONDS = 5.0
 

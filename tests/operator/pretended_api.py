@@ -24,9 +24,9 @@ import kopf
 import orjson
 from aiohttp import web
 
-from stator_operator.kubernetes_api import MERGE_PATCH, METADATA, KubernetesApi
-from stator_operator.kubernetes_connection import Connection
-from stator_operator.kubernetes_kinds import KINDS, Kind
+from stator_operator.kubernetes.api import MERGE_PATCH, METADATA, KubernetesApi
+from stator_operator.kubernetes.connection import Connection
+from stator_operator.kubernetes.kinds import KINDS, Kind
 
 Object = dict[str, Any]
 Name = tuple[str, str, str]  # plural, namespace, name

@@ -19,17 +19,17 @@ from aiohttp import web
 
 from pretended_api import Asked, Object, PretendedApi, refusal
 from sample_pool import BODY, SETTINGS
-from stator_operator.applied import Applied
-from stator_operator.apply import Writer
-from stator_operator.custom_resource import API_VERSION
-from stator_operator.events import EventPoster
-from stator_operator.kubernetes_errors import ApiError
+from stator_operator.kubernetes.applied import Applied
+from stator_operator.kubernetes.errors import ApiError
+from stator_operator.kubernetes.events import EventPoster
+from stator_operator.kubernetes.status_writing import StatusWriter
+from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
-from stator_operator.observe import Observer
-from stator_operator.pool_reconcile import PoolReconcile
-from stator_operator.status_writing import StatusWriter
-from stator_operator.supervisor_client import Members, SupervisorAddress, SupervisorAway
-from stator_operator.work_queue import Key
+from stator_operator.pools.apply import Writer
+from stator_operator.pools.observe import Observer
+from stator_operator.pools.reconcile import PoolReconcile
+from stator_operator.pools.supervisor_client import Members, SupervisorAddress, SupervisorAway
+from stator_operator.resources.custom_resource import API_VERSION
 
 KEY = Key("StoragePool", "music", "default")
 ROUNDS_MAX = 60  # a pool that has not come to rest by then never will

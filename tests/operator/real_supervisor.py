@@ -27,24 +27,24 @@ from stator_node.supervisor.table_asks import TableAsks
 from stator_node.supervisor.table_work import ClusterTableWork
 from stator_node.supervisor.wanted_tables import WantedTables
 from stator_operator import naming
-from stator_operator.applied import Applied
-from stator_operator.apply import Writer
-from stator_operator.ask_listening import AskListener
-from stator_operator.ask_taking import AskTaker
-from stator_operator.events import EventPoster
+from stator_operator.kubernetes.applied import Applied
+from stator_operator.kubernetes.events import EventPoster
+from stator_operator.kubernetes.status_writing import StatusWriter
+from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
-from stator_operator.observe import Observer
-from stator_operator.status_writing import StatusWriter
-from stator_operator.supervisor_client import (
+from stator_operator.pools.apply import Writer
+from stator_operator.pools.observe import Observer
+from stator_operator.pools.supervisor_client import (
     Members,
     SupervisorAddress,
     SupervisorAway,
     SupervisorRefused,
 )
-from stator_operator.table_observing import TableObserver
-from stator_operator.table_reconcile import TableReconcile
-from stator_operator.table_writing import TableWriter
-from stator_operator.work_queue import Key
+from stator_operator.tables.ask_listening import AskListener
+from stator_operator.tables.ask_taking import AskTaker
+from stator_operator.tables.observing import TableObserver
+from stator_operator.tables.reconcile import TableReconcile
+from stator_operator.tables.writing import TableWriter
 
 NAMESPACE, POOL = "shop", "default"
 NOON = datetime(2026, 11, 20, 12, tzinfo=UTC)

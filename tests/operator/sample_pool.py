@@ -7,16 +7,16 @@ from dataclasses import replace
 from typing import Any
 
 from stator_operator import naming
-from stator_operator.pool_actions import Apply
-from stator_operator.pool_observation import (
+from stator_operator.pools.actions import Apply
+from stator_operator.pools.observation import (
     ObservedClaim,
     ObservedNode,
     ObservedPod,
     ObservedPool,
     ObservedSet,
 )
-from stator_operator.pool_plan import plan
-from stator_operator.storage_pool import PodSettings, Pool, pool_of
+from stator_operator.pools.plan import plan
+from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 
 BODY: dict[str, Any] = {
     "metadata": {"name": "default", "namespace": "music", "uid": "u-1", "generation": 3},

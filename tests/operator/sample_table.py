@@ -5,15 +5,15 @@ from __future__ import annotations
 import copy
 from typing import Any
 
-from stator_operator.custom_resource import API_VERSION
-from stator_operator.table_object import (
+from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.tables.object import (
     FINALIZER,
     SupervisorEntry,
     TableObject,
     supervisor_entry,
     table_object,
 )
-from stator_operator.table_plan import ObservedTable
+from stator_operator.tables.plan import ObservedTable
 from table_specs import plain
 
 Object = dict[str, Any]

@@ -9,8 +9,8 @@ import virtual_hosts
 from pretended_api import PretendedApi
 from pretended_cluster import pool_body
 from stator_operator.each_pool import FAILED_SECONDS, POOLS_SECONDS, EachPool
-from stator_operator.kubernetes_api import KubernetesApi
-from stator_operator.supervisor_client import SupervisorAway
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.pools.supervisor_client import SupervisorAway
 
 
 class Counted:

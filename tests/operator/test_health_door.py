@@ -7,8 +7,8 @@ import asyncio
 import aiohttp
 
 from stator_operator.health_door import HealthDoor
+from stator_operator.kubernetes.watch_freshness import BEHIND_SECONDS_MAX, WatchFreshness
 from stator_operator.metrics import Metrics
-from stator_operator.watch_freshness import BEHIND_SECONDS_MAX, WatchFreshness
 
 
 def test_it_is_alive_while_its_watches_are_and_ready_when_it_is_told_so() -> None:

@@ -14,7 +14,7 @@ from typing import Any
 from stator_operator import naming
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.secrets import SECURITY
-from stator_operator.storage_pool import Pool
+from stator_operator.resources.storage_pool import Pool
 
 Object = dict[str, Any]
 

@@ -20,7 +20,7 @@ from stator_operator.objects.pod import (
 )
 from stator_operator.objects.secrets import ACCESS_KEYS_KEY
 from stator_operator.objects.stateful_set import FRAMES_PORT, seeds
-from stator_operator.storage_pool import Pool
+from stator_operator.resources.storage_pool import Pool
 
 Object = dict[str, Any]
 

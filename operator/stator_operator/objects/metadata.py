@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from stator_operator import naming
-from stator_operator.storage_pool import Pool
+from stator_operator.resources.storage_pool import Pool
 
 Object = dict[str, Any]
 

@@ -1,4 +1,4 @@
-"""The Secrets of a pool as objects. What is in them comes from `pool_secrets.py`.
+"""The Secrets of a pool as objects. What is in them comes from `pools/secrets.py`.
 
 Invariant: the pool's certificates are its children and go with it; access keys are people's, and
 stay as volumes do.
@@ -11,7 +11,7 @@ from typing import Any
 
 from stator_operator import naming
 from stator_operator.objects.metadata import metadata
-from stator_operator.storage_pool import Pool
+from stator_operator.resources.storage_pool import Pool
 
 Object = dict[str, Any]
 

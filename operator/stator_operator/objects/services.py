@@ -8,7 +8,7 @@ from stator_operator import naming
 from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.stateful_set import FRAMES_PORT
-from stator_operator.storage_pool import Pool
+from stator_operator.resources.storage_pool import Pool
 
 Object = dict[str, Any]
 

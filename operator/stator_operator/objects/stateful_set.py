@@ -1,7 +1,7 @@
 """The StatefulSet of a pool's storage pods in one zone.
 
 In: a `Pool`, a zone and how many pods. Out: the object. Invariants: its pods stand in that zone and
-nowhere else, as their volumes do; a new template restarts nothing by itself: `pool_plan.py` says
+nowhere else, as their volumes do; a new template restarts nothing by itself: `pools/plan.py` says
 which pod goes next, when the data allows it.
 """
 
@@ -12,7 +12,7 @@ from typing import Any
 from stator_operator import naming
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.pod import HEALTH_PORT, HOSTNAME, container, pod_spec, spread_over
-from stator_operator.storage_pool import Pool
+from stator_operator.resources.storage_pool import Pool
 
 Object = dict[str, Any]
 

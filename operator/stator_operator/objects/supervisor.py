@@ -22,7 +22,7 @@ from stator_operator.objects.stateful_set import (
     seeds,
     volume_claim,
 )
-from stator_operator.storage_pool import Pool
+from stator_operator.resources.storage_pool import Pool
 
 Object = dict[str, Any]
 
