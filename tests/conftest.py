@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, settings
 
-import blackbox
+from support import blackbox
 
 # Examples are the same on every run, so that a failure is the change's own. To look for new ones:
 # HYPOTHESIS_PROFILE=search EXAMPLES=1000 make test

@@ -55,6 +55,8 @@ ENTRANCES: dict[str, str] = {
 TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
     "node/stator_node/commands/local.py": "wiring; every black-box test starts it",
+    "node/stator_node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
+    "node/stator_node/commands/cluster.py": "tests/cluster/test_cluster_command.py",
     "node/stator_node/doors.py": "Protocols alone; each implementation has its tests",
     "node/stator_node/partitions/surroundings.py": "a Protocol alone; partition_host has its tests",
     "node/stator_node/commands/local_zones.py": "wiring; every test in tests/cluster starts it",
@@ -307,13 +309,12 @@ def test_the_core_reads_no_clock_and_has_no_coroutine() -> None:
 
 def test_every_core_and_node_module_has_a_test_file_of_its_name() -> None:
     """Tests lie in the same rooms as what they test, so both are easy to find."""
-    tests = {Path(path).stem for path in python_files("tests")}
     untested = [
         path
         for path in python_files("core", "node")
         if not path.endswith(("__init__.py", "__main__.py"))
         and not path.startswith(tuple(TESTED_ELSEWHERE))
-        and f"test_{Path(path).stem}" not in tests
+        and re.sub(r"(\w+)/\w+/(.*/)?(.+)", r"tests/\1/\2test_\3", path) not in tracked()
     ]
 
     assert untested == []

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from blackbox import wait_for
 from cluster.frames import FramePeer
 from cluster.zones import TABLE, ZONES, Zones
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commands import cluster_file
 from stator_node.operations.items import END_PLACE, START_PLACE
 from stator_node.transport.frame_format import EVENTUAL, Status
+from support.blackbox import wait_for
 
 
 def assert_copies_agree(zones: Zones, table: str = TABLE) -> int:

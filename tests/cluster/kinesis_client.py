@@ -16,7 +16,7 @@ import threading
 from dataclasses import dataclass
 from pathlib import Path
 
-from blackbox import CACHE
+from support.blackbox import CACHE
 
 SOURCES = Path(__file__).resolve().parent / "kinesis_client"
 VERSIONS = ("version1", "version3")  # of the library

@@ -8,11 +8,11 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from blackbox import Connection
 from cluster.copies import assert_copies_agree
 from cluster.zones import TABLE, Zones
-from history_doors import GrpcDoor, HttpDoor
-from history_load import Load, judged_load
+from support.blackbox import Connection
+from support.history_doors import GrpcDoor, HttpDoor
+from support.history_load import Load, judged_load
 
 HTTP_CLIENTS = 4
 GRPC_CLIENTS = 2

@@ -13,8 +13,8 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-import blackbox
-from blackbox import STATOR, Server, boto3_client, free_port
+from support import blackbox
+from support.blackbox import STATOR, Server, boto3_client, free_port
 
 ZONES = ("zone-1", "zone-2", "zone-3")
 CLUSTER_ID = "cluster-of-the-test"

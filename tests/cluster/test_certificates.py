@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import boto3_client, wait_for
-from certificates import Authority, laid, refusal_of
 from cluster.zones import TABLE, ZONES, Zones
 from stator_node.commands import cluster_file
 from stator_node.transport.tls_files import TlsFiles
+from support.blackbox import boto3_client, wait_for
+from support.certificates import Authority, laid, refusal_of
 
 ANSWER_SECONDS = 5.0
 PEER_NAME = "db.ours.svc"

@@ -5,10 +5,10 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
-from blackbox import boto3_client, wait_for
 from cluster.load import under_load, write_much
 from cluster.zones import TABLE, ZONES, Zones
 from stator_node.commands.cluster import NotDone
+from support.blackbox import boto3_client, wait_for
 
 ERRORS_MAX = 6  # of thousands: requests that were under way when leaders changed
 

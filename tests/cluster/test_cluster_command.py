@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import STATOR, boto3_client, wait_for
 from cluster.zones import TABLE, ZONES, Zones
+from support.blackbox import STATOR, boto3_client, wait_for
 
 MUSIC = "Music"
 

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from blackbox import boto3_client, wait_for
 from cluster.copies import assert_copies_agree
 from cluster.zones import Zones
+from support.blackbox import boto3_client, wait_for
 
 EXPIRED, LIVING = 5_000, 200
 PATIENCE_SECONDS = 60.0

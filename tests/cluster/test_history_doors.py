@@ -10,12 +10,12 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from blackbox import free_port
-from history_doors import Boto3Door, Door, GrpcDoor, Heard, HttpDoor
-from history_load import request_of
-from small_table import TABLE, SmallTable, running_door
 from stator_core import errors
 from stator_node.pending import Pending
+from support.blackbox import free_port
+from support.history_doors import Boto3Door, Door, GrpcDoor, Heard, HttpDoor
+from support.history_load import request_of
+from support.small_table import TABLE, SmallTable, running_door
 
 KEY = ("AKIASTATORTESTS00001", "not-a-secret")
 PUT = request_of(TABLE, "put_if_absent", "a", "value")

@@ -10,8 +10,8 @@ from typing import Any
 
 from botocore.exceptions import ClientError
 
-from blackbox import boto3_client, wait_for
 from cluster.zones import Zones
+from support.blackbox import boto3_client, wait_for
 
 GENRES = 7
 INDEX = {

@@ -6,10 +6,10 @@ import signal
 import time
 from pathlib import Path
 
-from blackbox import Connection
 from cluster.load import under_load
 from cluster.zones import TABLE, ZONES, Zones
-from history_load import Load
+from support.blackbox import Connection
+from support.history_load import Load
 
 KILLS = 3
 

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import boto3_client, wait_for, wait_until_active
 from cluster import kinesis_client
 from cluster.kinesis_client import Follower, Record
 from cluster.zones import Zones
-from stream_load import CREATE_TABLE, TABLE, CountingLoad
+from support.blackbox import boto3_client, wait_for, wait_until_active
+from support.stream_load import CREATE_TABLE, TABLE, CountingLoad
 
 WRITERS = 4
 SECONDS_MAX = 400.0  # a virtual machine starts, leases are taken, shards are looked for

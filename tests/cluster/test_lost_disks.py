@@ -12,11 +12,11 @@ from typing import Any
 
 import pytest
 
-from blackbox import boto3_client, wait_for
 from cluster.load import under_load, write_much
 from cluster.zones import TABLE, Zones
-from damaged_files import flip
 from stator_node.storage.rocksdb import RocksItemStore
+from support.blackbox import boto3_client, wait_for
+from support.damaged_files import flip
 
 DISK_BYTES = 96 * 1024 * 1024
 BALLAST = "ballast"

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from blackbox import boto3_client, boto3_streams, wait_for, wait_until_active
 from cluster.load import under_load
 from cluster.separate import ZONES as PLACES
 from cluster.separate import Pods, client_of, create_music, has, put
 from cluster.zones import TABLE, Zones
 from stator_core.partitions.catalog_rebuilding import NUMBERS_MARGIN
-from stream_reader import StreamReader
+from support.blackbox import boto3_client, boto3_streams, wait_for, wait_until_active
+from support.stream_reader import StreamReader
 
 INDEX = {
     "IndexName": "by-kind",

@@ -15,13 +15,13 @@ from typing import Any
 
 import pytest
 
-from blackbox import Stator, boto3_client, boto3_streams
 from cluster.load import under_load
 from cluster.machine_faults import MachineFaults, NoCompiler
 from cluster.zones import TABLE, ZONES, Zones
-from plain_table import create_table
 from stator_node.clock import SystemClock
-from stream_reader import StreamReader
+from support.blackbox import Stator, boto3_client, boto3_streams
+from support.plain_table import create_table
+from support.stream_reader import StreamReader
 
 SLOW_SECONDS = 1.0  # for each sync, so a handful of writes in a second go through such a disk
 MORE = 300  # successes: more than a slow disk lets through in the time that they may take

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import boto3_client, wait_for
 from cluster.zones import TABLE, Zones
 from stator_node.commands.cluster_file import FILE_NAME
+from support.blackbox import boto3_client, wait_for
 
 
 @pytest.fixture

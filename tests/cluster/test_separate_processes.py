@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from blackbox import wait_for
 from cluster.separate import ZONES, Pods, Process, client_of, create_music, has, put
+from support.blackbox import wait_for
 
 
 @pytest.fixture

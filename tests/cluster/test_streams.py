@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
-from blackbox import boto3_client, boto3_streams, wait_for, wait_until_active
 from cluster.copies import assert_copies_agree
 from cluster.zones import Zones
 from stator_node.commands.cluster import NotDone, status_tables
-from stream_load import CREATE_TABLE, TABLE, CountingLoad
-from stream_reader import StreamReader
+from support.blackbox import boto3_client, boto3_streams, wait_for, wait_until_active
+from support.stream_load import CREATE_TABLE, TABLE, CountingLoad
+from support.stream_reader import StreamReader
 
 WRITERS = 6
 SLOW = "slow"

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from blackbox import wait_for
 from cluster.keeper import Keeper
 from cluster.separate import ZONES, Pods, client_of, create_music, has, put
+from support.blackbox import wait_for
 
 
 @pytest.fixture

@@ -18,9 +18,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from blackbox import Stator, boto3_client, wait_for, wait_until_active
 from stator_node.commands import cli, cluster_file
 from stator_node.commands import cluster as cluster_command
+from support.blackbox import Stator, boto3_client, wait_for, wait_until_active
 
 TABLE = "History"
 ZONES = ("zone-1", "zone-2", "zone-3")

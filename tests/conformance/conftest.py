@@ -14,9 +14,9 @@ from typing import Any
 
 import pytest
 
-import blackbox
-from control_plane import ControlPlane
-from item_table import ItemTable
+from support import blackbox
+from support.control_plane import ControlPlane
+from support.item_table import ItemTable
 
 MakeTable = Callable[..., ItemTable]
 Clock = Callable[[float], float]

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-import blackbox
-from control_plane import table_body
+from support import blackbox
+from support.control_plane import table_body
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
 KEY = {"pk": {"S": "a"}}

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from item_table import (
+from support.item_table import (
     NOT_FOUND,
     PARAMETER,
     WRONG_KEY,

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from item_table import FAILED_CONDITION, ItemTable, enveloped, invalid
+from support.item_table import FAILED_CONDITION, ItemTable, enveloped, invalid
 
 ITEM: dict[str, Any] = {
     "s": {"S": "hello"},

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from item_table import FAILED_CONDITION, ItemTable, unconvertible
+from support.item_table import FAILED_CONDITION, ItemTable, unconvertible
 
 NAMES_BYTES = len("pk") + len("a")
 

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from item_table import ItemTable
+from support.item_table import ItemTable
 
 Members = dict[str, Any]
 LARGE_BYTES = 9 * 1_024

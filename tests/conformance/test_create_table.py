@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
-import blackbox
-from control_plane import UNITS, attributes, index, keys, provisioned, table_body
-from item_table import PARAMETER, constraint, enum, invalid, member_errors
+from support import blackbox
+from support.control_plane import UNITS, attributes, index, keys, provisioned, table_body
+from support.item_table import PARAMETER, constraint, enum, invalid, member_errors
 
 NAME_PATTERN = "satisfy regular expression pattern: [a-zA-Z0-9_.-]+"
 RANGED: dict[str, Any] = {

@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
-from control_plane import ALL, UNITS, attributes, index, keys, provisioned, table_body
-from item_table import PARAMETER, constraint, invalid, member_errors
+from support.control_plane import ALL, UNITS, attributes, index, keys, provisioned, table_body
+from support.item_table import PARAMETER, constraint, invalid, member_errors
 
 RANGED: dict[str, Any] = {
     "AttributeDefinitions": attributes(pk="S", sk="S", a="S"),

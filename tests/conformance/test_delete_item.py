@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from item_table import (
+from support.item_table import (
     FAILED_CONDITION,
     NOT_FOUND,
     PARAMETER,

@@ -5,9 +5,9 @@ It is DELETING for a while, and then as if it had never been. AWS: API reference
 
 from __future__ import annotations
 
-import blackbox
-from control_plane import attributes, index, table_body
-from item_table import invalid
+from support import blackbox
+from support.control_plane import attributes, index, table_body
+from support.item_table import invalid
 
 IN_USE = "ResourceInUseException: Attempt to change a resource which is still in use: "
 PROTECTED = invalid(

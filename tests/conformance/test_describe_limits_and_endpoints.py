@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from urllib.parse import urlsplit
 
-import blackbox
+from support import blackbox
 
 
 def test_the_quotas_are_those_of_a_new_account(client):

@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-import blackbox
-from control_plane import attributes, index, keys, provisioned
-from item_table import constraint, invalid, member_errors
+from support import blackbox
+from support.control_plane import attributes, index, keys, provisioned
+from support.item_table import constraint, invalid, member_errors
 
 
 def test_a_table_on_demand(control):

@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-import blackbox
 from stator_core.errors import DynamoDBError
 from stator_node.client import Client
+from support import blackbox
 
 Members = dict[str, Any]
 NAME = "doors"

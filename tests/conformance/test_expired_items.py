@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-import blackbox
+from support import blackbox
 
 YEAR = 365 * 86_400
 numbers = itertools.count()

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from item_table import FAILED_CONDITION, ItemTable, enveloped, invalid
+from support.item_table import FAILED_CONDITION, ItemTable, enveloped, invalid
 
 EXPRESSION_BYTES_MAX = 4096
 OPERATORS_MAX = 300

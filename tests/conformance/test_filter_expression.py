@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from item_table import NOT_FOUND, ItemTable, invalid
+from support.item_table import NOT_FOUND, ItemTable, invalid
 
 INVALID = "Invalid FilterExpression: "
 KEY_IN_FILTER = (

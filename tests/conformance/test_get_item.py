@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from item_table import (
+from support.item_table import (
     NOT_FOUND,
     PARAMETER,
     WRONG_KEY,

@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
-import blackbox
-from item_table import NOT_FOUND, PARAMETER, ItemTable, invalid, refusal_of
-from raw_connection import at_once
+from support import blackbox
+from support.item_table import NOT_FOUND, PARAMETER, ItemTable, invalid, refusal_of
+from support.raw_connection import at_once
 
 Members = dict[str, Any]
 NOT_CONSISTENT = invalid("Consistent reads are not supported on global secondary indexes")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from item_table import FAILED_CONDITION, NOT_FOUND, PARAMETER, invalid
+from support.item_table import FAILED_CONDITION, NOT_FOUND, PARAMETER, invalid
 
 A, B, ONE, EMPTY = {"S": "a"}, {"S": "b"}, {"N": "1"}, {"S": ""}
 KEY = {"pk": A, "sk": A}

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from item_table import invalid, refusal_of
+from support.item_table import invalid, refusal_of
 
 ITEM_BYTES_MAX = 409_600
 TOO_LARGE = invalid("Item size has exceeded the maximum allowed size")

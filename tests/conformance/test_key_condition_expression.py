@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from item_table import NOT_FOUND, PARAMETER, ItemTable, invalid
+from support.item_table import NOT_FOUND, PARAMETER, ItemTable, invalid
 
 INVALID = "Invalid KeyConditionExpression: "
 OPERATOR = INVALID + "Invalid operator used in KeyConditionExpression"

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import pytest
 
-from control_plane import ControlPlane
-from item_table import constraint, member_errors
+from support.control_plane import ControlPlane
+from support.item_table import constraint, member_errors
 
 NAME_PATTERN = "satisfy regular expression pattern: [a-zA-Z0-9_.-]+"
 

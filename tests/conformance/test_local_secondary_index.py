@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from item_table import PARAMETER, ItemTable, invalid
+from support.item_table import PARAMETER, ItemTable, invalid
 
 PROJECTIONS: dict[str, dict[str, Any]] = {
     "all": {"ProjectionType": "ALL"},

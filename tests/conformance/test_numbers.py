@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from item_table import ItemTable, enveloped, invalid, refusal_of
+from support.item_table import ItemTable, enveloped, invalid, refusal_of
 
 OVERFLOW = (
     "Number overflow. Attempting to store a number with magnitude larger than supported range"

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from item_table import PARAMETER, ItemTable, invalid
+from support.item_table import PARAMETER, ItemTable, invalid
 
 INVALID_START = "The provided starting key is invalid"
 BY_PK: dict[str, Any] = {

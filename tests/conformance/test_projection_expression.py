@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from item_table import NOT_FOUND, PARAMETER, ItemTable, constraint, invalid, member_errors
+from support.item_table import NOT_FOUND, PARAMETER, ItemTable, constraint, invalid, member_errors
 
 ITEM: dict[str, Any] = {
     "a": {"N": "1"},

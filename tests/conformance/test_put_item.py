@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from item_table import (
+from support.item_table import (
     ENVELOPE,
     FAILED_CONDITION,
     NOT_FOUND,

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from item_table import ItemTable
+from support.item_table import ItemTable
 
 BEFORE: dict[str, Any] = {
     "a": {"N": "1"},

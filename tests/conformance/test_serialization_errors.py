@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from item_table import ItemTable, refusal_of, unconvertible
+from support.item_table import ItemTable, refusal_of, unconvertible
 
 STRUCTURE = "Start of structure or map found where not expected"
 FIELD = "Unexpected field type"

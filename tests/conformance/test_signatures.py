@@ -22,8 +22,8 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
-import blackbox
-from item_table import refusal_of
+from support import blackbox
+from support.item_table import refusal_of
 
 KEY = "AKIACONFORMANCE00001"
 SECRET = "a secret/with+signs=".replace(" ", "-")

@@ -9,8 +9,15 @@ from typing import Any
 
 import pytest
 
-import blackbox
-from item_table import PARAMETER, constraint, constraint_without_value, enum, invalid, member_errors
+from support import blackbox
+from support.item_table import (
+    PARAMETER,
+    constraint,
+    constraint_without_value,
+    enum,
+    invalid,
+    member_errors,
+)
 
 ARN = "arn:aws:dynamodb:us-east-1:111122223333:table/nothing/stream/2026-01-31T12:00:00.000"
 SHARD = "shardId-00000000000000000001-0123456789abcdef"

@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-import blackbox
-from stream_reader import StreamReader, shards_of
+from support import blackbox
+from support.stream_reader import StreamReader, shards_of
 
 HOUR = 3600.0
 numbers = itertools.count()

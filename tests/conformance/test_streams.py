@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
-import blackbox
-from stream_reader import StreamReader, shards_of
+from support import blackbox
+from support.stream_reader import StreamReader, shards_of
 
 BOTH = "NEW_AND_OLD_IMAGES"
 SECONDS = dt.timedelta(seconds=1)

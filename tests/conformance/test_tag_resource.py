@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from control_plane import ControlPlane, table_body
-from item_table import PARAMETER, invalid
+from support.control_plane import ControlPlane, table_body
+from support.item_table import PARAMETER, invalid
 
 DENIED = "AccessDeniedException: Access is denied"
 OPERATIONS: dict[str, dict[str, Any]] = {

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from control_plane import ControlPlane
-from item_table import constraint, invalid, member_errors
+from support.control_plane import ControlPlane
+from support.item_table import constraint, invalid, member_errors
 
 
 @pytest.fixture

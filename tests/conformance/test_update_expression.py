@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from item_table import ItemTable, enveloped, invalid
+from support.item_table import ItemTable, enveloped, invalid
 
 BAD_PATH = invalid("The document path provided in the update expression is invalid for update")
 BAD_OPERAND = invalid("An operand in the update expression has an incorrect data type")

@@ -10,8 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import blackbox
-from item_table import (
+from support import blackbox
+from support.item_table import (
     FAILED_CONDITION,
     NOT_FOUND,
     PARAMETER,

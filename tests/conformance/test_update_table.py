@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-import blackbox
-from control_plane import ALL, UNITS, attributes, index, keys
-from item_table import PARAMETER, constraint, enum, invalid, member_errors
+from support import blackbox
+from support.control_plane import ALL, UNITS, attributes, index, keys
+from support.item_table import PARAMETER, constraint, enum, invalid, member_errors
 
 Members = dict[str, Any]
 IN_USE = "ResourceInUseException: Attempt to change a resource which is still in use: "

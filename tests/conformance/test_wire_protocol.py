@@ -19,9 +19,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
-import blackbox
-from item_table import refusal_of
-from raw_connection import RawConnection, opened, wire
+from support import blackbox
+from support.item_table import refusal_of
+from support.raw_connection import RawConnection, opened, wire
 
 JSON_TYPE = "application/x-amz-json-1.0"
 CORAL = "com.amazon.coral.service#"

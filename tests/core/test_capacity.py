@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from sample_values import global_index, local_index, schema
 from stator_core.capacity import (
     consumed,
     index_units,
@@ -14,6 +13,7 @@ from stator_core.capacity import (
 )
 from stator_core.followers.indexes import IndexChange
 from stator_core.tables.table import Index
+from support.sample_values import global_index, local_index, schema
 
 GLOBAL = global_index(schema("S"))
 LOCAL = local_index(schema("S", "S"))

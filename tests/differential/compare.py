@@ -17,11 +17,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
-from blackbox import Answer, Connection
 from differential import accepted
 from differential.requests import Request
 from differential.shapes import Shape
 from differential.values import Json
+from support.blackbox import Answer, Connection
 
 TABLE = "differential"
 # Set to a file's name, every difference is appended there as a line of JSON and no test fails:

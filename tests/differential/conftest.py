@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-import blackbox
 from differential.compare import Pair
+from support import blackbox
 
 
 @pytest.fixture(scope="session")

@@ -11,10 +11,10 @@ from typing import Any
 import hypothesis
 from hypothesis import strategies as st
 
-from blackbox import Connection
 from differential.compare import TABLE, Pair
 from differential.shapes import Shape, items, shapes
 from differential.values import Json
+from support.blackbox import Connection
 
 PAGES_MAX = 60
 

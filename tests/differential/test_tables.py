@@ -7,11 +7,11 @@ import time
 import hypothesis
 from hypothesis import strategies as st
 
-from blackbox import Connection
 from differential.compare import Pair
 from differential.mistakes import spoilt
 from differential.requests import Request
 from differential.tables import NAMES, any_table_request
+from support.blackbox import Connection
 
 SETTLE_SECONDS = 5.0
 

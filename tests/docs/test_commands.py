@@ -18,8 +18,8 @@ from pathlib import Path
 
 import pytest
 
-import blackbox
 from docs.pages import ROOT, Block, blocks, name_of, pages, runnable
+from support import blackbox
 
 PAGE_SECONDS = 100
 # The AWS CLI takes half a second to start, and a page calls it dozens of times.

@@ -17,12 +17,12 @@ from typing import Any
 import botocore.session
 import pytest
 
-import blackbox
-from blackbox import Connection, Start
 from docs.pages import ROOT, table_rows
 from fuzz.world import World, run
 from stator_core import requests
 from stator_core.requests.members.shapes import Structure
+from support import blackbox
+from support.blackbox import Connection, Start
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 SERVICES = ("dynamodb", "dynamodbstreams")

@@ -11,12 +11,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from blackbox import Connection, Start, wait_for
-from faulty_load import CREATE_TABLE, TABLE, call
 from stator_core.clock import COUNTER_BITS
 from stator_core.formats import item_format
 from stator_node.commit.stamp_mark import MARK_KEY
 from stator_node.storage.rocksdb import RocksItemStore
+from support.blackbox import Connection, Start, wait_for
+from support.faulty_load import CREATE_TABLE, TABLE, call
 
 DAY_MILLISECONDS = 86_400_000
 KEY_END = b"\xff" * 16

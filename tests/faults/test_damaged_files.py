@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from blackbox import STATOR, Connection, ServerFailed, Start, Stator
-from damaged_files import copy_of, flip, log_of, manifest_of
-from faulty_load import CREATE_TABLE, TABLE, call
 from stator_node.commands.verify import run
+from support.blackbox import STATOR, Connection, ServerFailed, Start, Stator
+from support.damaged_files import copy_of, flip, log_of, manifest_of
+from support.faulty_load import CREATE_TABLE, TABLE, call
 
 ITEMS = 400
 VERIFY_SECONDS_MAX = 60.0

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import Connection, Stator, wait_for
-from certificates import Authority
-from plain_table import create_table
 from stator_node.open_files import RESERVE_MIN
+from support.blackbox import Connection, Stator, wait_for
+from support.certificates import Authority
+from support.plain_table import create_table
 
 pytestmark = pytest.mark.long
 

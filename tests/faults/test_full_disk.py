@@ -14,10 +14,18 @@ from typing import Any
 
 import pytest
 
-from blackbox import STATOR, Answer, Connection, ServerFailed, Start, boto3_streams, wait_for
-from faulty_load import call
 from stator_node.commit.group_commit import REOPEN_SECONDS
-from stream_reader import StreamReader
+from support.blackbox import (
+    STATOR,
+    Answer,
+    Connection,
+    ServerFailed,
+    Start,
+    boto3_streams,
+    wait_for,
+)
+from support.faulty_load import call
+from support.stream_reader import StreamReader
 
 DISK_BYTES = 72 * 1024 * 1024
 BALLAST_BYTES = 52 * 1024 * 1024

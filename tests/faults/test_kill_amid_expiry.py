@@ -13,8 +13,8 @@ from typing import Any
 
 import pytest
 
-from blackbox import Start, boto3_client, wait_for, wait_until_active
 from faults.test_kill_under_load import verify
+from support.blackbox import Start, boto3_client, wait_for, wait_until_active
 
 TABLE = "Sessions"
 EXPIRED, LIVING = 6_000, 300

@@ -14,8 +14,8 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import STATOR, Start, Stator, boto3_client, wait_for
-from faulty_load import CREATE_TABLE, TABLE, Load
+from support.blackbox import STATOR, Start, Stator, boto3_client, wait_for
+from support.faulty_load import CREATE_TABLE, TABLE, Load
 
 FIRST_SEED = int(os.environ.get("FAULT_SEED", "1"))
 STORIES = 4

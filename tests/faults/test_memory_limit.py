@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import Connection, Stator
-from faulty_load import call
-from plain_table import create_table
 from stator_node.storage.memory_budget import MIB, limit_files
+from support.blackbox import Connection, Stator
+from support.faulty_load import call
+from support.plain_table import create_table
 
 pytestmark = pytest.mark.long
 

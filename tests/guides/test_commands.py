@@ -17,9 +17,9 @@ from typing import Any
 
 import pytest
 
-import blackbox
-from blackbox import Start, wait_until_active
 from guides.commands import ANY, SECTIONS, WAITING, Command, Json, Section
+from support import blackbox
+from support.blackbox import Start, wait_until_active
 
 COMMAND_SECONDS = 60
 

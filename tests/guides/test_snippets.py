@@ -19,7 +19,8 @@ from typing import Any
 import pytest
 from boto3.dynamodb.conditions import Key
 
-from blackbox import (
+from guides.commands import table as definition
+from support.blackbox import (
     Stator,
     boto3_client,
     boto3_resource,
@@ -27,7 +28,6 @@ from blackbox import (
     wait_for,
     wait_until_active,
 )
-from guides.commands import table as definition
 
 
 @pytest.fixture(scope="module")

@@ -14,10 +14,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from blackbox import boto3_client, wait_for, wait_until_active
-from history_doors import Boto3Door, GrpcDoor
-from history_load import Load, judged_load
 from stator_node.gateway.access_key_forms import parse_file
+from support.blackbox import boto3_client, wait_for, wait_until_active
+from support.history_doors import Boto3Door, GrpcDoor
+from support.history_load import Load, judged_load
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl

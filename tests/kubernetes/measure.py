@@ -30,13 +30,13 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from blackbox import wait_for
 from clusters import load_average
 from gateways import TABLE, Gateway, create_table
-from history_doors import Boto3Door, Heard
 from pools import Pool
 from report import QUIET, processor
 from servers import ROOT
+from support.blackbox import wait_for
+from support.history_doors import Boto3Door, Heard
 from testbed.chart import CHART, RELEASE, Helm
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.images import STATOR, stator_archive

@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any
 
-from blackbox import wait_for
 from gateways import AnyCluster, Gateway, gateway_of
 from resource_changes import an_object
 from stator_operator import naming
+from support.blackbox import wait_for
 from testbed.cluster import STORAGE_CLASS
 
 Object = dict[str, Any]

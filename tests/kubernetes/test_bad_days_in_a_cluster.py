@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from blackbox import wait_for
 from gateways import TABLE, AnyCluster, create_table
 from operators import OperatorProcess, define_resources
 from pods import ZONE, pod_spec, restricted_container
 from pools import ZONES, Pool, is_serving
 from stator_operator import naming
 from stator_operator.objects.stateful_set import FOLDER
+from support.blackbox import wait_for
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.kubectl import Kubectl
 

@@ -12,8 +12,6 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import wait_for
-from certificates import refusal_of
 from gateways import MORE, AnyCluster, create_table
 from operators import OperatorProcess, define_resources
 from pods import secrets_hurried, shown_certificate
@@ -22,6 +20,8 @@ from stator_node.transport.tls_files import TlsFiles
 from stator_operator import naming
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from stator_operator.pools.actions import Reason
+from support.blackbox import wait_for
+from support.certificates import refusal_of
 from testbed.cert_manager import cert_manager, certificate, is_present, issuers
 
 SPREAD_SECONDS = 150.0  # a kubelet brings a Secret to its pods within two minutes

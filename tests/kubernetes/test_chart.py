@@ -13,7 +13,6 @@ import pytest
 import yaml
 
 from sample_pool import a_pool
-from small_table import SmallTable
 from stator_core.exposition import text
 from stator_node.clock import SystemClock
 from stator_node.doors import Caller
@@ -25,6 +24,7 @@ from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.operator_settings import parse
+from support.small_table import SmallTable
 from testbed.chart import (
     CHART,
     NAMESPACE,

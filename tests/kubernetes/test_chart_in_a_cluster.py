@@ -24,10 +24,10 @@ import pytest
 import yaml
 from cryptography import x509
 
-from blackbox import boto3_client, wait_for
 from gateways import MORE, TABLE, Gateway, access_keys, gateway_of, is_there
 from pods import secrets_hurried, shown_certificate
 from resource_changes import an_object
+from support.blackbox import boto3_client, wait_for
 from testbed.chart import CHART, RELEASE, ZONES, Helm, Object
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.given import GivenCluster

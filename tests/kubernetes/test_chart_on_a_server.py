@@ -13,12 +13,12 @@ from typing import Any
 import pytest
 import yaml
 
-from blackbox import wait_for
 from resource_changes import pool, rich_table
 from sample_pool import a_pool
 from stator_operator.install.access_rules import served_rules
 from stator_operator.objects.cert_manager import cert_manager_certificate
 from stator_operator.resources.custom_resources import RESOURCES
+from support.blackbox import wait_for
 from testbed.chart import (
     CHART,
     NAMESPACE,

@@ -11,10 +11,10 @@ import json
 import pytest
 import yaml
 
-from blackbox import wait_for
 from released.releases import source
 from resource_changes import table
 from stator_operator.kubernetes.api import FIELD_MANAGER
+from support.blackbox import wait_for
 from testbed.chart import CHART, RELEASE, ZONES, Helm, HelmFailed, the_one
 from testbed.control_plane import ControlPlane
 from testbed.kubectl import NUMBERS, KubectlFailed

@@ -10,7 +10,6 @@ import json
 
 import pytest
 
-from blackbox import wait_for
 from operators import define_resources
 from resource_changes import pool
 from sample_pool import SETTINGS
@@ -20,6 +19,7 @@ from stator_operator.kubernetes.errors import BudgetsOverlap, TooManyRequests
 from stator_operator.objects.pod_disruption_budgets import storage_budget
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.resources.storage_pool import pool_of
+from support.blackbox import wait_for
 
 SERVING = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
 

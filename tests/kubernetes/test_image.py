@@ -13,8 +13,8 @@ from typing import Any
 
 import pytest
 
-from blackbox import boto3_client, wait_until_active
 from pods import pod, pod_spec, restricted_container
+from support.blackbox import boto3_client, wait_until_active
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from blackbox import wait_for
 from cluster_pages import run_page
 from docs.pages import ROOT
+from support.blackbox import wait_for
 from testbed.chart import CHART, Helm
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster

@@ -20,14 +20,14 @@ from typing import Any
 
 import pytest
 
-from blackbox import wait_for
 from gateways import MORE, TABLE, AnyCluster, create_table
-from history_load import Load
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, POOL, ZONES, Pool, is_serving
 from stator_operator import naming
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import FOLDER
+from support.blackbox import wait_for
+from support.history_load import Load
 from testbed.cluster import MACHINE_CLASS, STORAGE_CLASS, Cluster
 from testbed.kubectl import KubectlFailed
 

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from blackbox import wait_for, wait_until_active
 from cluster_pages import run_page
 from docs.pages import ROOT
 from gateways import AnyCluster
 from operators import OperatorProcess, define_resources
 from pools import POOL, STORAGE, Pool
 from resource_changes import an_object
+from support.blackbox import wait_for, wait_until_active
 from testbed.kubectl import Kubectl
 
 Object = dict[str, Any]

@@ -13,8 +13,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from blackbox import free_port
-from small_table import TABLE, SmallTable, running_door
 from stator_core import errors
 from stator_core.errors import DynamoDBError
 from stator_node.client import Client, NotInContract, RetryPolicy
@@ -22,6 +20,8 @@ from stator_node.gateway.access_keys import AccessKey, AccessKeys
 from stator_node.gateway.grpc.convert import OPERATIONS
 from stator_node.gateway.grpc.door import GrpcLimits
 from stator_node.pending import Pending
+from support.blackbox import free_port
+from support.small_table import TABLE, SmallTable, running_door
 
 Scenario = Callable[[Client], Awaitable[None]]
 ITEM = {"pk": {"S": "a"}, "data": {"B": b"\x00\xff"}, "sizes": {"NS": ["1", "2"]}, "m": {"M": {}}}

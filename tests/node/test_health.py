@@ -7,10 +7,10 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.exposition import Family, one
 from stator_node.health import REQUEST_BYTES_MAX, Health, HealthDoor, Phase, _is_own
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
 
 
 async def ask(port: int, head: str) -> tuple[int, str]:

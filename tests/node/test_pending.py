@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from stator_node.pending import Pending, wait
-from virtual_time import run
+from support.virtual_time import run
 
 
 def test_a_listener_hears_of_the_result_whenever_it_came() -> None:

@@ -14,11 +14,9 @@ from typing import Any
 
 import orjson
 
-import virtual_hosts
 from pretended_api import Object, PretendedApi
 from pretended_cluster import pool_body
 from sample_table import table_body
-from small_cluster import CALLER, CLUSTER, SmallCluster
 from stator_node.pending import Pending, wait
 from stator_node.supervisor.operator_http import OperatorRequest, Refused
 from stator_node.supervisor.operator_requests import OperatorRequests
@@ -45,6 +43,8 @@ from stator_operator.tables.ask_taking import AskTaker
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.reconcile import TableReconcile
 from stator_operator.tables.writing import TableWriter
+from support import virtual_hosts
+from support.small_cluster import CALLER, CLUSTER, SmallCluster
 
 NAMESPACE, POOL = "shop", "default"
 NOON = datetime(2026, 11, 20, 12, tzinfo=UTC)

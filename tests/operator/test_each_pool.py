@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
-import virtual_hosts
 from pretended_api import PretendedApi
 from pretended_cluster import pool_body
 from stator_operator.each_pool import FAILED_SECONDS, POOLS_SECONDS, EachPool
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.pools.supervisor_client import SupervisorAway
+from support import virtual_hosts
 
 
 class Counted:

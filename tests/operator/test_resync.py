@@ -6,13 +6,13 @@ import asyncio
 
 from aiohttp import web
 
-import virtual_hosts
 from pretended_api import Asked, PretendedApi, refusal
 from pretended_cluster import pool_body
 from stator_operator.kubernetes.watch_freshness import WatchFreshness
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
 from stator_operator.resync import Resync
+from support import virtual_hosts
 
 KINDS = ("StoragePool", "Table")
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import time
 
-from blackbox import READY_SECONDS, Connection
+from support.blackbox import READY_SECONDS, Connection
 
 OF_STREAMS = ("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords")
 ESTIMATES = ("ItemCount", "TableSizeBytes", "IndexSizeBytes")

@@ -15,12 +15,12 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from blackbox import STATOR, Stator, wait_for
 from cluster.keeper import Keeper
 from cluster.separate import Pods
 from cluster.zones import HEAL_SECONDS, ZONES, Zones
 from released import releases, stores
 from stator_node.commands.cluster import NotDone
+from support.blackbox import STATOR, Stator, wait_for
 
 QUICK_SWEEP = "--ttl-round-seconds=0.1"
 ROUND_SECONDS = 0.3  # in which a supervisor hears of what has happened

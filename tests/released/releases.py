@@ -12,7 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from blackbox import CACHE, ROOT
+from support.blackbox import CACHE, ROOT
 
 HERE = Path(__file__).resolve().parent
 RELEASES = sorted(path.parent.name for path in HERE.glob("*/surface.json"))

@@ -9,8 +9,8 @@ from __future__ import annotations
 import time
 from functools import partial
 
-from blackbox import wait_for
 from released.answers import call, indexes_of, key_of, read
+from support.blackbox import wait_for
 
 HOUR = 3600
 YEAR = 365 * 24 * HOUR

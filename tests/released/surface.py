@@ -26,9 +26,9 @@ import botocore.session
 import yaml
 from google.protobuf import descriptor_pool
 
-from blackbox import ROOT, Connection, Stator
 from cluster.separate import ZONES, Pods
 from released import releases
+from support.blackbox import ROOT, Connection, Stator
 
 PUBLIC_MODULES = ("stator_node.client", "stator_core.errors")
 # Flags whose default is a variable show it by these values.

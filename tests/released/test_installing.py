@@ -15,9 +15,9 @@ import venv
 
 import pytest
 
-from blackbox import ROOT, Stator, boto3_client
 from cluster.separate import create_music, has, put
 from docs.pages import blocks
+from support.blackbox import ROOT, Stator, boto3_client
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
 

@@ -12,11 +12,11 @@ import time
 import pytest
 
 from cluster.zones import TABLE, ZONES
-from history_doors import HttpDoor
-from history_load import judged_load
 from released import answers, stores, story
 from released.deployments import Pool
 from released.releases import RELEASES
+from support.history_doors import HttpDoor
+from support.history_load import judged_load
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
 

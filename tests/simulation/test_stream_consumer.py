@@ -22,7 +22,7 @@ from stator_core.keys import keys
 from stator_core.requests.streams.get_records import FeedPage, RecordsAnswer
 from stator_node.memory import ManualClock
 from stator_node.operations.streams import StreamOperations
-from virtual_time import run
+from support.virtual_time import run
 
 NOW = 1_800_000_000.0
 BEGUN = stamp_at(int(NOW * 1000))

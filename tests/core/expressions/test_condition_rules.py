@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from expression_texts import NAMES, VALUES, refusal, substitutions
 from stator_core.expressions.condition_rules import check_leaf, operator_of, value_checks
 from stator_core.expressions.evaluate import compile_condition
 from stator_core.expressions.syntax import Between, Call, Comparison, In, Path, Value
+from support.expression_texts import NAMES, VALUES, refusal, substitutions
 
 X = "FilterExpression"
 A = Path(("a",))

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from expression_texts import refusal
 from stator_core.expressions.cursor import Cursor
 from stator_core.expressions.reserved_words import RESERVED_WORDS
 from stator_core.expressions.syntax import Path
+from support.expression_texts import refusal
 
 KEYWORDS = frozenset(("AND",))
 

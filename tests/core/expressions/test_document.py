@@ -6,8 +6,8 @@ import copy
 
 import pytest
 
-from expression_texts import refusal
 from stator_core.expressions.document import INVALID_PATH, Document, check_parent, order
+from support.expression_texts import refusal
 
 BEFORE = {
     "a": {"M": {"b": {"L": [{"S": "zero"}, {"S": "one"}]}, "c": {"M": {}}}},

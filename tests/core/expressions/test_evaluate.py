@@ -9,7 +9,9 @@ from __future__ import annotations
 import pytest
 from hypothesis import given
 
-from expression_texts import (
+from stator_core.expressions.evaluate import compile_condition
+from stator_core.expressions.substitutions import Layer, Substitutions
+from support.expression_texts import (
     any_text,
     condition,
     condition_texts,
@@ -20,8 +22,6 @@ from expression_texts import (
     substitutions,
     token_text,
 )
-from stator_core.expressions.evaluate import compile_condition
-from stator_core.expressions.substitutions import Layer, Substitutions
 
 ITEM = {
     "s": {"S": "text"},

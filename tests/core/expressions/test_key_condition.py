@@ -12,15 +12,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from expression_texts import (
-    VALUES,
-    any_text,
-    condition_texts,
-    outcome,
-    refusal,
-    substitutions,
-    token_text,
-)
 from stator_core.expressions.key_condition import (
     Clause,
     KeyConditionClauses,
@@ -29,6 +20,15 @@ from stator_core.expressions.key_condition import (
 from stator_core.expressions.substitutions import Layer, Substitutions
 from stator_core.keys.keys import KeyCondition
 from stator_core.tables.table import KeyAttribute, KeySchema
+from support.expression_texts import (
+    VALUES,
+    any_text,
+    condition_texts,
+    outcome,
+    refusal,
+    substitutions,
+    token_text,
+)
 
 HASH_ONLY = KeySchema((KeyAttribute("pk", "S"),))
 TABLE = KeySchema((KeyAttribute("pk", "S"),), (KeyAttribute("sk", "N"),))

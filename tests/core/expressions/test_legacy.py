@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 
-from expression_texts import refusal
 from stator_core.expressions.key_condition import Clause
 from stator_core.expressions.legacy import (
     compile_attribute_updates,
@@ -18,6 +17,7 @@ from stator_core.expressions.legacy import (
     compile_key_conditions,
 )
 from stator_core.values.item import Item, ValueRefused
+from support.expression_texts import refusal
 
 P = "One or more parameter values were invalid: "
 A, B, ONE, TWO = {"S": "a"}, {"S": "b"}, {"N": "1"}, {"N": "2"}

@@ -9,7 +9,6 @@ from __future__ import annotations
 import pytest
 from hypothesis import given
 
-from expression_texts import any_text, condition_texts, outcome, refusal, token_text
 from stator_core.expressions.parser import parse_condition
 from stator_core.expressions.syntax import (
     And,
@@ -23,6 +22,7 @@ from stator_core.expressions.syntax import (
     Path,
     Value,
 )
+from support.expression_texts import any_text, condition_texts, outcome, refusal, token_text
 
 X = "ConditionExpression"
 A, B, C = Path(("a",)), Path(("b",)), Path(("c",))

@@ -6,7 +6,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from expression_texts import outcome, refusal
 from stator_core.expressions.paths import (
     check_distinct_paths,
     check_scalar_keys,
@@ -18,6 +17,7 @@ from stator_core.expressions.paths import (
     undefined_value,
 )
 from stator_core.expressions.syntax import Arithmetic, Call, Elements, Path, Value
+from support.expression_texts import outcome, refusal
 
 ITEM = {
     "a": {"M": {"b": {"L": [{"S": "zero"}, {"M": {"c": {"N": "1"}}}]}}},

@@ -10,7 +10,13 @@ from typing import Any
 import pytest
 from hypothesis import given
 
-from expression_texts import (
+from stator_core.expressions.projection import (
+    Projection,
+    compile_attributes_to_get,
+    compile_projection,
+)
+from stator_core.expressions.substitutions import Layer, Substitutions
+from support.expression_texts import (
     any_text,
     items,
     outcome,
@@ -19,12 +25,6 @@ from expression_texts import (
     substitutions,
     token_text,
 )
-from stator_core.expressions.projection import (
-    Projection,
-    compile_attributes_to_get,
-    compile_projection,
-)
-from stator_core.expressions.substitutions import Layer, Substitutions
 
 ITEM = {
     "pk": {"S": "k"},

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from expression_texts import refusal
 from stator_core.errors import SerializationException, ValidationException
 from stator_core.expressions.substitutions import Layer, Substitutions
 from stator_core.limits import SUBSTITUTIONS_TOTAL_BYTES_MAX
+from support.expression_texts import refusal
 
 ENVELOPE = "1 validation error detected: "
 DUPLICATES = 'Input collection ["a", "a"] contains duplicates.'

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from expression_texts import refusal
 from stator_core.expressions.tokens import (
     END,
     INDEX,
@@ -17,6 +16,7 @@ from stator_core.expressions.tokens import (
     syntax_error,
     tokenize,
 )
+from support.expression_texts import refusal
 
 X = "ConditionExpression"
 

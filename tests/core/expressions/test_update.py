@@ -12,7 +12,13 @@ from typing import Any
 import pytest
 from hypothesis import given
 
-from expression_texts import (
+from stator_core.errors import ValidationException
+from stator_core.expressions.document import INVALID_PATH
+from stator_core.expressions.substitutions import Layer, Substitutions
+from stator_core.expressions.update import MISSING_ATTRIBUTE, Update, compile_update
+from stator_core.expressions.update_values import INCORRECT_TYPE, TOO_DEEP
+from stator_core.values.item import Item
+from support.expression_texts import (
     any_text,
     items,
     outcome,
@@ -21,12 +27,6 @@ from expression_texts import (
     token_text,
     update_texts,
 )
-from stator_core.errors import ValidationException
-from stator_core.expressions.document import INVALID_PATH
-from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.expressions.update import MISSING_ATTRIBUTE, Update, compile_update
-from stator_core.expressions.update_values import INCORRECT_TYPE, TOO_DEEP
-from stator_core.values.item import Item
 
 KEY: Item = {"pk": {"S": "k"}}
 

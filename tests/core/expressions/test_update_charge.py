@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from expression_texts import substitutions
 from stator_core.expressions.update import compile_update
+from support.expression_texts import substitutions
 
 FIVE = {"S": "12345"}
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from hypothesis import given
 
-from expression_texts import any_text, outcome, refusal, token_text, update_texts
 from stator_core.expressions.syntax import Action, Arithmetic, Call, Path, Value
 from stator_core.expressions.update_parser import parse_update
+from support.expression_texts import any_text, outcome, refusal, token_text, update_texts
 
 A, B, C = Path(("a",)), Path(("b",)), Path(("c",))
 V, W = Value(":v"), Value(":w")

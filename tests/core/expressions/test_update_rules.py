@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from expression_texts import refusal, substitutions
 from stator_core.expressions.syntax import Action, Path, Value
 from stator_core.expressions.update import compile_update
 from stator_core.expressions.update_rules import update_checks
+from support.expression_texts import refusal, substitutions
 
 TYPE = "Incorrect operand type for operator or function; "
 

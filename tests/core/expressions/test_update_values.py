@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from expression_texts import refusal
 from stator_core.expressions.update_values import (
     INCORRECT_TYPE,
     TOO_DEEP,
@@ -16,6 +15,7 @@ from stator_core.expressions.update_values import (
 )
 from stator_core.values.item import AttributeValue
 from stator_core.values.number import OVERFLOW
+from support.expression_texts import refusal
 
 
 def nested(levels: int) -> AttributeValue:

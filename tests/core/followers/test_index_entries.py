@@ -17,7 +17,7 @@ from stator_core.formats import item_format
 from stator_core.formats.change_format import Change, ChangeFlag
 from stator_core.formats.item_format import Damaged
 from stator_core.keys import keys
-from table_bodies import active, attributes, create_body, index
+from support.table_bodies import active, attributes, create_body, index
 
 TABLE = active(
     create_body(

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sample_values import global_index, local_index, schema, table
 from stator_core.followers.indexes import index_changes, projected, size_with_local_entries
 from stator_core.keys.keys import entry_key
 from stator_core.tables.table import IndexProjection
 from stator_core.values.item import item_size
+from support.sample_values import global_index, local_index, schema, table
 
 KEYS_ONLY = IndexProjection("KEYS_ONLY")
 ALL = global_index(schema("S", "N", "gs"), name="all", identifier=20)

@@ -11,7 +11,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from small_stream import ARN, LABEL, NOW, STREAM_ARN, change, music, music_stream
 from stator_core.clock import stamp_at
 from stator_core.errors import (
     ExpiredIteratorException,
@@ -30,6 +29,7 @@ from stator_core.followers.stream import (
     streams_of,
 )
 from stator_core.formats.change_format import ChangeFlag
+from support.small_stream import ARN, LABEL, NOW, STREAM_ARN, change, music, music_stream
 
 KEY: dict[str, Any] = {"pk": {"S": "ab"}, "sk": {"N": "7"}}
 OLD = {**KEY, "n": {"N": "1"}}

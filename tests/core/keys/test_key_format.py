@@ -6,7 +6,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sample_values import base64, key_contents, schema
 from stator_core.keys.key_format import (
     HASH_SPACE,
     PREFIX_BYTES,
@@ -20,6 +19,7 @@ from stator_core.keys.key_format import (
     successor,
 )
 from stator_core.values import item
+from support.sample_values import base64, key_contents, schema
 
 KINDS = st.sampled_from("SNB")
 

@@ -9,7 +9,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sample_values import global_index, key_contents, local_index, schema, table
 from stator_core.keys.key_format import hash_of
 from stator_core.keys.keys import (
     KeyCondition,
@@ -30,6 +29,7 @@ from stator_core.keys.keys import (
 from stator_core.tables.table import Index, KeySchema, Table
 from stator_core.values import item
 from stator_core.values.item import Item
+from support.sample_values import global_index, key_contents, local_index, schema, table
 
 OPERATORS = ["=", "<", "<=", ">", ">=", "BETWEEN", "begins_with"]
 

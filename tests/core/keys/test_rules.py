@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from sample_values import base64, global_index, local_index, schema, table
 from stator_core.errors import ValidationException
 from stator_core.keys.rules import (
     can_be_indexed,
@@ -13,6 +12,7 @@ from stator_core.keys.rules import (
     check_key,
     check_updated_index_keys,
 )
+from support.sample_values import base64, global_index, local_index, schema, table
 
 INVALID = "One or more parameter values were invalid: "
 NOT_VALID = "One or more parameter values are not valid. "

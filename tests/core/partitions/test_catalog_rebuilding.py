@@ -22,7 +22,7 @@ from stator_core.partitions.descriptor import HashRange, new_partition
 from stator_core.requests.tables import create_table
 from stator_core.tables import status as table_status
 from stator_core.tables.table import Table
-from table_bodies import attributes, create_body, index
+from support.table_bodies import attributes, create_body, index
 
 LOST_SECONDS = 600.0
 ZONES = {"n1": "z1", "n2": "z2", "n3": "z3"}

@@ -9,17 +9,6 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from partition_states import (
-    INDEXED,
-    MUSIC,
-    STAMP,
-    VOTERS,
-    described,
-    followed,
-    members_of,
-    split,
-    streaming,
-)
 from stator_core.followers.stream_shards import partition_of
 from stator_core.formats.change_format import feed_bounds
 from stator_core.formats.entry_format import EntryKind, EntryRefused
@@ -53,6 +42,17 @@ from stator_core.partitions.state import (
 )
 from stator_core.raft.messages import Configuration
 from stator_core.tables.table import Table, TimeToLive
+from support.partition_states import (
+    INDEXED,
+    MUSIC,
+    STAMP,
+    VOTERS,
+    described,
+    followed,
+    members_of,
+    split,
+    streaming,
+)
 
 PLACES = st.integers(1, HASH_SPACE - 1)
 

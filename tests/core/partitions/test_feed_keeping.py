@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import pytest
 
-from small_stream import LABEL, NOW, music
 from stator_core.clock import stamp_at
 from stator_core.followers import stream_shards
 from stator_core.followers.stream import horizon_at
@@ -14,6 +13,7 @@ from stator_core.followers.stream_shards import Shards
 from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.partitions.feed_keeping import is_roll_due, is_trim_due, trimmable_until
 from stator_core.partitions.state import EXPIRIES, Follower, PartitionState, index_follower
+from support.small_stream import LABEL, NOW, music
 
 HOUR = 3_600_000
 MINUTE = 60_000

@@ -8,7 +8,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from partition_states import INDEXED, MUSIC, STAMP, VOTERS, described, followed, split, streaming
 from stator_core.formats.entry_format import EntryKind, EntryRefused
 from stator_core.partitions import merge as partition_merge
 from stator_core.partitions.changes import (
@@ -35,6 +34,16 @@ from stator_core.partitions.state import (
 )
 from stator_core.raft.messages import Configuration
 from stator_core.tables.table import TimeToLive
+from support.partition_states import (
+    INDEXED,
+    MUSIC,
+    STAMP,
+    VOTERS,
+    described,
+    followed,
+    split,
+    streaming,
+)
 
 MIDDLE = 1 << 63
 

@@ -22,8 +22,8 @@ from stator_core.limits import ITEM_COLLECTION_BYTES_MAX
 from stator_core.partitions.partition import GIGABYTE, View, answer_get, evaluate_write
 from stator_core.requests.items import delete_item, get_item, put_item, update_item
 from stator_core.tables.table import StreamSpecification, Table, TimeToLive
-from table_bodies import active, attributes, create_body, index
-from table_bodies import keys as key_schema
+from support.table_bodies import active, attributes, create_body, index
+from support.table_bodies import keys as key_schema
 
 PLAIN = active(
     create_body(KeySchema=key_schema("pk", "sk"), AttributeDefinitions=attributes(pk="S", sk="S"))

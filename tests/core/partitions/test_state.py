@@ -8,7 +8,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from partition_states import INDEXED, MUSIC, STAMP, described, split, table_of
 from stator_core.formats.change_format import feed_bounds
 from stator_core.formats.entry_format import EntryKind
 from stator_core.keys.key_format import HASH_SPACE
@@ -31,6 +30,7 @@ from stator_core.partitions.state import (
     to_json,
 )
 from stator_core.tables.status import table_deleted
+from support.partition_states import INDEXED, MUSIC, STAMP, described, split, table_of
 
 PLACES = st.integers(1, HASH_SPACE - 1)
 

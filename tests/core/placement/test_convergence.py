@@ -15,10 +15,10 @@ from hypothesis.stateful import (
     rule,
 )
 
-from placement_promises import check_plan, check_settled, check_world, converge
-from placement_world import GIB, Group, Machine, World
 from stator_core.placement.planner import plan
 from stator_core.placement.types import Observation, Specification, TableSpecification
+from support.placement_promises import check_plan, check_settled, check_world, converge
+from support.placement_world import GIB, Group, Machine, World
 
 picks = st.integers(0, 1_000)
 

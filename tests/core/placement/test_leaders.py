@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from placement_world import World
 from stator_core.placement.planner import explain, plan
 from stator_core.placement.types import Action, InFlight, TransferLeader
+from support.placement_world import World
 
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 

@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import pytest
 
-from placement_world import GIB, World
 from stator_core.partitions.descriptor import Epochs
 from stator_core.placement.ledger import Ledger
 from stator_core.placement.types import (
@@ -17,6 +16,7 @@ from stator_core.placement.types import (
     TransferLeader,
 )
 from stator_core.placement.view import ClusterView
+from support.placement_world import GIB, World
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 EPOCHS = Epochs(1, 1)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from placement_world import GIB, World
 from stator_core.placement.planner import decide, explain, plan
 from stator_core.placement.types import (
     AddLearner,
@@ -13,6 +12,7 @@ from stator_core.placement.types import (
     TableSpecification,
     TransferLeader,
 )
+from support.placement_world import GIB, World
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from placement_world import GIB, World
 from stator_core.partitions.descriptor import entering_joint, with_learner
 from stator_core.placement.planner import explain, plan
 from stator_core.placement.types import (
@@ -15,6 +14,7 @@ from stator_core.placement.types import (
     RemoveReplica,
     TransferLeader,
 )
+from support.placement_world import GIB, World
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 

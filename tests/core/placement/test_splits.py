@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from placement_world import GIB, Group, World
 from stator_core.placement.planner import explain, plan
 from stator_core.placement.types import Action, AddLearner, MergePartitions, SplitPartition
+from support.placement_world import GIB, Group, World
 
 RANGE_CHANGES = (SplitPartition, MergePartitions)
 THREE = {"a1": "a", "b1": "b", "c1": "c"}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from placement_world import Machine, World
 from stator_core.keys.key_format import HASH_SPACE
 from stator_core.partitions.descriptor import HashRange, merge, split, with_learner
 from stator_core.partitions.descriptor import without_replica as without
@@ -20,6 +19,7 @@ from stator_core.placement.types import (
     RemoveNode,
     TableSpecification,
 )
+from support.placement_world import Machine, World
 
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 

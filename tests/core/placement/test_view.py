@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from placement_world import World
 from stator_core.partitions.descriptor import split, with_learner
 from stator_core.placement.planner import plan
 from stator_core.placement.types import Observation
 from stator_core.placement.view import ClusterView, majority, used_fraction
+from support.placement_world import World
 
 FOUR = {"a1": "a", "b1": "b", "c1": "c", "c2": "c"}
 

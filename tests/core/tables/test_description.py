@@ -16,7 +16,7 @@ from stator_core.tables.description import (
 )
 from stator_core.tables.status import index_active, index_backfilling, table_active
 from stator_core.tables.table import StreamSpecification, Table, Throughput
-from table_bodies import (
+from support.table_bodies import (
     ACCOUNT,
     DAY,
     NOW,

@@ -31,7 +31,7 @@ from stator_core.tables.status import (
     with_index,
 )
 from stator_core.tables.table import StreamSpecification, Table
-from table_bodies import active, create_body, created, index, ranged_body, with_two_indexes
+from support.table_bodies import active, create_body, created, index, ranged_body, with_two_indexes
 
 IN_USE = "Attempt to change a resource which is still in use: "
 PLAIN = active(create_body())

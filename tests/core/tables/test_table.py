@@ -9,7 +9,7 @@ import orjson
 import pytest
 
 from stator_core.tables.table import Table, TimeToLive, from_json, to_json
-from table_bodies import (
+from support.table_bodies import (
     NOW,
     UNITS,
     active,

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 from hypothesis import given
 
-from sample_values import base64, items, values
 from stator_core.errors import SerializationException
 from stator_core.values.item import (
     Family,
@@ -23,6 +22,7 @@ from stator_core.values.item import (
     validate_value,
     value_size,
 )
+from support.sample_values import base64, items, values
 
 ATTRIBUTE_VALUE = "com.amazonaws.dynamodb.v20120810.AttributeValue"
 

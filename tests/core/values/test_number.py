@@ -8,7 +8,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sample_values import number_texts
 from stator_core.values.number import (
     OVERFLOW,
     TOO_PRECISE,
@@ -23,6 +22,7 @@ from stator_core.values.number import (
     sort_key,
     subtract,
 )
+from support.sample_values import number_texts
 
 NINES = "9" * 38
 

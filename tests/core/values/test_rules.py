@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 from hypothesis import given
 
-from sample_values import values
 from stator_core.errors import SerializationException
 from stator_core.values.rules import (
     Family,
@@ -15,6 +14,7 @@ from stator_core.values.rules import (
     check_value,
     normalise,
 )
+from support.sample_values import values
 
 INVALID = "One or more parameter values were invalid: "
 EMPTY = "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes"

@@ -12,7 +12,7 @@ from stator_core.tables.table import TimeToLive
 from stator_core.wishes import desired_table
 from stator_core.wishes.desired_table import body_of, parse
 from stator_core.wishes.table_steps import contradiction, next_step
-from table_bodies import (
+from support.table_bodies import (
     NOW,
     UNITS,
     active,

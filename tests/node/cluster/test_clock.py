@@ -7,8 +7,6 @@ import asyncio
 import orjson
 import pytest
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_node.cluster.clock import TELL_SECONDS, ClusterClock
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
@@ -16,8 +14,10 @@ from stator_node.memory import ManualClock
 from stator_node.movable_clock import MovableClock
 from stator_node.transport.frame_format import Status
 from stator_node.transport.links import Address
-from told_links import NODES, ToldLinks
-from virtual_time import run
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
+from support.told_links import NODES, ToldLinks
+from support.virtual_time import run
 
 
 @pytest.fixture

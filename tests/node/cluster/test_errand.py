@@ -34,7 +34,7 @@ from stator_node.pending import Pending, wait
 from stator_node.storage_node.partition_requests import refusal
 from stator_node.transport.frame_format import EVENTUAL, Status
 from stator_node.transport.links import Address, Answer
-from told_links import (
+from support.told_links import (
     NODES,
     OK,
     Asked,
@@ -46,7 +46,7 @@ from told_links import (
     replica,
     reports,
 )
-from virtual_time import run
+from support.virtual_time import run
 
 HALF = HASH_SPACE // 2
 UNAVAILABLE = Answer(Status.UNAVAILABLE, b"")

@@ -12,7 +12,7 @@ from stator_node.cluster.view import ClusterView
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address
-from told_links import ToldLinks
+from support.told_links import ToldLinks
 
 
 def member(port: int) -> dict[str, Any]:

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from partition_states import INDEXED, MUSIC
 from stator_core.partitions import descriptor as partition_descriptor
 from stator_core.partitions.descriptor import Generation
 from stator_core.tables import table
 from stator_node.cluster.reports import HeardReplica, heard, identifiers_of
+from support.partition_states import INDEXED, MUSIC
 
 REPLICA: dict[str, Any] = {
     "descriptor": partition_descriptor.to_json(MUSIC.descriptor),

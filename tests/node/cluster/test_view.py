@@ -21,7 +21,7 @@ from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 from stator_node.transport.frame_format import Status
 from stator_node.transport.links import Address, Answer
-from told_links import (
+from support.told_links import (
     NODES,
     LoopClock,
     ToldLinks,
@@ -32,7 +32,7 @@ from told_links import (
     reports,
     result,
 )
-from virtual_time import run
+from support.virtual_time import run
 
 HALF = HASH_SPACE // 2
 

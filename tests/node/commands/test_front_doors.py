@@ -10,8 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import AUTHORIZATION
-from small_table import SmallTable
 from stator_node.clock import SystemClock
 from stator_node.commands import cli
 from stator_node.commands.cli import LocalSettings
@@ -19,6 +17,8 @@ from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.process import CannotStart
 from stator_node.gateway.access_keys import AccessKeys
 from stator_node.pending import Pending
+from support.blackbox import AUTHORIZATION
+from support.small_table import SmallTable
 
 
 def settings(port: int = 0, grpc_port: int = 0) -> LocalSettings:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import socket
 
-from blackbox import Connection, Start
+from support.blackbox import Connection, Start
 
 
 def test_it_says_in_one_line_where_it_serves_and_what(start_stator: Start) -> None:

@@ -14,9 +14,9 @@ from pathlib import Path
 
 import pytest
 
-from blackbox import free_port, wait_for
 from stator_node.commands.node_processes import READY
 from stator_node.storage.folder import DataFolder
+from support.blackbox import free_port, wait_for
 
 STOP_SECONDS = 20.0
 

@@ -11,8 +11,6 @@ from typing import Any
 import orjson
 import pytest
 
-from damaged_files import copy_of, flip
-from one_node import item, table_body
 from stator_core.followers import expiry, stream_shards
 from stator_core.formats import item_format
 from stator_core.keys import keys
@@ -28,7 +26,9 @@ from stator_node.single.streams import Feed, feed_operation
 from stator_node.storage.folder import DataFolder
 from stator_node.storage.rocksdb import RocksItemStore
 from stator_node.tables.catalog import TABLE_PREFIX, Catalog
-from table_bodies import index
+from support.damaged_files import copy_of, flip
+from support.one_node import item, table_body
+from support.table_bodies import index
 
 ITEMS = 60
 LOCAL, GLOBAL = "by-a", "of-a"

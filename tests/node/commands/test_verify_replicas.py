@@ -9,9 +9,6 @@ from dataclasses import replace
 
 import pytest
 
-import virtual_hosts
-from one_node import item, key, table_body
-from small_cluster import SmallCluster
 from stator_core.formats.log_format import entry_key, record_key
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commands.verify import run
@@ -19,7 +16,10 @@ from stator_node.doors import FAMILIES
 from stator_node.storage.folder import DataFolder
 from stator_node.storage.log_store import read_replica, replica_operation
 from stator_node.storage.rocksdb import RocksItemStore
-from table_bodies import index
+from support import virtual_hosts
+from support.one_node import item, key, table_body
+from support.small_cluster import SmallCluster
+from support.table_bodies import index
 
 
 @pytest.fixture(scope="module")

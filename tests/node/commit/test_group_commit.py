@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from slow_disk import LoopSyncs, SlowDisk
 from stator_core.errors import ConditionalCheckFailedException, InternalServerError
 from stator_node.commit.group_commit import REOPEN_SECONDS, GroupCommit
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.pending import Pending, wait
-from virtual_time import run
+from support.slow_disk import LoopSyncs, SlowDisk
+from support.virtual_time import run
 
 OK = b"{}"
 

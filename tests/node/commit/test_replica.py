@@ -8,15 +8,15 @@ from typing import Any
 import orjson
 import pytest
 
-from one_node import Node, item, key, table_body
-from slow_disk import SlowDisk
 from stator_core.errors import ConditionalCheckFailedException, InternalServerError
 from stator_core.formats import item_format
 from stator_core.keys import keys
 from stator_node.commit.replica import SLICE_ENTRIES
 from stator_node.pending import Pending, wait
-from table_bodies import index
-from virtual_time import run
+from support.one_node import Node, item, key, table_body
+from support.slow_disk import SlowDisk
+from support.table_bodies import index
+from support.virtual_time import run
 
 LOCAL = {
     "LocalSecondaryIndexes": [index("by-a", "pk", "a", Projection={"ProjectionType": "KEYS_ONLY"})]

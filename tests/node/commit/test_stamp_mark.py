@@ -6,8 +6,6 @@ import asyncio
 
 import pytest
 
-from one_node import Node, item, key, table_body
-from slow_disk import SlowDisk
 from stator_core.clock import COUNTER_BITS, milliseconds_of
 from stator_core.errors import InternalServerError
 from stator_core.formats import item_format
@@ -15,7 +13,9 @@ from stator_core.keys import keys
 from stator_node.commit.group_commit import REOPEN_SECONDS
 from stator_node.commit.stamp_mark import AHEAD_MILLISECONDS, MARK_KEY, StampMark
 from stator_node.memory import MemoryItemStore
-from virtual_time import run
+from support.one_node import Node, item, key, table_body
+from support.slow_disk import SlowDisk
+from support.virtual_time import run
 
 DAY_SECONDS = 86_400
 

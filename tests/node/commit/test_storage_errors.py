@@ -10,8 +10,8 @@ from stator_core.keys import keys
 from stator_core.tables.table import Table
 from stator_node.commit.storage_errors import for_client, name_of
 from stator_node.doors import StorageFailed
-from table_bodies import active, attributes, create_body, index
-from table_bodies import keys as key_schema
+from support.table_bodies import active, attributes, create_body, index
+from support.table_bodies import keys as key_schema
 
 CONTENT = {"pk": {"S": "x"}, "sk": {"S": "1"}, "a": {"S": "2"}}
 

@@ -8,8 +8,6 @@ from typing import Any
 import orjson
 import pytest
 
-import virtual_hosts
-from small_cluster import Pod, SmallCluster
 from stator_core.errors import InternalServerError
 from stator_core.followers import expiry
 from stator_core.followers.expiry import entry_key, partition_bounds, second_of
@@ -20,8 +18,10 @@ from stator_node.cluster.operation_codes import OperationCode
 from stator_node.followers.cluster_expiries import ClusterPlace
 from stator_node.followers.expiry_filling import SLICE_ENTRIES
 from stator_node.partitions.hosted import HostedPartition
-from table_bodies import attributes, index
-from told_links import LoopClock
+from support import virtual_hosts
+from support.small_cluster import Pod, SmallCluster
+from support.table_bodies import attributes, index
+from support.told_links import LoopClock
 
 HOUR = 3600
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 
-from expiring_table import NAME, ending, entries, expected_entries
-from one_node import Node, table_body
 from stator_core.formats.item_format import Damaged
 from stator_core.keys import keys
 from stator_core.tables.table import Table, TimeToLive
 from stator_node.followers.expiry_filling import SLICE_ENTRIES, fill_slice, settle
-from virtual_time import run
+from support.expiring_table import NAME, ending, entries, expected_entries
+from support.one_node import Node, table_body
+from support.virtual_time import run
 
 SETTING = TimeToLive("ends", "ENABLED", 1.0)
 

@@ -8,8 +8,6 @@ from typing import Any
 
 import pytest
 
-from expiring_table import NAME, ending, entries, expected_entries, expiring, names
-from one_node import Node, key, table_body
 from stator_core.followers import expiry
 from stator_core.followers.expiry import PAST_SECONDS_MAX
 from stator_core.formats import change_format
@@ -19,8 +17,10 @@ from stator_node.commit.group_commit import REOPEN_SECONDS
 from stator_node.doors import StorageDamaged, StorageFailed
 from stator_node.followers.expiry_sweep import ROUND_SECONDS, SLICE_ENTRIES, Rounds, SweepCounts
 from stator_node.memory import ManualClock
-from table_bodies import index
-from virtual_time import run
+from support.expiring_table import NAME, ending, entries, expected_entries, expiring, names
+from support.one_node import Node, key, table_body
+from support.table_bodies import index
+from support.virtual_time import run
 
 INDEXES: dict[str, Any] = {
     "GlobalSecondaryIndexes": [index("by-a", "a")],

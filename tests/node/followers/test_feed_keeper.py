@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.partitions.state import PartitionState
 from stator_node.followers.feed_keeper import FeedKeeper
 from stator_node.partitions.hosted import HostedPartition
-from table_bodies import attributes, index
-from told_links import LoopClock
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
+from support.table_bodies import attributes, index
+from support.told_links import LoopClock
 
 HOUR = 3600.0
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}

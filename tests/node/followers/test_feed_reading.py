@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from small_stream import LABEL, change, music, stored
 from stator_core.followers import stream_shards
 from stator_core.formats.change_format import ChangeDamaged
 from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
@@ -18,6 +17,7 @@ from stator_node.followers.feed_reading import (
     read_feed,
 )
 from stator_node.memory import MemoryItemStore
+from support.small_stream import LABEL, change, music, stored
 
 
 def feeds(*stamps: int) -> MemoryItemStore:

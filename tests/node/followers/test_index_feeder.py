@@ -7,15 +7,15 @@ from typing import Any
 
 import pytest
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.errors import InternalServerError, ThrottlingException
 from stator_core.keys.key_format import HASH_SPACE
 from stator_core.partitions.state import index_follower
 from stator_core.placement.types import SplitPartition
 from stator_node.movable_clock import MovableClock
 from stator_node.partitions.hosted import HostedPartition
-from table_bodies import attributes, index
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
+from support.table_bodies import attributes, index
 
 HALF = HASH_SPACE // 2
 BY_GENRE = {

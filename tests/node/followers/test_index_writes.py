@@ -15,7 +15,7 @@ from stator_node.followers.index_writes import IndexWrites
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.operations.items import Fence, OutsideRange
 from stator_node.pending import Pending
-from table_bodies import active, attributes, create_body, index
+from support.table_bodies import active, attributes, create_body, index
 
 TABLE = active(
     create_body(

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.followers.index_entries import TOMBSTONE_SECONDS
 from stator_node.followers.tombstone_sweep import SLICE_TOMBSTONES, sweep
 from stator_node.partitions.hosted import HostedPartition
-from table_bodies import attributes, index
-from told_links import LoopClock
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
+from support.table_bodies import attributes, index
+from support.told_links import LoopClock
 
 SONGS = SLICE_TOMBSTONES + 20
 

@@ -11,8 +11,6 @@ from pathlib import Path
 import grpc
 import pytest
 
-from certificates import Authority
-from small_table import SmallTable
 from stator_node.clock import SystemClock
 from stator_node.commands import cli
 from stator_node.commands.cli import LocalSettings
@@ -21,6 +19,8 @@ from stator_node.commands.process import CannotStart
 from stator_node.gateway.access_keys import AccessKeys
 from stator_node.gateway.door_certificate import CertificateRefused, DoorCertificate
 from stator_node.gateway.door_files import DoorFiles
+from support.certificates import Authority
+from support.small_table import SmallTable
 
 HEALTHY = b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
 

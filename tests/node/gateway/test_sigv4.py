@@ -15,13 +15,13 @@ from botocore.credentials import Credentials
 from hypothesis import given
 from hypothesis import strategies as st
 
-from http_wire import ACCESS_KEY, REGION, SECRET, Signed, received, sign
 from stator_core.errors import DynamoDBError
 from stator_node.doors import Caller
 from stator_node.gateway import sigv4
 from stator_node.gateway.access_keys import AccessKey, AccessKeys
 from stator_node.gateway.sigv4 import SignatureVerifier
 from stator_node.memory import ManualClock
+from support.http_wire import ACCESS_KEY, REGION, SECRET, Signed, received, sign
 
 CALLER = Caller(ACCESS_KEY, "111122223333", REGION)
 UNKNOWN = "The security token included in the request is invalid."

@@ -7,7 +7,6 @@ from typing import Any
 import orjson
 import pytest
 
-from one_node import Node, item, table_body
 from stator_core.keys import keys
 from stator_core.keys.key_format import HASH_SPACE
 from stator_core.partitions.state import place_key
@@ -22,8 +21,9 @@ from stator_node.operations.items import (
     OutsideRange,
 )
 from stator_node.pending import Pending, wait
-from told_links import music
-from virtual_time import run
+from support.one_node import Node, item, table_body
+from support.told_links import music
+from support.virtual_time import run
 
 HALF = HASH_SPACE // 2
 TABLE = music()

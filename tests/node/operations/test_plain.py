@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import orjson
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.keys import keys
 from stator_core.requests.items import get_item, put_item
 from stator_core.tables.table import Table
@@ -15,6 +13,8 @@ from stator_node.operations.plain import is_plain_get, is_plain_put, put_body
 from stator_node.pending import wait
 from stator_node.transport.frame_format import Status
 from stator_node.transport.links import Answer
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
 
 ITEM = {"pk": {"S": "a"}, "n": {"N": "1.50"}, "set": {"SS": ["b", "a"]}}
 STORED = {"pk": {"S": "a"}, "n": {"N": "1.5"}, "set": {"SS": ["a", "b"]}}

@@ -8,7 +8,6 @@ from typing import Any
 import orjson
 import pytest
 
-from small_stream import ARN, NOW, STREAM_ARN, change, music, music_stream
 from stator_core.clock import stamp_at
 from stator_core.errors import (
     LimitExceededException,
@@ -23,7 +22,8 @@ from stator_node.doors import Caller
 from stator_node.memory import ManualClock
 from stator_node.operations.streams import StreamOperations
 from stator_node.pending import Pending, wait
-from virtual_time import run
+from support.small_stream import ARN, NOW, STREAM_ARN, change, music, music_stream
+from support.virtual_time import run
 
 CALLER = Caller("AKIATEST", "123456789012", "eu-west-2")
 ITEM = {"pk": {"S": "a"}, "sk": {"N": "1"}}

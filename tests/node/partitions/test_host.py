@@ -8,8 +8,6 @@ from dataclasses import replace
 
 import pytest
 
-import virtual_hosts
-from small_cluster import FAST, Pod, SmallCluster
 from stator_core.errors import InternalServerError
 from stator_core.formats import raft_message_format
 from stator_core.formats.entry_format import EntryKind, EntryRefused, encode_change
@@ -21,6 +19,8 @@ from stator_node.cluster.operation_codes import OperationCode
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.snapshot_transfer import Chunk, ChunkRefused
 from stator_node.transport.frame_format import Hello, Status
+from support import virtual_hosts
+from support.small_cluster import FAST, Pod, SmallCluster
 
 HALF = 1 << 63
 PEER = Hello("cluster-of-the-test", "n1", "node", "z1")

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-import virtual_hosts
-from small_cluster import Pod, SmallCluster
 from stator_core.errors import InternalServerError
 from stator_core.raft.messages import AppendEntries, Message, TimeoutNow
 from stator_node.commit.raft_commit import OutcomeUnknown
 from stator_node.partitions.hosted import HostedPartition
+from support import virtual_hosts
+from support.small_cluster import Pod, SmallCluster
 
 
 async def put(cluster: SmallCluster, number: int) -> None:

@@ -9,8 +9,6 @@ from typing import Any
 
 import orjson
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.errors import InternalServerError
 from stator_core.formats.entry_format import EntryKind
 from stator_core.formats.log_format import REPLICA_MAX
@@ -20,6 +18,8 @@ from stator_node.cluster.operation_codes import OperationCode
 from stator_node.partitions.hosted import HostedPartition
 from stator_node.storage.log_store import read_replica, stored_partitions
 from stator_node.transport.frame_format import Status
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
 
 MIDDLE = 1 << 63
 ITEMS = 40

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from partition_states import MUSIC, split
 from stator_core.followers import expiry
 from stator_core.formats.change_format import feed_bounds
 from stator_core.partitions.state import PartitionState, place_key
 from stator_node.doors import Family
 from stator_node.memory import MemoryItemStore
 from stator_node.partitions.owned_data import delete_owned, share_data
+from support.partition_states import MUSIC, split
 
 PLACES = (0, 1 << 62, 1 << 63, 3 << 62)
 

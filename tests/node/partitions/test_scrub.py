@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_node.partitions.scrub import outvoted
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
 
 
 def report(replica_id: int, digest: str | None, index: int = 7) -> dict[str, Any]:

@@ -10,8 +10,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-import frame_peers
-from frame_peers import HOST, Pod
 from stator_core.formats.entry_format import EntryKind, StoredWrite, encode_change
 from stator_core.partitions.descriptor import HashRange, new_partition
 from stator_core.partitions.state import PartitionState, place_key, to_json
@@ -30,7 +28,9 @@ from stator_node.partitions.snapshot_transfer import (
 )
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.server import Request
-from table_bodies import create_body
+from support import frame_peers
+from support.frame_peers import HOST, Pod
+from support.table_bodies import create_body
 
 TABLE = create_table.parse(create_body()).table(iter((3,)), "id", 1.0, "eu-west-2", "1234")
 HALF = HashRange(2**62, 2**63)

@@ -6,13 +6,13 @@ import asyncio
 import contextlib
 from typing import Any
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.errors import InternalServerError
 from stator_core.formats.entry_format import EntryKind
 from stator_core.partitions.changes import split_body
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commit.raft_commit import NotLeading
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
 
 QUARTER = 1 << 62
 ITEMS = 40

@@ -10,9 +10,9 @@ from collections.abc import Callable
 
 import pytest
 
-from slow_disk import SlowDisk
 from stator_node.doors import StorageFailed
 from stator_node.partitions.sync_loop import SyncLoop
+from support.slow_disk import SlowDisk
 
 
 class Loop:

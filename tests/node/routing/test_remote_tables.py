@@ -8,8 +8,6 @@ from typing import Any
 import orjson
 import pytest
 
-import virtual_time
-from one_node import CALLER, Node
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
@@ -27,7 +25,9 @@ from stator_node.tables.life import OPERATIONS
 from stator_node.tables.reading import TableReading
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.links import Address, Answer
-from table_bodies import active, create_body
+from support import virtual_time
+from support.one_node import CALLER, Node
+from support.table_bodies import active, create_body
 
 SUPERVISOR = Hello("c", "supervisor-1", "gateway", "")
 ADDRESS = Address("127.0.0.1", 1)

@@ -6,8 +6,6 @@ from typing import Any
 
 import pytest
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.errors import (
     ConditionalCheckFailedException,
     ResourceNotFoundException,
@@ -18,6 +16,8 @@ from stator_core.errors import (
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.pending import Pending
 from stator_node.routing.router import merge_batch, places_of
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
 
 HALF = 1 << 63
 

@@ -8,8 +8,6 @@ from typing import Any
 
 import pytest
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.formats.entry_format import EntryKind
 from stator_core.partitions.changes import split_body, trim_body
@@ -17,6 +15,8 @@ from stator_core.raft.refusals import Refusal
 from stator_node.doors import Family
 from stator_node.partitions.hosted import HostedPartition
 from stator_node.tables.catalog import Catalog
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
 
 MIDDLE = 1 << 63
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}

@@ -7,12 +7,12 @@ import random
 
 import pytest
 
-from expiring_table import NAME, enable, ending, entries, expected_entries, expiring, names
-from one_node import Node, key, table_body
-from slow_disk import SlowDisk
 from stator_node.followers.expiry_filling import SLICE_ENTRIES
 from stator_node.single.expiries import MARK_END, MARK_PREFIX
-from virtual_time import run
+from support.expiring_table import NAME, enable, ending, entries, expected_entries, expiring, names
+from support.one_node import Node, key, table_body
+from support.slow_disk import SlowDisk
+from support.virtual_time import run
 
 MANY = 2 * SLICE_ENTRIES + 50
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from one_node import CALLER, Node, item, key, table_body
 from stator_core.errors import (
     InternalServerError,
     ResourceNotFoundException,
     UnknownOperationException,
 )
-from virtual_time import run
+from support.one_node import CALLER, Node, item, key, table_body
+from support.virtual_time import run
 
 
 def test_an_operation_that_nobody_knows_is_refused() -> None:

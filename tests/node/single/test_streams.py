@@ -8,8 +8,6 @@ from typing import Any
 
 import pytest
 
-from one_node import Node, item, key, table_body
-from slow_disk import SlowDisk
 from stator_core.errors import (
     ExpiredIteratorException,
     InternalServerError,
@@ -21,7 +19,9 @@ from stator_core.formats import change_format
 from stator_node.doors import StorageFailed
 from stator_node.pending import Pending, wait
 from stator_node.single.streams import STREAM_END, STREAM_PREFIX, read_feeds
-from virtual_time import run
+from support.one_node import Node, item, key, table_body
+from support.slow_disk import SlowDisk
+from support.virtual_time import run
 
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}}
 HOUR = 3600.0

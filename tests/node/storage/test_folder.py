@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from damaged_files import flip
 from stator_node.storage.folder import FORMAT_VERSION, DataFolder, FolderRefused, sealed
+from support.damaged_files import flip
 
 NOW = 1_700_000_000.0
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
 from stator_node.storage.log_files import BLOCK_BYTES, HEADER, crc32c, damage_of, damages, masked
+from support.damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
 
 ENTRIES = 300
 

@@ -8,11 +8,11 @@ from contextlib import closing
 
 import pytest
 
-from damaged_files import copy_of, log_of
 from stator_node.commands.verify import verify
 from stator_node.doors import StorageDamaged
 from stator_node.storage.log_holes import SET_ASIDE, behind_hole
 from stator_node.storage.rocksdb import RocksItemStore
+from support.damaged_files import copy_of, log_of
 
 
 def write(store, numbers):

@@ -30,7 +30,7 @@ from stator_node.storage.log_store import (
     replica_operation,
     stored_partitions,
 )
-from table_bodies import create_body
+from support.table_bodies import create_body
 
 PARTITION = 7
 VOTERS = Configuration(frozenset((1, 2, 3)))

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from damaged_files import flip
 from stator_node.storage.folder import FolderRefused, sealed
 from stator_node.storage.node_identity import NodeIdentity, read, take
+from support.damaged_files import flip
 
 OURS = NodeIdentity("cluster-1", "zone-1", "node-1")
 

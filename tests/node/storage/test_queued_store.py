@@ -8,11 +8,11 @@ from contextlib import closing
 
 import pytest
 
-from damaged_files import copy_of
 from stator_node.doors import StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.storage.queued_store import QueuedStore
 from stator_node.storage.rocksdb import RocksItemStore
+from support.damaged_files import copy_of
 
 KEYS = [bytes([number]) for number in range(12)]
 USED = ("items", "log")

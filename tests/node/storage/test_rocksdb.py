@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
 from stator_node.doors import FAMILIES, ItemStore, StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.storage.rocksdb import INFO_LOG_BYTES_MAX, WALK_ENTRIES, RocksItemStore
+from support.damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
 
 CRASHED_ENTRIES = 300
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from damaged_files import flip
 from stator_node.storage.rocksdb import RocksItemStore
 from stator_node.storage.table_files import FOOTER, damage_of
+from support.damaged_files import flip
 
 
 @pytest.fixture

@@ -7,10 +7,10 @@ import contextlib
 
 import pytest
 
-import virtual_hosts
-from small_cluster import Pod, SmallCluster
 from stator_core.partitions import catch_up
 from stator_node.storage_node.catching_up import leaders_of
+from support import virtual_hosts
+from support.small_cluster import Pod, SmallCluster
 
 
 async def put(cluster: SmallCluster, number: int) -> None:

@@ -8,15 +8,15 @@ from pathlib import Path
 
 import pytest
 
-import virtual_hosts
-from small_cluster import CLUSTER, FAST, SmallCluster
 from stator_core.raft.settings import Settings
 from stator_node.doors import StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.storage_node.node import LEADERS_GONE_SECONDS, build
 from stator_node.storage_node.partition_load import FREE_BYTES_UNKNOWN
 from stator_node.transport.frame_format import Hello
-from told_links import LoopClock
+from support import virtual_hosts
+from support.small_cluster import CLUSTER, FAST, SmallCluster
+from support.told_links import LoopClock
 
 
 def test_a_pod_that_stops_hands_its_leaders_over_and_no_write_fails_meanwhile() -> None:

@@ -7,10 +7,10 @@ from dataclasses import astuple
 
 import orjson
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.transport.frame_format import Status
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
 
 
 def test_a_report_tells_of_every_replica_and_of_followers_where_it_leads() -> None:

@@ -22,8 +22,8 @@ from stator_node.storage_node.partition_load import (
     WINDOW_SECONDS,
     PartitionLoads,
 )
-from told_links import music, partition
-from virtual_time import run
+from support.told_links import music, partition
+from support.virtual_time import run
 
 HALF = HASH_SPACE // 2
 

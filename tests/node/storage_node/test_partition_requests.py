@@ -7,8 +7,6 @@ import asyncio
 import orjson
 import pytest
 
-import virtual_hosts
-from small_cluster import SmallCluster
 from stator_core.errors import ConditionalCheckFailedException, ServiceUnavailable
 from stator_node.cluster.errand import refused_error
 from stator_node.cluster.operation_codes import OperationCode
@@ -16,6 +14,8 @@ from stator_node.commit import raft_commit
 from stator_node.pending import wait
 from stator_node.storage_node.partition_requests import refusal
 from stator_node.transport.frame_format import EVENTUAL, Status
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
 
 PUT = {"TableName": "Music", "Item": {"pk": {"S": "a"}}}
 GET = {"TableName": "Music", "Key": {"pk": {"S": "a"}}, "ConsistentRead": True}

@@ -9,11 +9,11 @@ from typing import Any
 import orjson
 import pytest
 
-import virtual_hosts
-from small_cluster import FAST, SmallCluster
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.storage_node.replica_reports import ReplicaReports, known_book
 from stator_node.transport.frame_format import Status
+from support import virtual_hosts
+from support.small_cluster import FAST, SmallCluster
 
 QUIETING = replace(FAST, quiesce_after=200)
 

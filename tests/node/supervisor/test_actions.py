@@ -24,8 +24,8 @@ from stator_node.memory import ManualClock
 from stator_node.supervisor.actions import ACTION_SECONDS_MAX, ClusterActions
 from stator_node.transport.frame_format import Status
 from stator_node.transport.links import Answer
-from told_links import NODES, OK, ToldLinks, music, partition, redirect
-from virtual_time import run
+from support.told_links import NODES, OK, ToldLinks, music, partition, redirect
+from support.virtual_time import run
 
 TABLE = music()
 EPOCHS = Epochs(3, 4)

@@ -6,8 +6,6 @@ import random
 
 import pytest
 
-import virtual_hosts
-from small_cluster import CLUSTER, CONFIGURATION, SmallCluster
 from stator_core.partitions.catalog_rebuilding import NUMBERS_MARGIN
 from stator_core.tables.table import Table
 from stator_node.cluster.view import ClusterView
@@ -17,9 +15,11 @@ from stator_node.supervisor.found_cluster import LOOK_SECONDS, SAY_AFTER_SECONDS
 from stator_node.tables.catalog import Catalog
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Links
-from table_bodies import attributes, index
-from told_links import LoopClock
-from virtual_time import run
+from support import virtual_hosts
+from support.small_cluster import CLUSTER, CONFIGURATION, SmallCluster
+from support.table_bodies import attributes, index
+from support.told_links import LoopClock
+from support.virtual_time import run
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
 

@@ -11,10 +11,10 @@ from pathlib import Path
 import orjson
 import pytest
 
-from certificates import Authority, laid
 from stator_node.supervisor.operator_door import CONNECTIONS_MAX, HEAD_BYTES_MAX, OperatorDoor
 from stator_node.supervisor.operator_http import Members, OperatorRequest, Refused
 from stator_node.transport.tls_files import for_connecting, for_listening
+from support.certificates import Authority, laid
 
 
 async def send(port: int, content: bytes, tls: ssl.SSLContext | None = None) -> tuple[int, object]:

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-import virtual_hosts
-from small_cluster import CLUSTER, SmallCluster
 from stator_node.supervisor.operator_http import OperatorRequest, Refused
 from stator_node.supervisor.operator_requests import OperatorRequests
+from support import virtual_hosts
+from support.small_cluster import CLUSTER, SmallCluster
 
 
 class Asked:

@@ -10,8 +10,6 @@ from typing import Any
 import orjson
 import pytest
 
-import virtual_hosts
-from small_cluster import CALLER, CLUSTER, SmallCluster
 from stator_core.errors import ResourceInUseException
 from stator_core.wishes.desired_table import body_of
 from stator_node.pending import Pending, wait
@@ -21,7 +19,9 @@ from stator_node.supervisor.operator_tables import OperatorTables
 from stator_node.supervisor.table_asks import TableAsks
 from stator_node.supervisor.table_work import ClusterTableWork
 from stator_node.supervisor.wanted_tables import WantedTables
-from table_bodies import UNITS, attributes, create_body, index
+from support import virtual_hosts
+from support.small_cluster import CALLER, CLUSTER, SmallCluster
+from support.table_bodies import UNITS, attributes, create_body, index
 
 TAGS = [{"Key": "team", "Value": "records"}]
 

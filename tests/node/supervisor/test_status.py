@@ -19,9 +19,9 @@ from stator_node.cluster.view import REPORT_AGE_SECONDS_MAX, ClusterView
 from stator_node.memory import ManualClock
 from stator_node.supervisor.status import nodes_of, partitions_of
 from stator_node.transport.links import Address
-from table_bodies import attributes, index
-from told_links import NODES, ToldLinks, music, partition, replica, reports
-from virtual_time import run
+from support.table_bodies import attributes, index
+from support.told_links import NODES, ToldLinks, music, partition, replica, reports
+from support.virtual_time import run
 
 HALF = HASH_SPACE // 2
 TABLE = music()

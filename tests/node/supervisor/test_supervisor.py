@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from socket import gethostname
 
-import virtual_hosts
-from small_cluster import CONFIGURATION, Pod, SmallCluster
 from stator_core.placement.types import Configuration, NodeState
 from stator_core.placement.view import ClusterView as PlannedView
 from stator_core.requests.tables import create_table
@@ -13,7 +11,9 @@ from stator_core.tables.table import to_json
 from stator_node.cluster.view import ClusterView
 from stator_node.supervisor.supervisor import DEAD_SECONDS, Supervisor
 from stator_node.transport.links import Address
-from table_bodies import index
+from support import virtual_hosts
+from support.small_cluster import CONFIGURATION, Pod, SmallCluster
+from support.table_bodies import index
 
 
 def members_of(cluster: SmallCluster, partition_id: int) -> set[str]:

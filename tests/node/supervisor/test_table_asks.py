@@ -9,7 +9,6 @@ from typing import Any
 import orjson
 import pytest
 
-from one_node import CALLER, Node
 from stator_core.errors import (
     InternalServerError,
     ResourceInUseException,
@@ -21,8 +20,9 @@ from stator_core.wishes.desired_table import body_of
 from stator_node.pending import Pending, wait
 from stator_node.routing.remote_tables import REQUEST_SECONDS_MAX
 from stator_node.supervisor.table_asks import ASK_SECONDS_MAX, Ask, TableAsks
-from table_bodies import create_body
-from virtual_time import run
+from support.one_node import CALLER, Node
+from support.table_bodies import create_body
+from support.virtual_time import run
 
 TAGS = [{"Key": "team", "Value": "records"}]
 

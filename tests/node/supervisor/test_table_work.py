@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-import virtual_hosts
-from one_node import item, table_body
-from small_cluster import SmallCluster
 from stator_core.errors import ResourceNotFoundException
 from stator_node.cluster.view import POLL_SECONDS, ClusterView
 from stator_node.transport.links import Address
-from table_bodies import index
+from support import virtual_hosts
+from support.one_node import item, table_body
+from support.small_cluster import SmallCluster
+from support.table_bodies import index
 
 INDEX = {
     "IndexName": "by-genre",

@@ -9,14 +9,14 @@ from typing import Any
 import orjson
 import pytest
 
-from one_node import CALLER, Node
 from stator_core.formats import log_format
 from stator_core.wishes.desired_table import body_of
 from stator_node.supervisor.operator_http import Refused
 from stator_node.supervisor.wanted_tables import WANTED_PREFIX, Wanted, WantedTables
-from table_bodies import attributes, create_body, index, keys, ranged_body
-from told_links import LoopClock
-from virtual_time import run
+from support.one_node import CALLER, Node
+from support.table_bodies import attributes, create_body, index, keys, ranged_body
+from support.told_links import LoopClock
+from support.virtual_time import run
 
 GONE = Wanted("u1", 9, None, deleting=True)
 TAGS = [{"Key": "team", "Value": "records"}]

@@ -16,7 +16,7 @@ from stator_core.tables.table import Table
 from stator_node.doors import StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.tables.catalog import IDENTIFIERS_KEY, TABLE_PREFIX, Catalog, read_descriptors
-from table_bodies import create_body, index, ranged_body
+from support.table_bodies import create_body, index, ranged_body
 
 
 def new_table(catalog: Catalog, name: str, body: dict[str, object] | None = None) -> Table:

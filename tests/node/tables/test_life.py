@@ -9,8 +9,6 @@ from typing import Any
 import orjson
 import pytest
 
-from one_node import DELAY_SECONDS, Node, item, key, table_body
-from slow_disk import SlowDisk
 from stator_core.errors import (
     InternalServerError,
     LimitExceededException,
@@ -22,8 +20,10 @@ from stator_core.keys import keys
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
 from stator_node.commit.replica import SLICE_ENTRIES
 from stator_node.tables.life import SETTLING_SECONDS_AFTER
-from table_bodies import attributes, index
-from virtual_time import run
+from support.one_node import DELAY_SECONDS, Node, item, key, table_body
+from support.slow_disk import SlowDisk
+from support.table_bodies import attributes, index
+from support.virtual_time import run
 
 BY_A = {"GlobalSecondaryIndexes": [index("by-a", "a")]}
 ADD_BY_A = {

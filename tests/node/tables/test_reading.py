@@ -12,7 +12,7 @@ from stator_core.tables.description import TableStatistics
 from stator_node.doors import Caller
 from stator_node.memory import ManualClock
 from stator_node.tables.reading import READS, TableReading
-from table_bodies import ACCOUNT, REGION, active, create_body
+from support.table_bodies import ACCOUNT, REGION, active, create_body
 
 CALLER = Caller("key", ACCOUNT, REGION, "localhost:8000")
 MUSIC = active(create_body(Tags=[{"Key": "team", "Value": "records"}]))

@@ -7,15 +7,15 @@ from typing import Any
 
 import pytest
 
-from one_node import Node, item, key, table_body
-from slow_disk import SlowDisk
 from stator_core.tables.table import Table
 from stator_node.doors import Family, StorageFailed
 from stator_node.memory import MemoryCursor
 from stator_node.tables.range_count import SAMPLE_ENTRIES
 from stator_node.tables.statistics import FIGURES_PREFIX, ROUND_SECONDS
-from table_bodies import attributes, index
-from virtual_time import run
+from support.one_node import Node, item, key, table_body
+from support.slow_disk import SlowDisk
+from support.table_bodies import attributes, index
+from support.virtual_time import run
 
 INDEXES = {
     "LocalSecondaryIndexes": [

@@ -10,8 +10,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-import virtual_time
-from frame_peers import frame
 from stator_node.transport.connection import LINGER_SECONDS, FrameConnection
 from stator_node.transport.frame_format import (
     FRAME_BYTES_MAX,
@@ -20,6 +18,8 @@ from stator_node.transport.frame_format import (
     Kind,
     decode_refusal,
 )
+from support import virtual_time
+from support.frame_peers import frame
 
 FRAMES = st.lists(st.tuples(st.sampled_from(Kind), st.binary(max_size=40)), max_size=12)
 

@@ -10,18 +10,25 @@ import socket
 import subprocess
 import sys
 import time
-from pathlib import Path
 
 import pytest
 
-from frame_peers import CLUSTER, HOST, BadServer, Pod, frame, hello_frame, hello_of, run, until
 from stator_node.pending import Pending, wait
 from stator_node.transport import complaints
 from stator_node.transport import links as links_module
 from stator_node.transport.frame_format import ANSWER_HEADER, Kind, Status
 from stator_node.transport.links import LOST, NOT_SENT, Answer
-
-FROZEN_SERVER = Path(__file__).parent.parent.parent / "frame_peers.py"
+from support.frame_peers import (
+    CLUSTER,
+    HOST,
+    BadServer,
+    Pod,
+    frame,
+    hello_frame,
+    hello_of,
+    run,
+    until,
+)
 
 
 async def two() -> tuple[Pod, Pod]:
@@ -298,18 +305,17 @@ def test_a_slow_reader_is_bounded_and_stalls_nobody_else() -> None:
 @pytest.mark.long
 def test_a_frozen_peer_is_dropped_within_about_a_second() -> None:
     script = (
-        "import asyncio\nfrom frame_peers import Pod\n"
+        "import asyncio\nfrom support.frame_peers import Pod\n"
         "async def main():\n"
         "    pod = await Pod('b').start()\n"
         "    print(pod.server.port, flush=True)\n"
         "    await asyncio.sleep(60)\n"
         "asyncio.run(main())\n"
     )
-    folder = str(FROZEN_SERVER.parent)
     process = subprocess.Popen(
         [sys.executable, "-c", script],
         stdout=subprocess.PIPE,
-        env=os.environ | {"PYTHONPATH": os.pathsep.join([folder, *sys.path])},
+        env=os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)},
     )
     try:
         assert process.stdout is not None

@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
-from frame_peers import CLUSTER, HOST, Pod, hello_of, run
 from stator_node.transport.frame_format import FrameRefused, Hello
 from stator_node.transport.links import Address
 from stator_node.transport.seeds import Seeds, shake_hands
+from support.frame_peers import CLUSTER, HOST, Pod, hello_of, run
 
 GATEWAY = hello_of("gateway-1", "gateway")
 

@@ -11,8 +11,6 @@ from pathlib import Path
 
 import pytest
 
-from certificates import Authority, laid
-from frame_peers import CLUSTER, HOST, Pod, RawPeer, frame, hello_frame, hello_of, run, until
 from stator_node.transport import server as server_module
 from stator_node.transport.frame_format import (
     FRAME_BYTES_MAX,
@@ -21,6 +19,18 @@ from stator_node.transport.frame_format import (
     Status,
 )
 from stator_node.transport.tls_files import for_connecting, for_listening
+from support.certificates import Authority, laid
+from support.frame_peers import (
+    CLUSTER,
+    HOST,
+    Pod,
+    RawPeer,
+    frame,
+    hello_frame,
+    hello_of,
+    run,
+    until,
+)
 
 
 def refused(caplog: pytest.LogCaptureFixture) -> list[str]:

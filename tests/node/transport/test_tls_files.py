@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from cryptography.hazmat.primitives import serialization
 
-from certificates import Authority, laid
 from stator_node.transport.tls_files import TlsFiles, TlsRefused, for_connecting, for_listening
+from support.certificates import Authority, laid
 
 
 @pytest.fixture(scope="module")

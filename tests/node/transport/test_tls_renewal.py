@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from certificates import Authority, laid
-from frame_peers import HOST, Pod, run, until
 from stator_node.transport.tls_files import TlsFiles, for_connecting, for_listening
 from stator_node.transport.tls_renewal import Renewal
+from support.certificates import Authority, laid
+from support.frame_peers import HOST, Pod, run, until
 
 
 @pytest.fixture(scope="module")

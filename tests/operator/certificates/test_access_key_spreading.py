@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-import virtual_hosts
 from pretended_api import Asked, Object, PretendedApi, refusal
 from stator_operator import naming
 from stator_operator.certificates.access_key_spreading import (
@@ -21,6 +20,7 @@ from stator_operator.certificates.access_key_spreading import (
 )
 from stator_operator.kubernetes.errors import ApiError, Refused
 from stator_operator.metrics import Metrics
+from support import virtual_hosts
 
 NAMESPACE, POOL = "music", "default"
 MARK = "stator.dev/access-keys-version"

@@ -6,11 +6,11 @@ from datetime import UTC, datetime
 
 from aiohttp import web
 
-import virtual_hosts
 from pretended_api import Asked, PretendedApi, refusal
 from pretended_cluster import pool_body
 from stator_operator.kubernetes.event_reasons import Said
 from stator_operator.kubernetes.events import NOTE_CHARACTERS_MAX, EventPoster, event
+from support import virtual_hosts
 
 NOON = datetime(2026, 11, 20, 12, tzinfo=UTC)
 TAKEN = Said("Warning", "NameTaken", "StatefulSet one-b belongs to somebody else", "")

@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 
-import virtual_hosts
 from pretended_api import Asked, PretendedApi, refusal
 from stator_operator.kubernetes.lease import (
     LEASE_SECONDS,
@@ -25,6 +24,7 @@ from stator_operator.kubernetes.lease import (
     seen_now,
     taken,
 )
+from support import virtual_hosts
 
 NOW = "2026-11-20T12:00:00.000000Z"
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
-import virtual_hosts
 from pretended_api import Object, PretendedApi
 from pretended_cluster import pool_body
 from stator_operator.kubernetes.events import EventPoster
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.metrics import Metrics
+from support import virtual_hosts
 
 NOON = datetime(2026, 11, 20, 12, tzinfo=UTC)
 

@@ -8,7 +8,6 @@ from collections.abc import Callable
 from hypothesis import given
 from hypothesis import strategies as st
 
-import virtual_hosts
 from stator_operator.kubernetes.errors import TooManyRequests
 from stator_operator.kubernetes.work_queue import (
     QUIET_SECONDS_MAX,
@@ -21,6 +20,7 @@ from stator_operator.kubernetes.work_queue import (
     retry_seconds,
 )
 from stator_operator.metrics import Metrics
+from support import virtual_hosts
 
 ONE, TWO = Key("StoragePool", "ours", "one"), Key("StoragePool", "ours", "two")
 

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-import virtual_hosts
 from pretended_api import Asked, Object, PretendedApi, refusal
 from pretended_cluster import PretendedSupervisor
 from sample_pool import a_pool
@@ -31,6 +30,7 @@ from stator_operator.pools.actions import (
 from stator_operator.pools.apply import Outcome, Writer
 from stator_operator.pools.observation import Departure
 from stator_operator.pools.secrets import Create
+from support import virtual_hosts
 
 KEY = Key("StoragePool", "music", "default")
 SERVICE = gateway_service(a_pool())

@@ -10,11 +10,11 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-import virtual_hosts
 from pretended_api import Asked, Object, PretendedApi, refusal
 from pretended_cluster import MovingSupervisor, Operators, pool_body, settle
 from sample_pool import BODY
 from stator_operator.kubernetes.errors import RoleLacksRule
+from support import virtual_hosts
 
 LARGER = {**BODY["spec"]["volume"], "size": "20Gi"}
 CHILDREN = {

@@ -9,9 +9,9 @@ from collections.abc import Awaitable, Callable
 
 from aiohttp import web
 
-import virtual_hosts
 from pretended_api import Asked, Object, PretendedApi, refusal
 from pretended_cluster import Operators, pool_body
+from support import virtual_hosts
 
 Scene = Callable[[Operators, PretendedApi], Awaitable[None]]
 ALL = {"default-authority", "default-tls", "default-access-keys"}

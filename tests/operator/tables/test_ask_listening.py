@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator
 from pretended_api import Asked, refusal
 from real_supervisor import NAMESPACE, Kept, play
 from stator_operator.each_pool import EachPool
-from table_bodies import create_body
+from support.table_bodies import create_body
 
 BODY = create_body(TableName="music")
 

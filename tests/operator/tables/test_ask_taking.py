@@ -15,7 +15,7 @@ from stator_core.wishes import desired_table, table_steps
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.tables.object import FINALIZER
 from stator_operator.tables.request import desired_body
-from table_bodies import attributes, create_body, index
+from support.table_bodies import attributes, create_body, index
 
 BODY = create_body(TableName="music")
 TAGS = [{"Key": "team", "Value": "records"}]

@@ -10,11 +10,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sample_values import table
 from stator_core.errors import DynamoDBError, SerializationException, ValidationException
 from stator_core.limits import BATCH_GET_ANSWER_BYTES_MAX, ITEM_SIZE_BYTES_MAX
 from stator_core.requests.items import batch_get_item
 from stator_core.requests.items.batch_get_item import BatchGetAnswer, parse
+from support.sample_values import table
 
 ENVELOPE = "1 validation error detected: "
 TABLE = table("S", "N")

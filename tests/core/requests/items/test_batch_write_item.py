@@ -10,13 +10,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sample_values import global_index, schema, table
 from stator_core.errors import DynamoDBError, SerializationException, ValidationException
 from stator_core.requests.items import batch_write_item
 from stator_core.requests.items.batch_echo import echo_writes
 from stator_core.requests.items.batch_write_item import BatchWriteAnswer, parse
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_core.requests.items.put_item import PutItem
+from support.sample_values import global_index, schema, table
 
 ENVELOPE = "1 validation error detected: "
 TABLE = table("S", "N", global_index(schema("S", names="x_"), name="global"))

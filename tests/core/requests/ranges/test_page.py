@@ -9,7 +9,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sample_values import items, local_index, schema, table
 from stator_core.formats import item_format
 from stator_core.keys import keys
 from stator_core.limits import PAGE_BYTES_MAX
@@ -18,6 +17,7 @@ from stator_core.requests.ranges.page import Entry, PageReader, whole_page
 from stator_core.requests.ranges.read import RangeRead
 from stator_core.tables.table import IndexProjection
 from stator_core.values.item import Item, item_size, validate_item
+from support.sample_values import items, local_index, schema, table
 
 TABLE = table("S", "N")
 KEYS_ONLY = IndexProjection("KEYS_ONLY")

@@ -9,12 +9,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sample_values import global_index, local_index, schema, table
 from stator_core.errors import ValidationException
 from stator_core.followers.indexes import projected
 from stator_core.keys import keys
 from stator_core.requests.ranges import scan
 from stator_core.requests.ranges.read import RangeRead, after, find_index
+from support.sample_values import global_index, local_index, schema, table
 
 LOCAL = local_index(schema("S", "S", names="hx"), identifier=30, name="local")
 GLOBAL = global_index(schema("S", names="x_"), name="global")

@@ -9,13 +9,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sample_values import global_index, local_index, schema, table
 from stator_core.errors import DynamoDBError, SerializationException, ValidationException
 from stator_core.requests.ranges import scan
 from stator_core.requests.ranges.scan import parse
 from stator_core.tables.table import IndexProjection
 from stator_core.values.item import Item
-from stored_table import StoredTable
+from support.sample_values import global_index, local_index, schema, table
+from support.stored_table import StoredTable
 
 ENVELOPE = "1 validation error detected: "
 KEYS_ONLY = IndexProjection("KEYS_ONLY")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from sample_values import global_index, local_index, schema, table
 from stator_core.errors import ValidationException
 from stator_core.expressions.projection import compile_attributes_to_get
 from stator_core.requests.ranges.selection import (
@@ -14,6 +13,7 @@ from stator_core.requests.ranges.selection import (
     projected_names,
 )
 from stator_core.tables.table import Index, IndexProjection
+from support.sample_values import global_index, local_index, schema, table
 
 ENVELOPE = "1 validation error detected: "
 INCLUDE = IndexProjection("INCLUDE", ("a",))

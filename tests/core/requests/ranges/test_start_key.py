@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from sample_values import global_index, schema, table
 from stator_core.errors import ValidationException
 from stator_core.requests.ranges.start_key import Operation, check_schema, check_values
+from support.sample_values import global_index, schema, table
 
 INVALID_START = "The provided starting key is invalid"
 NULL_FALSE = (

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from small_stream import LABEL, STREAM_ARN, music_stream
 from stator_core.errors import ValidationException
 from stator_core.followers.stream import sequence_number
 from stator_core.requests.streams.describe_stream import parse
+from support.small_stream import LABEL, STREAM_ARN, music_stream
 
 SHARD = "shardId-" + "0" * 37
 BEGIN = "1 validation error detected: Value "

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from small_stream import ARN, STREAM_ARN
 from stator_core.errors import ValidationException
 from stator_core.requests.streams.members import check_stream_arn
+from support.small_stream import ARN, STREAM_ARN
 
 
 def test_a_streams_arn_passes() -> None:

@@ -11,7 +11,7 @@ from stator_core.errors import SerializationException, ValidationException
 from stator_core.requests.tables import create_table
 from stator_core.requests.tables.create_table import parse
 from stator_core.tables.table import KeyAttribute, KeySchema
-from table_bodies import (
+from support.table_bodies import (
     ACCOUNT,
     NOW,
     REGION,

@@ -7,7 +7,7 @@ import pytest
 from stator_core.errors import ResourceInUseException, ValidationException
 from stator_core.requests.tables.delete_table import parse
 from stator_core.tables.description import TableStatistics
-from table_bodies import active, create_body
+from support.table_bodies import active, create_body
 
 
 def test_a_table_goes_to_deleting_and_is_answered_so() -> None:

@@ -8,7 +8,7 @@ from stator_core.errors import SerializationException, ValidationException
 from stator_core.requests.tables.describe_table import parse
 from stator_core.tables.description import TableStatistics, description
 from stator_core.tables.status import table_deleting
-from table_bodies import active, create_body, created
+from support.table_bodies import active, create_body, created
 
 
 def test_a_table_is_shown_in_every_state() -> None:

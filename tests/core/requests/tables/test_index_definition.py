@@ -23,7 +23,7 @@ from stator_core.requests.tables.index_definition import (
 )
 from stator_core.requests.tables.throughput import Units, WarmUnits
 from stator_core.tables.table import IndexProjection, KeyAttribute, KeySchema, OnDemandThroughput
-from table_bodies import UNITS, attributes, index, keys
+from support.table_bodies import UNITS, attributes, index, keys
 
 P = "One or more parameter values were invalid: "
 HASH_A, RANGE_B = ("a", "HASH"), ("b", "RANGE")

@@ -28,7 +28,7 @@ from stator_core.tables.status import (
     with_index,
 )
 from stator_core.tables.table import Index, KeyAttribute, OnDemandThroughput, Table
-from table_bodies import (
+from support.table_bodies import (
     HOUR,
     NOW,
     UNITS,

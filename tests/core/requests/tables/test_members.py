@@ -22,7 +22,7 @@ from stator_core.requests.tables.members import (
     refuse_unsupported,
 )
 from stator_core.requests.tables.update_table import UNSUPPORTED
-from table_bodies import index
+from support.table_bodies import index
 
 TAIL = " failed to satisfy constraint: Member must "
 

@@ -17,7 +17,7 @@ from stator_core.requests.tables.settings import (
     stream_of_update,
 )
 from stator_core.tables.table import StreamSpecification
-from table_bodies import active, create_body
+from support.table_bodies import active, create_body
 
 P = "One or more parameter values were invalid: "
 PLAIN = active(create_body())

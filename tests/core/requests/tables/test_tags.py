@@ -22,7 +22,7 @@ from stator_core.requests.tables.tags import (
 )
 from stator_core.tables.status import table_deleting
 from stator_core.tables.table import Table
-from table_bodies import active, create_body, created
+from support.table_bodies import active, create_body, created
 
 ARN = "arn:aws:dynamodb:eu-west-2:123456789012:table/Music"
 PLAIN = active(create_body())

@@ -23,7 +23,7 @@ from stator_core.requests.tables.throughput import (
     parse_warm,
 )
 from stator_core.tables.table import OnDemandThroughput, Throughput
-from table_bodies import DAY, HOUR, NOW
+from support.table_bodies import DAY, HOUR, NOW
 
 P = "One or more parameter values were invalid: "
 

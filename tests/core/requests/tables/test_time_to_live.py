@@ -13,7 +13,7 @@ from stator_core.requests.tables.time_to_live import (
 )
 from stator_core.tables.status import table_deleting
 from stator_core.tables.table import Table
-from table_bodies import HOUR, NOW, active, create_body, created, updated
+from support.table_bodies import HOUR, NOW, active, create_body, created, updated
 
 PLAIN = active(create_body())
 ENVELOPE = "1 validation error detected: "

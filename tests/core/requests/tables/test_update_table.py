@@ -18,7 +18,7 @@ from stator_core.requests.tables.update_table import parse
 from stator_core.tables.description import description
 from stator_core.tables.status import table_active, table_deleting
 from stator_core.tables.table import OnDemandThroughput, Table
-from table_bodies import (
+from support.table_bodies import (
     DAY,
     HOUR,
     NOW,

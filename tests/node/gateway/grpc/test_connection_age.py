@@ -4,10 +4,10 @@ import asyncio
 
 import grpc.aio
 
-from small_table import SmallTable, running_door
 from stator_node.gateway.grpc.convert import OPERATIONS
 from stator_node.gateway.grpc.door import GrpcLimits
 from stator_node.pending import Pending
+from support.small_table import SmallTable, running_door
 
 
 def test_an_old_connection_is_replaced_and_its_call_is_still_answered():

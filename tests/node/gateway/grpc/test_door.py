@@ -14,8 +14,6 @@ import pytest
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 from grpc_reflection.v1alpha import reflection_pb2, reflection_pb2_grpc
 
-from certificates import Authority
-from small_table import TABLE, SmallTable, running_door
 from stator_core import errors
 from stator_node.doors import Caller
 from stator_node.gateway.access_keys import AccessKey, AccessKeys
@@ -26,6 +24,8 @@ from stator_node.gateway.grpc.convert import JSON, OPERATIONS
 from stator_node.gateway.grpc.door import DeadlinePassed, GrpcDoor, GrpcLimits
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
+from support.certificates import Authority
+from support.small_table import TABLE, SmallTable, running_door
 
 SERVICE = "stator.v1.DynamoDB"
 Health = health_pb2.HealthCheckResponse

@@ -8,10 +8,10 @@ import grpc
 import grpc.aio
 import pytest
 
-from small_table import TABLE, SmallTable, running_door
 from stator_node.gateway.generated.stator.v1 import data_pb2
 from stator_node.gateway.grpc.convert import OPERATIONS
 from stator_node.gateway.grpc.door import GrpcLimits
+from support.small_table import TABLE, SmallTable, running_door
 
 VALUES_MAX = 100
 

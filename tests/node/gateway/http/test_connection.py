@@ -11,10 +11,20 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from http_wire import NEVER, Held, RawClient, ScriptedExecutor, Served, request, run, serving, until
 from stator_core.errors import ConditionalCheckFailedException, ServiceUnavailable
 from stator_node.gateway.http.limits import GZIP_IN_THREAD_BYTES, PARSE_SLICE_BYTES, HttpLimits
 from stator_node.pending import Pending
+from support.http_wire import (
+    NEVER,
+    Held,
+    RawClient,
+    ScriptedExecutor,
+    Served,
+    request,
+    run,
+    serving,
+    until,
+)
 
 
 def limits(**changes: Any) -> HttpLimits:

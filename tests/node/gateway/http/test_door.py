@@ -12,7 +12,14 @@ import uvloop
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
-from http_wire import (
+from stator_core.errors import ResourceNotFoundException
+from stator_node.clock import SystemClock
+from stator_node.doors import Caller
+from stator_node.gateway.access_keys import AccessKey, AccessKeys
+from stator_node.gateway.http.door import HttpDoor
+from stator_node.gateway.http.limits import HttpLimits
+from stator_node.gateway.sigv4 import SignatureVerifier
+from support.http_wire import (
     ACCESS_KEY,
     NEVER,
     REGION,
@@ -25,13 +32,6 @@ from http_wire import (
     sign,
     until,
 )
-from stator_core.errors import ResourceNotFoundException
-from stator_node.clock import SystemClock
-from stator_node.doors import Caller
-from stator_node.gateway.access_keys import AccessKey, AccessKeys
-from stator_node.gateway.http.door import HttpDoor
-from stator_node.gateway.http.limits import HttpLimits
-from stator_node.gateway.sigv4 import SignatureVerifier
 
 KEYS = {ACCESS_KEY: AccessKey(ACCESS_KEY, SECRET)}
 

@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from http_wire import Collected, request
 from stator_node.gateway.http.limits import PARSE_SLICE_BYTES, HttpLimits
 from stator_node.gateway.http.parser import Phase, Refused, RequestParser
+from support.http_wire import Collected, request
 
 SMALL = HttpLimits(body_bytes_max=PARSE_SLICE_BYTES)
 

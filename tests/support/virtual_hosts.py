@@ -12,7 +12,7 @@ import asyncio
 import itertools
 import socket
 
-from virtual_time import VirtualTimeLoop
+from support.virtual_time import VirtualTimeLoop
 
 THREAD_SECONDS = 0.001
 TURN_SECONDS = 0.000_05  # so that timers come due while others keep the loop busy

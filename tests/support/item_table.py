@@ -13,7 +13,7 @@ from typing import Any
 
 from botocore.exceptions import ClientError
 
-import blackbox
+from support import blackbox
 
 # How DynamoDB opens a text that tells which members of a request it refuses.
 ENVELOPE = "1 validation error detected: "

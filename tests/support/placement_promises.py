@@ -6,7 +6,6 @@ import random
 from collections import Counter
 from itertools import pairwise
 
-from placement_world import GIB, Group, Machine, World
 from stator_core.partitions.descriptor import Replica
 from stator_core.placement.planner import explain, plan
 from stator_core.placement.types import (
@@ -25,6 +24,7 @@ from stator_core.placement.types import (
     TransferLeader,
     partitions_of,
 )
+from support.placement_world import GIB, Group, Machine, World
 
 ROUNDS_MAX = 600
 

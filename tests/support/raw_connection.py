@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, BinaryIO
 
-import blackbox
+from support import blackbox
 
 Headers = dict[str, str]
 SECONDS = 10.0

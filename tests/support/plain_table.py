@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import closing
 from typing import Any
 
-from blackbox import Connection, Server, wait_for
-from faulty_load import call
-from table_bodies import attributes, create_body, keys
+from support.blackbox import Connection, Server, wait_for
+from support.faulty_load import call
+from support.table_bodies import attributes, create_body, keys
 
 
 def create_table(server: Server, name: str, **members: Any) -> None:

@@ -17,7 +17,7 @@ from stator_core.partitions.state import Follower, PartitionState
 from stator_core.raft.messages import Configuration
 from stator_core.requests.tables import create_table
 from stator_core.tables.table import StreamSpecification, Table
-from table_bodies import attributes, create_body, index
+from support.table_bodies import attributes, create_body, index
 
 
 def table_of(identifier: int = 3, **members: object) -> Table:

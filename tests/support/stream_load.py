@@ -12,7 +12,7 @@ from typing import Any
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-import blackbox
+from support import blackbox
 
 TABLE = "counted"
 CREATE_TABLE: dict[str, Any] = {

@@ -26,7 +26,7 @@ from urllib.parse import urlsplit
 import boto3
 from botocore.config import Config
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 STATOR = Path(sys.executable).parent / "stator"
 CACHE = Path(os.environ.get("STATOR_CACHE", str(Path.home() / ".cache" / "stator")))
 DYNOXIDE = Path(os.environ.get("DYNOXIDE", CACHE / "dynoxide-3.2.0-tests" / "bin" / "dynoxide"))

@@ -11,9 +11,9 @@ import os
 from dataclasses import dataclass, field
 from typing import Any
 
-import blackbox
-from item_table import refusal_of
-from raw_connection import at_once
+from support import blackbox
+from support.item_table import refusal_of
+from support.raw_connection import at_once
 
 Members = dict[str, Any]
 ALL: Members = {"ProjectionType": "ALL"}

@@ -19,11 +19,11 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from blackbox import wait_for
 from cluster import judge
-from history_doors import ANSWER_SECONDS, Door
 from simulation.history import HistoryWriter, Operation, operations_of, read_events
 from simulation.linearizability import check
+from support.blackbox import wait_for
+from support.history_doors import ANSWER_SECONDS, Door
 
 REGISTERS = ("r0", "r1", "r2", "r3")
 COUNTERS = ("c0", "c1")

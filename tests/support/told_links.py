@@ -25,7 +25,7 @@ from stator_node.cluster.operation_codes import OperationCode
 from stator_node.pending import Pending
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.links import Address, Answer
-from table_bodies import create_body
+from support.table_bodies import create_body
 
 NODES = ("n1", "n2", "n3")
 OK = Answer(Status.RESULT, b"{}")

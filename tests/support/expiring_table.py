@@ -9,10 +9,10 @@ from typing import Any
 
 import orjson
 
-from one_node import Node, item, table_body
 from stator_core.followers import expiry
 from stator_core.formats import item_format
 from stator_core.keys import keys
+from support.one_node import Node, item, table_body
 
 NAME = "Music"
 

@@ -20,7 +20,6 @@ from typing import Any, Protocol
 import grpc
 from botocore.exceptions import BotoCoreError, ClientError, EndpointConnectionError
 
-from blackbox import boto3_client, standard_headers
 from stator_core.errors import (
     ConditionalCheckFailedException,
     DynamoDBError,
@@ -29,6 +28,7 @@ from stator_core.errors import (
 )
 from stator_node.client import Client, RetryPolicy
 from stator_node.gateway.grpc.errors import STATUS_DETAILS
+from support.blackbox import boto3_client, standard_headers
 
 ANSWER_SECONDS = 15.0
 NOT_BEGUN = "ServiceUnavailable"

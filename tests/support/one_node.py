@@ -10,7 +10,6 @@ from typing import Any
 
 import orjson
 
-from slow_disk import LoopSyncs, SlowDisk
 from stator_core.tables.table import Table
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
@@ -25,7 +24,8 @@ from stator_node.single.table_work import LocalTableWork
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 from stator_node.tables.statistics import TableCounter
-from table_bodies import attributes, create_body, keys
+from support.slow_disk import LoopSyncs, SlowDisk
+from support.table_bodies import attributes, create_body, keys
 
 ACCOUNT = "123456789012"
 CALLER = Caller("AKIATEST", ACCOUNT, "eu-west-2", "localhost:8000")

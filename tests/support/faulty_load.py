@@ -13,7 +13,7 @@ import random
 import threading
 from typing import Any
 
-from blackbox import Connection, wait_for
+from support.blackbox import Connection, wait_for
 
 TABLE = "Promises"
 SORT_KEYS = 12

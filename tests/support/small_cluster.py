@@ -36,7 +36,7 @@ from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Answer, Links
-from told_links import LoopClock
+from support.told_links import LoopClock
 
 FAST = Settings(election_timeout=200, heartbeat_interval=40, clock_drift_max=20, quiesce_after=0)
 CONFIGURATION = Configuration(dead_node_seconds=1.0, settled_seconds=0.1, merges=False)
