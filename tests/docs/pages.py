@@ -35,8 +35,8 @@ class Block:
 
 
 def pages() -> list[Path]:
-    """Every page for users: the front pages and everything under docs/."""
-    return sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
+    """Every page for users: the front pages, everything under docs/, and that of the examples."""
+    return sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("examples/*.md")])
 
 
 def name_of(page: Path) -> str:

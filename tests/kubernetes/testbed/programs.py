@@ -1,4 +1,4 @@
-"""The programs of a cluster, fetched once and kept in the cache folder.
+"""The programs of a cluster, and grpcurl, fetched once and kept in the cache folder.
 
 They come ready-made from conda-forge (by `micromamba`) and from Debian. Neither has cert-manager,
 which is built with Go.
@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import functools
 import os
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -35,6 +36,7 @@ CONDA_FORGE = ASSETS | {
     "helm3": ("kubernetes-helm=3.19.0", "bin/helm"),
     "kind": ("kubernetes-kind=0.31.0", "bin/kind"),
     "coredns": ("coredns=1.8.4", "bin/coredns"),
+    "grpcurl": ("grpcurl=1.9.3", "bin/grpcurl"),
 }
 DEBIAN = {
     "promtool": ("prometheus", "usr/bin/promtool"),
@@ -42,6 +44,9 @@ DEBIAN = {
 }
 GO = {"cert-manager": Path(__file__).resolve().parent / "cert-manager"}
 PROGRAMS = (*GO, *CONDA_FORGE, *DEBIAN)
+GO_ENVIRONMENT = ("CGO_ENABLED=0", "GOGC=400")
+# Not optimised: the programs have little to do, and are built much sooner so.
+GO_FLAGS = ("-buildvcs=false", "-trimpath", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w")
 
 
 class Missing(Exception):
@@ -74,16 +79,24 @@ def found(name: str) -> Path:
 
 def go(folder: Path, *words: str) -> str:
     """What Go's own command prints in that folder. Raises Missing."""
+    return _run(folder, "env", *GO_ENVIRONMENT, _go_path(), *words)
+
+
+def make_with_go(folder: Path, *words: str) -> None:
+    """Run a Makefile that builds with `$(GO)`. Raises Missing."""
+    flags = f"GOFLAGS={shlex.join(GO_FLAGS)}"
+    _run(folder, "env", *GO_ENVIRONMENT, flags, "make", f"GO={_go_path()}", *words)
+
+
+def _go_path() -> str:
     path = shutil.which("go") or shutil.which("go", path="/usr/local/go/bin:/usr/lib/go/bin")
     if path is None:
         raise Missing("there is no `go` on the path: install Go (https://go.dev/dl)")
-    return _run(folder, "env", "CGO_ENABLED=0", "GOGC=400", path, *words)
+    return path
 
 
 def _build(name: str, folder: Path) -> None:
-    """Not optimised: it has little to do, and is built much sooner so."""
-    how = ("-buildvcs=false", "-trimpath", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w")
-    go(GO[name], "build", *how, "-o", str(folder / name), ".")
+    go(GO[name], "build", *GO_FLAGS, "-o", str(folder / name), ".")
 
 
 def _fetch(name: str, folder: Path) -> None:

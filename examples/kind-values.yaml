@@ -1,0 +1,14 @@
+# The chart's values for the cluster of kind-config.yaml: a pool that fits a laptop.
+image:
+  # `kind load docker-image` has put it on the nodes.
+  pullPolicy: Never
+pool:
+  spec:
+    zones: [zone-1, zone-2, zone-3]
+    volume: {size: 1Gi}
+    resources:
+      requests: {cpu: 20m, memory: 64Mi}
+    gateway:
+      replicas: 1
+      resources:
+        requests: {cpu: 20m, memory: 64Mi}

@@ -1,0 +1,16 @@
+# One storage pod in each of three zones, and a gateway, sized for a laptop.
+apiVersion: stator.dev/v1alpha1
+kind: StoragePool
+metadata:
+  name: default
+spec:
+  # The zones of kind-config.yaml. To see yours: kubectl get nodes -L topology.kubernetes.io/zone
+  zones: [zone-1, zone-2, zone-3]
+  podsPerZone: 1
+  volume: {size: 1Gi}
+  resources:
+    requests: {cpu: 20m, memory: 64Mi}
+  gateway:
+    replicas: 1
+    resources:
+      requests: {cpu: 20m, memory: 64Mi}

@@ -1,0 +1,24 @@
+"""No example is missing. tests/kubernetes/test_examples.py applies them."""
+
+from __future__ import annotations
+
+import yaml
+
+from docs.pages import LINK, ROOT
+from stator_operator.resources.custom_resources import RESOURCES
+
+EXAMPLES = ROOT / "examples"
+WRITTEN_BY_THE_OPERATOR = {"Partition"}
+
+
+def test_every_kind_that_users_write_has_an_example():
+    files = EXAMPLES.glob("manifests/*.yaml")
+    shown = {each["kind"] for file in files for each in yaml.safe_load_all(file.read_text())}
+
+    assert {resource.kind for resource in RESOURCES} - shown == WRITTEN_BY_THE_OPERATOR
+
+
+def test_the_readme_lists_every_manifest():
+    linked = {EXAMPLES / link for link in LINK.findall((EXAMPLES / "README.md").read_text())}
+
+    assert set(EXAMPLES.rglob("*.yaml")) - linked == set()

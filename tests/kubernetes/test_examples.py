@@ -1,0 +1,85 @@
+"""The manifests and values in examples/: a real API server takes them, and their tables get Ready.
+
+The API server validates each object and fills in its defaults, but stores none.
+"""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+import yaml
+
+from real_supervisor import NAMESPACE, play
+from support.blackbox import ROOT
+from testbed.chart import CHART, RELEASE, Helm, of_kind, the_one
+
+EXAMPLES = ROOT / "examples"
+
+
+@pytest.fixture(scope="module")
+def kubectl(api_server):
+    made = api_server.kubectl
+    made("apply", "--server-side", "--force-conflicts", f"--filename={CHART / 'crds'}")
+    made.wait("condition=Established", f"--filename={CHART / 'crds'}")
+    return made
+
+
+@pytest.fixture(scope="module")
+def namespace(kubectl):
+    with kubectl.namespace("examples") as name:
+        yield name
+
+
+def admitted(kubectl, *words, given=None):
+    how = ("--dry-run=server", "--validate=strict", "--output=json")
+    return json.loads(kubectl("apply", *how, *words, given=given))["items"]
+
+
+@pytest.fixture(scope="module")
+def manifests(kubectl, namespace):
+    return admitted(kubectl, f"--namespace={namespace}", f"--filename={EXAMPLES / 'manifests'}")
+
+
+def assert_fits_kind_and_the_tables(pool, manifests):
+    nodes = yaml.safe_load((ROOT / "kind-config.yaml").read_text())["nodes"]
+    zones = [node["labels"][pool["spec"]["zoneKey"]] for node in nodes if node["role"] == "worker"]
+    named = {table["spec"]["pool"] for table in of_kind(manifests, "Table")}
+
+    assert pool["spec"]["zones"] == zones
+    assert named == {pool["metadata"]["name"]}
+
+
+def test_the_server_takes_the_manifests_as_they_are(manifests):
+    assert_fits_kind_and_the_tables(the_one(manifests, "StoragePool"), manifests)
+
+
+def test_the_server_takes_the_chart_with_the_values_for_kind(
+    kubectl, namespace, manifests, helm, tmp_path
+):
+    how = (f"--namespace={namespace}", f"--values={EXAMPLES / 'kind-values.yaml'}")
+    rendered = Helm(helm, tmp_path)("template", RELEASE, str(CHART), *how)
+
+    objects = admitted(kubectl, "--filename=-", given=rendered)
+
+    assert_fits_kind_and_the_tables(the_one(objects, "StoragePool"), manifests)
+
+
+def test_the_operator_and_a_supervisor_make_the_tables_ready(manifests):
+    async def scene(kept):
+        for table in of_kind(manifests, "Table"):
+            name = table["metadata"]["name"]
+            kept.server.put(table | {"metadata": {"name": name, "namespace": NAMESPACE}})
+            await kept.until_rest(name)
+            assert kept.condition("Ready", name)[:2] == ("True", "Active")
+
+        assert (await kept.client("ListTables"))["TableNames"] == ["Customers", "Orders"]
+        orders = (await kept.client("DescribeTable", TableName="Orders"))["Table"]
+        indexes = orders["LocalSecondaryIndexes"] + orders["GlobalSecondaryIndexes"]
+        assert [index["IndexName"] for index in indexes] == ["ByDate", "ByProduct"]
+        assert orders["StreamSpecification"]["StreamViewType"] == "NEW_AND_OLD_IMAGES"
+        assert await kept.client("DescribeTimeToLive", TableName="Orders") == {
+            "TimeToLiveDescription": {"AttributeName": "expiresAt", "TimeToLiveStatus": "ENABLED"}
+        }
+
+    play(scene)
