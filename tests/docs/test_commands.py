@@ -20,6 +20,7 @@ import pytest
 
 from docs.pages import ROOT, Block, blocks, name_of, pages, runnable
 from support import blackbox
+from testbed.programs import program
 
 PAGE_SECONDS = 100
 # The AWS CLI takes half a second to start, and a page calls it dozens of times.
@@ -72,6 +73,8 @@ class Machine:
         for block in page:
             script += [self._shell(block), f"echo '{MARK}'"]
         programs = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
+        if any("grpcurl" in block.text for block in page):
+            programs = f"{program('grpcurl').parent}:{programs}"
         environment = {k: v for k, v in os.environ.items() if not k.startswith("AWS_")}
         printed, complaints = self.folder / "printed", self.folder / "complaints"
         # Files, not pipes: a program that the page leaves running keeps them open.
