@@ -14,14 +14,16 @@ import logging
 from collections import deque
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, cast
+from typing import Protocol, cast
 
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_node.doors import Executor
 from stator_node.gateway.http.answer import (
     CONTINUE,
     CORS_HEADERS,
     JSON_TYPE,
     Answer,
+    Answers,
     error_body,
     json_type,
 )
@@ -31,19 +33,42 @@ from stator_node.gateway.http.limits import (
     GZIP_IN_THREAD_BYTES,
     PARSE_SLICE_BYTES,
     QUEUED_REQUEST_BYTES,
+    HttpLimits,
 )
 from stator_node.gateway.http.parser import Phase, Refused, RequestParser
-from stator_node.gateway.http.request import STREAMS_TARGET_PREFIX, Body, NotAnOperation
+from stator_node.gateway.http.request import (
+    STREAMS_TARGET_PREFIX,
+    Body,
+    NotAnOperation,
+    RequestReader,
+)
 from stator_node.gateway.sigv4_claim import Headers
 from stator_node.pending import Pending
-
-if TYPE_CHECKING:
-    from stator_node.gateway.http.door import HttpDoor
 
 TOO_SLOW = Answer(408, content_type=b"")
 NO_ROOM = Answer(503, error_body(ServiceUnavailable()))
 
 log = logging.getLogger(__name__)
+
+
+class Door(Protocol):
+    """What a connection needs of the door that made it."""
+
+    limits: HttpLimits
+    executor: Executor
+    answers: Answers
+    reader: RequestReader
+    held_bytes: int  # of all connections; each adds its own
+    tick: float  # the monotonic time of the last sweep
+
+    def admit(self, connection: HttpConnection) -> bool:
+        """Count a new connection in. False: there are too many."""
+
+    def forget(self, connection: HttpConnection) -> None:
+        """Count a lost connection out."""
+
+    def make_room(self) -> None:
+        """Have the connection that holds most give way."""
 
 
 class HttpConnection(asyncio.Protocol):
@@ -55,7 +80,7 @@ class HttpConnection(asyncio.Protocol):
         "_unparsed", "_write_paused", "held_bytes",
     )  # fmt: skip
 
-    def __init__(self, door: HttpDoor) -> None:
+    def __init__(self, door: Door) -> None:
         self._door = door
         self._transport: asyncio.Transport | None = None  # None: lost, or not made yet
         self._parser: RequestParser | None = None  # None: nothing more is parsed
