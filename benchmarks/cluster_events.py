@@ -25,6 +25,7 @@ from load import Connections, ask
 from servers import SIGNER, Server
 from stator_node.commands import cli, cluster_file
 from stator_node.commands import cluster as cluster_command
+from stator_node.commands.settings import ClusterSettings
 from workloads import ITEMS, create_table, fill, item, put_item, requests_of
 
 TABLE = "items"
@@ -82,7 +83,7 @@ class Zones:
     def ask(self, *words: str) -> Any:
         """What `stator cluster` answers. Raises NotDone, ClusterFileRefused."""
         settings = cli.parse(["cluster", *words, "--folder", str(self.data)])
-        assert isinstance(settings, cli.ClusterSettings)
+        assert isinstance(settings, ClusterSettings)
         return cluster_command.ask(settings)
 
     def partitions(self) -> list[dict[str, Any]]:

@@ -30,7 +30,8 @@ from stator_core.limits import REQUEST_BYTES_MAX
 from stator_node.gateway.access_keys import AccessKey
 from stator_node.gateway.grpc import errors as grpc_errors
 from stator_node.gateway.grpc import signature as grpc_signature
-from stator_node.gateway.grpc.convert import OPERATIONS, PYTHON, NotInContract, Operation
+from stator_node.gateway.grpc.contract import OPERATIONS, NotInContract, Operation
+from stator_node.gateway.grpc.convert import PYTHON
 
 __all__ = ["Client", "NotInContract", "RetryPolicy"]
 

@@ -20,6 +20,7 @@ from typing import Any
 
 from stator_node.commands import cli, cluster_file
 from stator_node.commands import cluster as cluster_command
+from stator_node.commands.settings import ClusterSettings
 from support.blackbox import Stator, boto3_client, wait_for, wait_until_active
 
 TABLE = "History"
@@ -44,7 +45,7 @@ class Zones(Stator):
     def ask(self, *words: str) -> Any:
         """What `stator cluster …` is told. Raises cluster_command.NotDone, ClusterFileRefused."""
         settings = cli.parse(["cluster", *words, "--folder", str(self.data)])
-        assert isinstance(settings, cli.ClusterSettings)
+        assert isinstance(settings, ClusterSettings)
         return cluster_command.ask(settings)
 
     def status(self) -> Status:

@@ -13,6 +13,7 @@ from docs.pages import ROOT, table_rows
 from stator_core import errors, limits
 from stator_core.errors import DynamoDBError
 from stator_node.commands import cli
+from stator_node.commands.settings import ClusterSettings, LocalSettings
 from stator_node.gateway.http.limits import HttpLimits
 from stator_node.plugin import command_line
 
@@ -51,7 +52,7 @@ def test_the_defaults_of_the_options_are_on_their_page() -> None:
         if not any(word in option for word in ("sync", "tls", "https")):
             value = getattr(settings, option.removeprefix("--").replace("-", "_"))
             assert default == ("none" if value in (None, False) else f"`{value}`"), option
-    assert isinstance(settings, cli.LocalSettings)
+    assert isinstance(settings, LocalSettings)
     assert settings.sync
 
 
@@ -76,7 +77,7 @@ def test_every_command_for_a_cluster_is_on_its_page(capsys: pytest.CaptureFixtur
         listed = capsys.readouterr().out.split("options:")[1]
         offered |= set(re.findall(r"(?<![\w-])--[a-z-]+", listed)) - {"--help"}
         settings = cli.parse(["cluster", *words])
-        assert isinstance(settings, cli.ClusterSettings)
+        assert isinstance(settings, ClusterSettings)
         assert f"`{settings.folder}`" == flags["--folder"][0]
         assert f"`{settings.output}`" == flags["--output"][0]
 

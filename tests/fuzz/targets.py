@@ -31,13 +31,8 @@ from stator_core.tables.table import KeyAttribute, KeySchema
 from stator_core.values.item import validate_item
 from stator_node.gateway.access_key_forms import parse_file
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
-from stator_node.gateway.grpc.convert import (
-    JSON,
-    OPERATIONS,
-    PYTHON,
-    NotInContract,
-    Operation,
-)
+from stator_node.gateway.grpc.contract import OPERATIONS, NotInContract, Operation
+from stator_node.gateway.grpc.convert import JSON, PYTHON
 from stator_node.gateway.http.limits import HttpLimits
 from stator_node.gateway.http.parser import Refused, RequestParser
 from stator_node.gateway.http.request import NotAnOperation, RequestReader

@@ -54,7 +54,7 @@ READY_SECONDS = 600.0
 # Run in the supervisor's pod: `stator cluster split` of every table, again and again.
 SPLITS = """
 from concurrent.futures import ThreadPoolExecutor
-from stator_node import cli, cluster_command
+from stator_node.commands import cli, cluster as cluster_command
 
 
 def split(name):

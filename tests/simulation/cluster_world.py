@@ -250,7 +250,7 @@ class ClusterWorld:
     def _give_up(self, supervisor: Supervisor, lost: str) -> None:
         """A person does it, and again if the control store refuses."""
         try:
-            supervisor.give_up(lost)
+            supervisor.membership.give_up(lost)
         except StorageFailed:
             asyncio.get_running_loop().call_later(0.5, self._give_up, supervisor, lost)
 

@@ -17,7 +17,7 @@ from stator_core.errors import DynamoDBError, ResourceNotFoundException
 from stator_node.clock import SystemClock
 from stator_node.doors import Caller
 from stator_node.gateway.access_keys import AccessKeys
-from stator_node.gateway.grpc.convert import OPERATIONS
+from stator_node.gateway.grpc.contract import OPERATIONS
 from stator_node.gateway.grpc.door import GrpcDoor, GrpcLimits
 from stator_node.pending import Pending
 

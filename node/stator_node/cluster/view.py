@@ -378,6 +378,11 @@ class ClusterView:
             best = max(named, key=self.leads)
             self._described[identifier] = self.leads(best), best.table
 
+    def leaders_of(self, identifier: int) -> list[HeardReplica]:
+        """The replicas of a table that are believed to lead, in order of their ranges."""
+        led = filter(self.leads, self.replicas_of(identifier))
+        return sorted(led, key=lambda each: each.descriptor.range.start)
+
     def leads(self, replica: HeardReplica) -> bool:
         """Whether it says so, and is believed."""
         leads: bool = replica.said["leads"] and replica.node_id in self._believed

@@ -14,30 +14,22 @@ import logging
 import os
 import random
 import sys
-from collections.abc import Sequence
-from typing import Any, TextIO
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple, TextIO
 
 import orjson
 
 from stator_node.clock import SystemClock
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commands import cluster_file
-from stator_node.commands.cli import ClusterSettings
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused
+from stator_node.commands.settings import ClusterSettings
 from stator_node.pending import wait
 from stator_node.printing import host_and_port
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.links import Address, Answer, Links
 from stator_node.transport.tls_files import TlsRefused, for_connecting
 
-CODES = {
-    "status": OperationCode.CLUSTER_STATUS,
-    "drain": OperationCode.CLUSTER_DRAIN,
-    "remove": OperationCode.CLUSTER_REMOVE,
-    "split": OperationCode.CLUSTER_SPLIT,
-    "merge": OperationCode.CLUSTER_MERGE,
-    "transfer": OperationCode.CLUSTER_TRANSFER,
-}
 CONNECT_SECONDS_MAX = 3.0
 CONNECT_LOOK_SECONDS = 0.01
 ANSWER_SECONDS_MAX = 10.0
@@ -89,7 +81,7 @@ async def _ask(content: ClusterFile, settings: ClusterSettings) -> Any:
             links.request(
                 place.name,
                 0,
-                CODES[settings.action],
+                ACTIONS[settings.action].code,
                 0,
                 orjson.dumps(members),
                 ANSWER_SECONDS_MAX,
@@ -129,30 +121,55 @@ def _result(answer: Answer) -> Any:
 
 def told(settings: ClusterSettings, answer: Any) -> str:
     """The answer in words or tables."""
-    match settings.action:
-        case "status":
-            return status_tables(answer)
-        case "drain" if settings.cancel:
-            return f"Node {answer['node_id']} stays.\n"
-        case "drain":
-            return f"Node {answer['node_id']} is being drained: see `stator cluster status`.\n"
-        case "remove":
-            return (
-                f"Node {answer['node_id']} is given up; {answer['replicas']} replicas that it held "
-                "are made anew elsewhere.\n"
-            )
-        case "split":
-            return (
-                f"Partition {answer['partition_id']} ends at {answer['at']} from now on; behind it "
-                f"begins partition {answer['child_id']}.\n"
-            )
-        case "merge":
-            return (
-                f"Partition {answer['partition_id']} has taken over partition "
-                f"{answer['right_id']} and ends at {answer['end']} from now on.\n"
-            )
-        case _:
-            return f"Node {answer['node_id']} is to lead partition {answer['partition_id']}.\n"
+    return ACTIONS[settings.action].tell(settings, answer)
+
+
+class Action(NamedTuple):
+    """One word behind `stator cluster`: what is asked, and how the answer is told."""
+
+    code: OperationCode
+    tell: Callable[[ClusterSettings, Any], str]
+
+
+def _sentence(text: str) -> Callable[[ClusterSettings, Any], str]:
+    """Tells an answer by a text that names its members in braces."""
+    return lambda _, answer: text.format_map(answer) + "\n"
+
+
+def _drained(settings: ClusterSettings, answer: Any) -> str:
+    if settings.cancel:
+        return f"Node {answer['node_id']} stays.\n"
+    return f"Node {answer['node_id']} is being drained: see `stator cluster status`.\n"
+
+
+ACTIONS = {
+    "status": Action(OperationCode.CLUSTER_STATUS, lambda _, answer: status_tables(answer)),
+    "drain": Action(OperationCode.CLUSTER_DRAIN, _drained),
+    "remove": Action(
+        OperationCode.CLUSTER_REMOVE,
+        _sentence(
+            "Node {node_id} is given up; {replicas} replicas that it held are made anew elsewhere."
+        ),
+    ),
+    "split": Action(
+        OperationCode.CLUSTER_SPLIT,
+        _sentence(
+            "Partition {partition_id} ends at {at} from now on; behind it "
+            "begins partition {child_id}."
+        ),
+    ),
+    "merge": Action(
+        OperationCode.CLUSTER_MERGE,
+        _sentence(
+            "Partition {partition_id} has taken over partition "
+            "{right_id} and ends at {end} from now on."
+        ),
+    ),
+    "transfer": Action(
+        OperationCode.CLUSTER_TRANSFER,
+        _sentence("Node {node_id} is to lead partition {partition_id}."),
+    ),
+}
 
 
 def status_tables(status: Any, place: str = "ADDRESS") -> str:

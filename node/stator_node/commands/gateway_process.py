@@ -18,9 +18,9 @@ from stator_node.clock import SystemClock
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import process
-from stator_node.commands.cli import GatewaySettings, Seed
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.process import CannotStart
+from stator_node.commands.settings import GatewaySettings, Seed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.operations.request_figures import CountedExecutor
 from stator_node.operations.streams import StreamOperations

@@ -14,9 +14,9 @@ import os
 from stator_core.formats.item_format import Damaged
 from stator_node.clock import SystemClock
 from stator_node.commands import process
-from stator_node.commands.cli import LocalSettings
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.process import CannotStart
+from stator_node.commands.settings import LocalSettings
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
 from stator_node.doors import Clock, StorageFailed

@@ -24,11 +24,11 @@ from stator_node.cluster.clock import following
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
-from stator_node.commands.cli import LocalSettings
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.commands.process import CannotStart
+from stator_node.commands.settings import LocalSettings
 from stator_node.doors import Clock, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
@@ -176,7 +176,7 @@ class LostNodes:
 
     def known_to(self, supervisor: Supervisor) -> None:
         """Tell it of those before, and from now on."""
-        self._give_up = supervisor.give_up
+        self._give_up = supervisor.membership.give_up
         for node_id in self._names:
             self._give_up(node_id)
 

@@ -20,8 +20,8 @@ from stator_core.formats.log_format import LogDamaged
 from stator_core.raft.settings import Settings
 from stator_node.clock import SystemClock
 from stator_node.commands import process
-from stator_node.commands.cli import NodeSettings
 from stator_node.commands.process import CannotStart
+from stator_node.commands.settings import NodeSettings
 from stator_node.doors import Clock, StorageDamaged, StorageFailed
 from stator_node.health import Health
 from stator_node.movable_clock import MovableClock

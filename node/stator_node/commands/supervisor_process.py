@@ -21,9 +21,9 @@ from stator_core.placement.types import Configuration
 from stator_node.clock import SystemClock
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
-from stator_node.commands.cli import SupervisorSettings
 from stator_node.commands.cluster_file import ClusterFile, Place
 from stator_node.commands.process import CannotStart
+from stator_node.commands.settings import SupervisorSettings
 from stator_node.doors import Caller, StorageFailed
 from stator_node.health import Health
 from stator_node.operations.streams import StreamOperation

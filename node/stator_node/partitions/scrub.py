@@ -3,7 +3,7 @@
 In: a SCRUB entry, which every replica applies at one index; there each opens cursors over what it
 owns, a snapshot of that index, and walks them in slices beside other work. Out: a digest of keys
 and values, told in the replica's report with the index. Who differs from the majority has bytes
-that the log did not write; `supervisor.py` compares and has it rebuilt. Items are checked by their
+that the log did not write; the supervisor compares and has it rebuilt. Items are checked by their
 own checksums on the way, so a flipped bit in a block that nobody reads is found too. Invariant:
 equal logs give equal digests, whatever else happens meanwhile.
 """

@@ -105,16 +105,18 @@ class OperatorRequests:
     async def _put_node(self, request: OperatorRequest) -> Members:
         drain = check_members(request.members, {"drain": bool}, frozenset({"drain"}))["drain"]
         node_id = self._node(request.path[1]).node_id
-        if drain != (node_id in self._supervisor.draining):
+        if drain != (node_id in self._supervisor.membership.draining):
             logger.info("the operator %s node %s", "drains" if drain else "keeps", node_id)
-            (self._supervisor.drain if drain else self._supervisor.stay)(node_id)
+            (self._supervisor.membership.drain if drain else self._supervisor.membership.stay)(
+                node_id
+            )
         return self._line(node_id)
 
     async def _delete_node(self, request: OperatorRequest) -> Members:
         check_members(request.members, {})
         node = self._node(request.path[1])
         held = len(node.replicas)
-        state = self._supervisor.states()[node.node_id]
+        state = self._supervisor.membership.states()[node.node_id]
         if state is not NodeState.DEAD and held:
             raise Refused(
                 HTTPStatus.CONFLICT,
@@ -123,14 +125,14 @@ class OperatorRequests:
                 " or stop it if it must be given up",
             )
         line = self._line(node.node_id)
-        if node.node_id not in self._supervisor.replaced:
+        if node.node_id not in self._supervisor.membership.replaced:
             logger.info("the operator gives node %s up", node.node_id)
-            self._supervisor.give_up(node.node_id)
+            self._supervisor.membership.give_up(node.node_id)
         return line
 
     def _nodes(self) -> list[Members]:
         return cluster_status.nodes_of(
-            self._view, self._supervisor.states(), self._clock.monotonic()
+            self._view, self._supervisor.membership.states(), self._clock.monotonic()
         )
 
     def _line(self, node_id: str) -> Members:
@@ -139,8 +141,8 @@ class OperatorRequests:
     def _marked(self, line: Members) -> Members:
         """With what is on record of the node, whether it is heard or not."""
         return line | {
-            "draining": line["node_id"] in self._supervisor.draining,
-            "given_up": line["node_id"] in self._supervisor.replaced,
+            "draining": line["node_id"] in self._supervisor.membership.draining,
+            "given_up": line["node_id"] in self._supervisor.membership.replaced,
         }
 
     def _node(self, node_id: str) -> NodeView:

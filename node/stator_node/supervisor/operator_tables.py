@@ -131,7 +131,7 @@ class OperatorTables:
 
     def _partition_counts(self, table: str | None) -> dict[str, Members]:
         """Of a table, or of each, with its global indexes: how many partitions, what they lack."""
-        states = {node: state.name for node, state in self._supervisor.states().items()}
+        states = {node: state.name for node, state in self._supervisor.membership.states().items()}
         counts: dict[str, Members] = {}
         for line in cluster_status.partitions_of(self._view, self._clock.now(), table):
             name = line["table"].partition("/")[0]

@@ -1,7 +1,8 @@
 """What a supervisor must not forget, in its control store: under one key, in one piece.
 
-In: the record, from `supervisor.py`, and from `found_cluster.py`, which begins it anew. Out: the
-operation that stores it, and what is stored. Invariant: it is there before anybody hears of it.
+In: the record, from `supervisor.py` and `membership.py`, and from `found_cluster.py`, which begins
+it anew. Out: the operation that stores it, and what is stored. Invariant: it is there before
+anybody hears of it.
 """
 
 from __future__ import annotations
@@ -46,6 +47,10 @@ class SupervisorRecord:
             }
         )
         return "meta", RECORD_KEY, log_format.seal(RECORD_KEY, content)
+
+    def write(self, store: ItemStore) -> None:
+        """Store it, durably."""
+        store.write([self.operation()], sync=True)
 
 
 def read(store: ItemStore) -> SupervisorRecord | None:

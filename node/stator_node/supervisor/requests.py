@@ -127,7 +127,7 @@ class SupervisorRequests:
     # What is asked.
 
     async def _status(self, _: Members) -> Members:
-        states = self._supervisor.states()
+        states = self._supervisor.membership.states()
         return {
             "cluster_id": self._cluster_id,
             "nodes": cluster_status.nodes_of(self._view, states, self._clock.monotonic()),
@@ -138,21 +138,21 @@ class SupervisorRequests:
     async def _drain(self, members: Members) -> Members:
         node = self._node(members["node"])
         if members["cancel"]:
-            self._supervisor.stay(node.node_id)
+            self._supervisor.membership.stay(node.node_id)
         else:
-            self._supervisor.drain(node.node_id)
+            self._supervisor.membership.drain(node.node_id)
         return {"node_id": node.node_id}
 
     async def _remove(self, members: Members) -> Members:
         node = self._node(members["node"])
-        state = self._supervisor.states()[node.node_id]
+        state = self._supervisor.membership.states()[node.node_id]
         held = len(node.replicas)
         if state is not NodeState.DEAD and held:
             raise NotPossible(
                 f"node {node.node_id} is {state.name} and holds {held} replicas: "
                 "drain it first, or stop it if it must be given up"
             )
-        self._supervisor.give_up(node.node_id)
+        self._supervisor.membership.give_up(node.node_id)
         return {"node_id": node.node_id, "replicas": held}
 
     async def _split(self, members: Members) -> Members:
@@ -223,7 +223,7 @@ class SupervisorRequests:
 
         def is_begun() -> bool:
             right_id = right.partition_id
-            return self._supervisor.is_frozen(right_id) or self._is_absorbed(right_id)
+            return self._supervisor.merges.is_frozen(right_id) or self._is_absorbed(right_id)
 
         if not await self._done_in_time(action, is_begun):
             raise NotPossible(f"partition {right.partition_id} has no leader that can freeze it")
@@ -240,7 +240,7 @@ class SupervisorRequests:
         while (waited := self._clock.monotonic() - begun) < MERGE_SECONDS_MAX:
             if self._is_absorbed(right_id):
                 return {"seconds": round(waited, 3)}
-            if waited > FREEZE_SECONDS_MAX and not self._supervisor.is_frozen(right_id):
+            if waited > FREEZE_SECONDS_MAX and not self._supervisor.merges.is_frozen(right_id):
                 break
             await asyncio.sleep(LOOK_SECONDS)
         raise NotPossible(

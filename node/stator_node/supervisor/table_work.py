@@ -71,11 +71,11 @@ class ClusterTableWork:
         await _until(lambda: indexes <= self._supervisor.gone)
         deleted = table_status.table_deleted(table)
         while True:
-            if await self._supervisor.describe(deleted):
+            if await self._supervisor.descriptions.describe(deleted):
                 break
             await asyncio.sleep(LOOK_SECONDS)
         self._catalog.save_deleted(deleted)
-        self._supervisor.saved(deleted)
+        self._supervisor.descriptions.saved(deleted)
 
     async def _tell_of_end(self, table: Table) -> None:
         """Have the partitions know that they go, before the first of them has gone.
@@ -84,10 +84,10 @@ class ClusterTableWork:
         forever: some may have no leader any more.
         """
         for _ in range(TELLING_LOOKS_MAX):
-            if await self._supervisor.describe(table):
+            if await self._supervisor.descriptions.describe(table):
                 break
             await asyncio.sleep(LOOK_SECONDS)
-        self._supervisor.let_go(table)
+        self._supervisor.descriptions.let_go(table)
 
     async def remove_index(self, table: Table, index: Index) -> None:
         """Wait until no pod holds anything of the index, then describe the table without it."""
@@ -116,7 +116,7 @@ class ClusterTableWork:
 
         await _until(lambda: index.identifier in ready or not is_wanted(tables[table.name]))
         await self._change(table.name, filling)
-        while not self._supervisor.has_filled(table, index):
+        while not self._supervisor.descriptions.has_filled(table, index):
             if not is_wanted(tables[table.name]):
                 return  # Somebody deletes it, or the table.
             await asyncio.sleep(LOOK_SECONDS)
@@ -136,9 +136,9 @@ class ClusterTableWork:
             await self._described(after)
             if self._catalog.tables[name] is before:
                 self._catalog.save(after)
-                self._supervisor.saved(after)
+                self._supervisor.descriptions.saved(after)
                 return
-            self._supervisor.saved(after)  # The record is what counts again.
+            self._supervisor.descriptions.saved(after)  # The record is what counts again.
 
     async def _described(self, table: Table) -> None:
         """Wait until every partition of the table describes it like this, as this gateway knows.
@@ -146,7 +146,7 @@ class ClusterTableWork:
         Followers too, since they answer eventual reads; but not for long, one may be away.
         """
         while True:
-            if await self._supervisor.describe(table):
+            if await self._supervisor.descriptions.describe(table):
                 break
             await asyncio.sleep(LOOK_SECONDS)
         await _until(lambda: self._view.tables.get(table.name) == table)
@@ -154,7 +154,7 @@ class ClusterTableWork:
             # Who hears ACTIVE writes at once, through any of them: each must have asked the pods.
             await asyncio.sleep(POLL_SECONDS)
         for _ in range(FOLLOWER_LOOKS_MAX):
-            if self._supervisor.is_described_by_all(table):
+            if self._supervisor.descriptions.is_described_by_all(table):
                 return
             await asyncio.sleep(LOOK_SECONDS)
 

@@ -48,7 +48,7 @@ async def make_music(cluster: SmallCluster) -> Table:
     setting = {"Enabled": True, "AttributeName": "until"}
     await cluster.execute("UpdateTimeToLive", TableName="Music", TimeToLiveSpecification=setting)
     music = cluster.catalog.tables["Music"]
-    await cluster.until(lambda: cluster.supervisor.is_described_by_all(music))
+    await cluster.until(lambda: cluster.supervisor.descriptions.is_described_by_all(music))
     return music
 
 
@@ -97,7 +97,7 @@ def test_a_table_that_was_being_deleted_goes_on_being_deleted() -> None:
             await fill(cluster)
             leader = cluster.leader()
             table = cluster.catalog.tables["Music"]
-            cluster.supervisor.let_go = lambda _: None  # type: ignore[method-assign]
+            cluster.supervisor.descriptions.let_go = lambda _: None  # type: ignore[method-assign]
             await cluster.execute("DeleteTable", TableName="Music")
             leaving = table.changed(status="DELETING")
             await cluster.until(
@@ -121,7 +121,9 @@ def test_of_a_deleted_table_the_stream_is_still_read() -> None:
             await cluster.execute("DeleteTable", TableName="Music")
             await cluster.until(lambda: cluster.catalog.deleted)
             await cluster.until(
-                lambda: cluster.supervisor.is_described_by_all(*cluster.catalog.deleted.values())
+                lambda: cluster.supervisor.descriptions.is_described_by_all(
+                    *cluster.catalog.deleted.values()
+                )
             )
             deleted = dict(cluster.catalog.deleted)
             await cluster.lose_record()
@@ -152,7 +154,7 @@ def test_a_pod_that_is_away_is_awaited_and_what_it_alone_holds_is_left_alone() -
             await cluster.until(lambda: all(1 not in pod.partitions for pod in there))
             await cluster.lose_record()
             assert set(cluster.catalog.tables) == {"Music"}
-            assert away.node_id in cluster.supervisor.members
+            assert away.node_id in cluster.supervisor.membership.members
 
             await away.start()
             cluster.view.join(away.node_id, away.zone, Address("127.0.0.1", away.port))

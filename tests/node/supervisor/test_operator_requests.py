@@ -61,7 +61,9 @@ def test_a_pool_is_whole_when_every_partition_has_its_replicas() -> None:
 
         away = next(pod for pod in cluster.pods if pod is not cluster.leader())
         await away.kill()
-        await cluster.until(lambda: cluster.supervisor.states()[away.node_id].name == "SUSPECT")
+        await cluster.until(
+            lambda: cluster.supervisor.membership.states()[away.node_id].name == "SUSPECT"
+        )
         assert (await ask("GET", "pool"))["partitions"]["lacking"] == 1
 
     with_cluster(story)
@@ -71,10 +73,10 @@ def test_a_node_is_drained_and_kept_and_asking_twice_is_asking_once() -> None:
     async def story(cluster: SmallCluster, ask: Asked) -> None:
         for _ in range(2):
             assert (await ask("PUT", "nodes", "n1", drain=True))["state"] == "DRAINING"
-        assert cluster.supervisor.draining == {"n1"}
+        assert cluster.supervisor.membership.draining == {"n1"}
         for _ in range(2):
             assert (await ask("PUT", "nodes", "n1", drain=False))["state"] == "ALIVE"
-        assert cluster.supervisor.draining == set()
+        assert cluster.supervisor.membership.draining == set()
 
     with_cluster(story)
 
@@ -85,7 +87,7 @@ def test_a_node_that_lives_and_holds_replicas_is_not_given_up() -> None:
         status, reason, message = await ask.refusal("DELETE", "nodes", "n1")
         assert (status, reason) == (409, "NodeHoldsReplicas")
         assert "n1 is ALIVE and holds 1 replicas: drain it first" in message
-        assert cluster.supervisor.replaced == set()
+        assert cluster.supervisor.membership.replaced == set()
 
     with_cluster(story)
 
@@ -93,7 +95,7 @@ def test_a_node_that_lives_and_holds_replicas_is_not_given_up() -> None:
 def test_a_node_that_holds_nothing_is_given_up() -> None:
     async def story(cluster: SmallCluster, ask: Asked) -> None:
         assert (await ask("DELETE", "nodes", "n1"))["node_id"] == "n1"
-        assert cluster.supervisor.replaced == {"n1"}
+        assert cluster.supervisor.membership.replaced == {"n1"}
         await cluster.until(lambda: "n1" not in cluster.view.nodes)
         assert (await ask.refusal("DELETE", "nodes", "n1"))[:2] == (404, "NotFound")
 

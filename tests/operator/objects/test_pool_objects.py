@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from sample_pool import SETTINGS, a_pool
-from stator_node.commands.cli import (
+from stator_node.commands.cli import parse
+from stator_node.commands.settings import (
     DrainSettings,
     GatewaySettings,
     NodeSettings,
     SupervisorSettings,
-    parse,
 )
 from stator_operator.naming import certificate_names
 from stator_operator.objects.gateway_deployment import gateway_deployment

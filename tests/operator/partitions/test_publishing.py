@@ -44,7 +44,7 @@ def test_partitions_are_shown_and_written_again_only_when_something_changes() ->
         await kept.cluster.leader().kill()
         await kept.cluster.until(lambda: kept.cluster.has_leader())
         await kept.cluster.until(
-            lambda: kept.cluster.supervisor.states()[leader].name in ("SUSPECT", "DEAD")
+            lambda: kept.cluster.supervisor.membership.states()[leader].name in ("SUSPECT", "DEAD")
         )
         await publish(publisher)
         after = shown(kept)["default-1"]["status"]

@@ -7,141 +7,41 @@ contract can say returns unchanged; only an absent member and an empty list or m
 protobuf has no word for the difference, and items, keys and values are wrapped where it matters.
 
 There is no table of members here. The contract carries DynamoDB's spelling as `json_name`, and the
-plans below are compiled from its descriptors once, on first use.
+plans below are compiled from its descriptors once, on first use. Their leaves are in `values.py`.
 """
 
 from __future__ import annotations
 
-import base64
-import binascii
-import datetime as dt
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from google.protobuf import message_factory
 from google.protobuf.descriptor import Descriptor, EnumDescriptor, FieldDescriptor
 from google.protobuf.message import Message
 
-from stator_node.gateway.generated.stator.v1 import data_pb2
-
-EPOCH = dt.datetime(1970, 1, 1, tzinfo=dt.UTC)
-
-SERVICE = data_pb2.DESCRIPTOR.services_by_name["DynamoDB"]
+from stator_node.gateway.grpc.contract import (
+    ALWAYS_PRESENT,
+    TRANSPARENT,
+    NotInContract,
+)
+from stator_node.gateway.grpc.values import (
+    VALUES_UNBOUNDED,
+    AttributeValues,
+    base64_from_binary,
+    binary_from_base64,
+    binary_from_bytes,
+    datetime_from_timestamp,
+    seconds_from_timestamp,
+    sequence,
+    set_timestamp_from_datetime,
+    set_timestamp_from_seconds,
+)
 
 Put = Callable[[Message, Any], None]  # a value into its member of a message
 Take = Callable[[Any], Any]  # what a member of a message holds, as DynamoDB's JSON has it
 
-# Messages that exist because protobuf cannot repeat a map or tell an empty list from an absent one.
-# DynamoDB's JSON has their one member in their place.
-TRANSPARENT = frozenset(
-    {"AttributeMap", "ItemList", "ItemCollectionMetricsList", "WriteRequestList"}
-)
-
-# Lists and maps that DynamoDB always answers with though empty; the last two it always wants.
-ALWAYS_PRESENT: dict[str, dict[str, type]] = {
-    "QueryResponse": {"Items": list},
-    "ScanResponse": {"Items": list},
-    "BatchGetItemResponse": {"Responses": dict, "UnprocessedKeys": dict},
-    "BatchWriteItemResponse": {"UnprocessedItems": dict},
-    "ListTablesResponse": {"TableNames": list},
-    "ListTagsOfResourceResponse": {"Tags": list},
-    "DescribeEndpointsResponse": {"Endpoints": list},
-    "ListStreamsResponse": {"Streams": list},
-    "StreamDescription": {"Shards": list},
-    "GetRecordsResponse": {"Records": list},
-    "PutRequest": {"Item": dict},
-    "DeleteRequest": {"Key": dict},
-}
-
-
 # What protobuf and Python raise for a value of a wrong type, of no choice, too large or too deep.
 REFUSED_BY_PROTOBUF = (TypeError, ValueError, AttributeError, OverflowError, RecursionError)
-
-
-VALUES_UNBOUNDED = 1 << 62  # of messages that are our own
-
-
-class NotInContract(ValueError):
-    """A dict holds what the gRPC contract cannot say. The text names the message and the member."""
-
-
-class TooManyValues(Exception):
-    """A request holds more attribute values than it may."""
-
-
-@dataclass(frozen=True, slots=True)
-class Operation:
-    """One operation of the contract: its messages, and whether repeating it changes nothing."""
-
-    name: str
-    method: str  # the path of the call: /stator.v1.DynamoDB/PutItem
-    request: type[Message]
-    response: type[Message]
-    repeatable: bool
-
-
-def _operations() -> dict[str, Operation]:
-    table = {}
-    for method in SERVICE.methods:
-        table[method.name] = Operation(
-            name=method.name,
-            method=f"/{SERVICE.full_name}/{method.name}",
-            request=message_factory.GetMessageClass(method.input_type),
-            response=message_factory.GetMessageClass(method.output_type),
-            # The contract says it as `idempotency_level`; 0 is unknown.
-            repeatable=method.GetOptions().idempotency_level != 0,
-        )
-    return table
-
-
-OPERATIONS: dict[str, Operation] = _operations()
-
-
-def binary_from_base64(text: str) -> bytes:
-    """Bytes of the core's base64, which is strict. Raises NotInContract for anything else."""
-    try:
-        return base64.b64decode(text, validate=True)
-    except (binascii.Error, TypeError, ValueError) as error:
-        raise NotInContract(f"binary must be base64 text: {error}") from error
-
-
-def binary_from_bytes(value: Any) -> bytes:
-    """What Python calls bytes. Not numbers: bytes(5) would be five zeros."""
-    if not isinstance(value, bytes | bytearray | memoryview):
-        raise NotInContract(f"binary must be bytes, not {type(value).__name__}")
-    return bytes(value)
-
-
-def base64_from_binary(value: bytes) -> str:
-    return base64.b64encode(value).decode("ascii")
-
-
-def seconds_from_timestamp(timestamp: Any) -> float:
-    """Seconds since the epoch, to the microsecond: a double of milliseconds returns the same."""
-    return _microseconds(timestamp) / 1_000_000
-
-
-def set_timestamp_from_seconds(timestamp: Any, seconds: float) -> None:
-    _set_microseconds(timestamp, round(seconds * 1_000_000))
-
-
-def datetime_from_timestamp(timestamp: Any) -> dt.datetime:
-    return EPOCH + dt.timedelta(microseconds=_microseconds(timestamp))
-
-
-def set_timestamp_from_datetime(timestamp: Any, moment: dt.datetime) -> None:
-    """Raises TypeError for a moment without a time zone, which is no moment."""
-    _set_microseconds(timestamp, (moment - EPOCH) // dt.timedelta(microseconds=1))
-
-
-def _microseconds(timestamp: Any) -> int:
-    return int(timestamp.seconds * 1_000_000 + timestamp.nanos // 1_000)
-
-
-def _set_microseconds(timestamp: Any, microseconds: int) -> None:
-    timestamp.seconds, rest = divmod(microseconds, 1_000_000)
-    timestamp.nanos = rest * 1_000
 
 
 @dataclass(slots=True)
@@ -171,13 +71,11 @@ class Converter:
         time_out: Callable[[Any], Any],
         strict: bool,
     ) -> None:
-        self._binary_in = binary_in
-        self._binary_out = binary_out
+        self._values = AttributeValues(binary_in, binary_out, strict=strict)
         self._time_in = time_in
         self._time_out = time_out
         self._strict = strict
         self._plans: dict[str, MessagePlan] = {}
-        self._values_left = VALUES_UNBOUNDED
 
     # ------------------------------------------------------------------------------- the two ways
 
@@ -206,11 +104,11 @@ class Converter:
 
         A message of 16 MB may hold millions, and each costs far more time here than bytes there.
         """
-        self._values_left = values_max
+        self._values.values_left = values_max
         try:
             return self.from_message(message)
         finally:
-            self._values_left = VALUES_UNBOUNDED
+            self._values.values_left = VALUES_UNBOUNDED
 
     def from_message(self, message: Message) -> dict[str, Any]:
         """What the message says, in a new dict. Never fails on a message of the contract."""
@@ -222,85 +120,6 @@ class Converter:
             if taken is not None:
                 members[name] = taken
         return members
-
-    # ------------------------------------------------------------------------------------- values
-
-    def into_value(self, message: Any, value: dict[str, Any]) -> None:
-        """Fill an AttributeValue from `{"S": "a"}` and its like."""
-        if not isinstance(value, dict):
-            raise NotInContract(f"an attribute value must be a dict, not {type(value).__name__}")
-        for kind, content in value.items():
-            if content is None:
-                continue
-            match kind:
-                case "S":
-                    message.s = content
-                case "N":
-                    message.n = content
-                case "M":
-                    self._into_map(message.m, content)
-                case "L":
-                    message.l.SetInParent()
-                    for element in _sequence(content):
-                        self.into_value(message.l.values.add(), element)
-                case "BOOL":
-                    message.bool = content
-                case "NULL":
-                    message.null = content
-                case "B":
-                    message.b = self._binary_in(content)
-                case "SS" | "NS":
-                    members = message.ss if kind == "SS" else message.ns
-                    members.SetInParent()
-                    members.values.extend(_sequence(content))
-                case "BS":
-                    message.bs.SetInParent()
-                    for element in _sequence(content):
-                        message.bs.values.append(self._binary_in(element))
-                case _:
-                    raise NotInContract(f"AttributeValue has no member {kind!r}")
-        if self._strict and len(value) > 1:
-            raise NotInContract(f"AttributeValue takes one member, not {', '.join(value)}")
-
-    def from_value(self, message: Any) -> dict[str, Any]:
-        """The `{"S": "a"}` of an AttributeValue; `{}` if none of its members is set."""
-        self._values_left -= 1
-        if self._values_left < 0:
-            raise TooManyValues
-        match message.WhichOneof("value"):
-            case "s":
-                return {"S": message.s}
-            case "n":
-                return {"N": message.n}
-            case "m":
-                return {"M": self._from_map(message.m)}
-            case "l":
-                return {"L": [self.from_value(element) for element in message.l.values]}
-            case "bool":
-                return {"BOOL": message.bool}
-            case "null":
-                return {"NULL": message.null}
-            case "b":
-                return {"B": self._binary_out(message.b)}
-            case "ss":
-                return {"SS": list(message.ss.values)}
-            case "ns":
-                return {"NS": list(message.ns.values)}
-            case "bs":
-                return {"BS": [self._binary_out(element) for element in message.bs.values]}
-            case _:
-                return {}
-
-    def _into_map(self, message: Any, item: dict[str, Any]) -> None:
-        if not isinstance(item, dict):
-            raise NotInContract(f"a map of attributes must be a dict, not {type(item).__name__}")
-        message.SetInParent()  # An empty item is not an absent one.
-        attributes = message.attributes
-        for name, value in item.items():
-            self.into_value(attributes[name], value)
-
-    def _from_map(self, message: Any) -> dict[str, Any]:
-        return {name: self.from_value(value) for name, value in message.attributes.items()}
 
     # -------------------------------------------------------------------------------------- plans
 
@@ -329,7 +148,7 @@ class Converter:
                 return lambda message, value: _fill_list(getattr(message, name), value, fill)
             return lambda message, value: _fill_one(getattr(message, name), value, fill)
         if member.is_repeated:
-            return lambda message, value: getattr(message, name).extend(_sequence(value))
+            return lambda message, value: getattr(message, name).extend(sequence(value))
         if member.enum_type is not None:
             return self._put_enum(name, member.enum_type)
         return lambda message, value: setattr(message, name, value)
@@ -371,9 +190,9 @@ class Converter:
     def _fill(self, descriptor: Descriptor) -> Put:
         match descriptor.name:
             case "AttributeValue":
-                return self.into_value
+                return self._values.into_value
             case "AttributeMap":
-                return self._into_map
+                return self._values.into_map
             case "Timestamp":
                 return self._time_in
             case name if name in TRANSPARENT:
@@ -384,9 +203,9 @@ class Converter:
     def _read(self, descriptor: Descriptor) -> Take:
         match descriptor.name:
             case "AttributeValue":
-                return self.from_value
+                return self._values.from_value
             case "AttributeMap":
-                return self._from_map
+                return self._values.from_map
             case "Timestamp":
                 return self._time_out
             case name if name in TRANSPARENT:
@@ -401,20 +220,13 @@ def _is_map(member: FieldDescriptor) -> bool:
     return kind is not None and bool(kind.GetOptions().map_entry)
 
 
-def _sequence(values: Any) -> Any:
-    """The values of a list or set. Refuses a text, which Python would take letter by letter."""
-    if isinstance(values, str | bytes | dict):
-        raise NotInContract(f"a list is due, not {type(values).__name__}")
-    return values
-
-
 def _fill_one(message: Message, value: Any, fill: Put) -> None:
     message.SetInParent()
     fill(message, value)
 
 
 def _fill_list(messages: Any, values: list[Any], fill: Put) -> None:
-    for value in _sequence(values):
+    for value in sequence(values):
         fill(messages.add(), value)
 
 

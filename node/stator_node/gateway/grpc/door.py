@@ -42,13 +42,9 @@ from stator_node.doors import Caller, Clock, Executor
 from stator_node.gateway.access_keys import RELOAD_SECONDS, AccessKeys
 from stator_node.gateway.grpc import errors as grpc_errors
 from stator_node.gateway.grpc import signature as grpc_signature
-from stator_node.gateway.grpc.convert import (
-    JSON,
-    OPERATIONS,
-    SERVICE,
-    Operation,
-    TooManyValues,
-)
+from stator_node.gateway.grpc.contract import OPERATIONS, SERVICE, Operation
+from stator_node.gateway.grpc.convert import JSON
+from stator_node.gateway.grpc.values import TooManyValues
 from stator_node.pending import Pending, wait
 from stator_node.printing import host_and_port
 

@@ -4,7 +4,7 @@ import asyncio
 
 import grpc.aio
 
-from stator_node.gateway.grpc.convert import OPERATIONS
+from stator_node.gateway.grpc.contract import OPERATIONS
 from stator_node.gateway.grpc.door import GrpcLimits
 from stator_node.pending import Pending
 from support.small_table import SmallTable, running_door

@@ -20,7 +20,8 @@ from stator_node.gateway.access_keys import AccessKey, AccessKeys
 from stator_node.gateway.generated.stator.v1 import data_pb2
 from stator_node.gateway.grpc import errors as grpc_errors
 from stator_node.gateway.grpc import signature as grpc_signature
-from stator_node.gateway.grpc.convert import JSON, OPERATIONS
+from stator_node.gateway.grpc.contract import OPERATIONS
+from stator_node.gateway.grpc.convert import JSON
 from stator_node.gateway.grpc.door import DeadlinePassed, GrpcDoor, GrpcLimits
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending

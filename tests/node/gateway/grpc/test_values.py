@@ -1,15 +1,17 @@
-"""A request of very many values is refused by the gRPC door before it holds everybody up."""
+"""Values that are refused: too many in one request, endless ones, binary that is none."""
 
 from __future__ import annotations
 
 import asyncio
+from typing import Any
 
 import grpc
 import grpc.aio
 import pytest
 
 from stator_node.gateway.generated.stator.v1 import data_pb2
-from stator_node.gateway.grpc.convert import OPERATIONS
+from stator_node.gateway.grpc.contract import OPERATIONS, NotInContract
+from stator_node.gateway.grpc.convert import JSON, PYTHON
 from stator_node.gateway.grpc.door import GrpcLimits
 from support.small_table import TABLE, SmallTable, running_door
 
@@ -49,3 +51,15 @@ def test_a_request_of_too_many_values_is_refused_and_the_next_one_is_not() -> No
 
     asyncio.run(run())
     assert len(table.asked) == 2
+
+
+def test_a_dict_that_holds_itself_is_refused() -> None:
+    endless: dict[str, Any] = {"M": {}}
+    endless["M"]["a"] = endless
+    with pytest.raises(NotInContract):
+        PYTHON.into_message(OPERATIONS["PutItem"].request(), {"Item": {"a": endless}})
+
+
+def test_base64_must_be_base64() -> None:
+    with pytest.raises(NotInContract):
+        JSON.into_message(OPERATIONS["PutItem"].request(), {"Item": {"a": {"B": "?"}}})

@@ -1,0 +1,223 @@
+"""The arguments of each command: which it takes, and the settings that they make.
+
+Two functions a command, named in the table of `cli.py`. Flags that do not go together are refused
+here; those that several commands have are in `options.py`.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+from pathlib import Path
+from typing import Any
+
+from stator_node.commands import options
+from stator_node.commands.settings import (
+    ClusterSettings,
+    DrainSettings,
+    GatewaySettings,
+    LocalSettings,
+    NodeSettings,
+    SupervisorSettings,
+    VerifySettings,
+)
+
+NODE_NAMES = "a node's id, the beginning of it, or its zone"
+# What settings hold in another form, or not at all.
+NO_MEMBERS = (
+    *("command", "tls_certificate", "tls_key", "tls_authority", "tls_peer_name"),
+    *("https_certificate", "https_key"),
+)
+
+
+def _members(parsed: argparse.Namespace) -> dict[str, Any]:
+    """A flag is the member of its name in the settings."""
+    return {name: value for name, value in vars(parsed).items() if name not in NO_MEMBERS}
+
+
+def add_local(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--folder", type=Path, default=Path("data"), help="where the data is kept (./data)"
+    )
+    options.add_doors(parser)
+    parser.add_argument(
+        "--sync",
+        action=argparse.BooleanOptionalAction,
+        default=True,
+        help="acknowledge a write only when it is on the disk (the default); --no-sync leaves "
+        "writes to the operating system: faster, and lost in a power cut",
+    )
+    parser.add_argument(
+        "--zones",
+        type=int,
+        choices=(1, 3),
+        default=1,
+        help="3 runs three storage processes and replicates every table over them (1)",
+    )
+    options.add_table_delay_seconds(parser)
+    options.add_ttl_round_seconds(parser)
+    parser.add_argument(
+        "--test-clock",
+        action="store_true",
+        help="for tests: let POST /_stator/clock move the clock forward",
+    )
+    options.add_memory(parser)
+    options.add_tls(parser, "with --zones 3: ")
+
+
+def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
+    tls = options.tls_of(parser, parsed)
+    if tls is not None and parsed.zones == 1:
+        parser.error("--tls-certificate is for the storage processes of --zones 3")
+    if parsed.zones > 1 and not parsed.sync:
+        parser.error(
+            "--no-sync is for one process: with --zones 3 a write is answered when two of three "
+            "have it on their disks, and elections lean on that"
+        )
+    return LocalSettings(**_members(parsed), tls=tls, https=options.https_of(parser, parsed))
+
+
+def add_verify(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("folder", type=Path, help="the data folder")
+
+
+def verify_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
+    return VerifySettings(**_members(parsed))
+
+
+def add_node(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--folder", type=Path, required=True, help="where the data is kept")
+    parser.add_argument("--host", default="127.0.0.1", help="address to listen on (127.0.0.1)")
+    options.add_port(parser, "--port", "port for other pods (any)", default=0)
+    options.add_cluster_id(parser)
+    parser.add_argument("--zone", required=True, help="the zone that this pod stands in")
+    options.add_ttl_round_seconds(parser)
+    parser.add_argument(
+        "--test-clock",
+        action="store_true",
+        help="for tests: let `stator local --test-clock` move the clock forward",
+    )
+    parser.add_argument("--with-parent", action="store_true", help="stop when standard input ends")
+    options.add_memory(parser)
+    options.add_seeds(parser, required=False)
+    parser.add_argument(
+        "--fence-file",
+        type=Path,
+        metavar="FILE",
+        help="while this file says anything but `false`, the pod runs and serves nothing",
+    )
+    options.add_health_port(parser, required=False)
+    options.add_tls(parser, "")
+
+
+def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
+    return NodeSettings(**_members(parsed), tls=options.tls_of(parser, parsed))
+
+
+def add_gateway(parser: argparse.ArgumentParser) -> None:
+    options.add_doors(parser)
+    options.add_cluster_id(parser)
+    options.add_seeds(parser, required=True)
+    options.add_supervisor_address(parser)
+    parser.add_argument(
+        "--zone",
+        default=os.environ.get("STATOR_ZONE", ""),
+        help="its own zone: eventual reads go there first (STATOR_ZONE of the environment)",
+    )
+    options.add_health_port(parser, required=False)
+    options.add_tls(parser, "")
+
+
+def gateway_settings(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> GatewaySettings:
+    tls = options.tls_of(parser, parsed)
+    return GatewaySettings(**_members(parsed), tls=tls, https=options.https_of(parser, parsed))
+
+
+def add_supervisor(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--folder", type=Path, required=True, help="where the tables are on record")
+    parser.add_argument("--host", default="127.0.0.1", help="address to listen on (127.0.0.1)")
+    options.add_port(parser, "--port", "port for gateways (any)", default=0)
+    options.add_port(
+        parser,
+        "--operator-port",
+        "port at which the operator of Kubernetes asks for facts and steers, by HTTP",
+    )
+    parser.add_argument(
+        "--tables-by-operator",
+        action="store_true",
+        help="the operator keeps the tables, as objects of Kubernetes: what clients change of them "
+        "waits for its word",
+    )
+    parser.add_argument(
+        "--region", default="us-east-1", help="Region in the ARNs of tables that objects make"
+    )
+    options.add_cluster_id(parser)
+    options.add_seeds(parser, required=True)
+    options.add_account(parser)
+    options.add_table_delay_seconds(parser)
+    options.add_health_port(parser, required=False)
+    options.add_tls(parser, "")
+
+
+def supervisor_settings(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> SupervisorSettings:
+    tls = options.tls_of(parser, parsed)
+    if parsed.tables_by_operator and parsed.operator_port is None:
+        parser.error("--tables-by-operator needs --operator-port, where the operator asks")
+    return SupervisorSettings(**_members(parsed), tls=tls)
+
+
+def add_drain(parser: argparse.ArgumentParser) -> None:
+    options.add_health_port(parser, required=True)
+
+
+def drain_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> DrainSettings:
+    return DrainSettings(**_members(parsed))
+
+
+def add_cluster(parser: argparse.ArgumentParser) -> None:
+    actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
+    actions.add_parser("status", help="nodes and partitions: leaders, zones, lag, sizes")
+    drain = actions.add_parser("drain", help="move leaders and replicas off a node")
+    drain.add_argument("node", metavar="NODE", help=NODE_NAMES)
+    drain.add_argument("--cancel", action="store_true", help="the node stays after all")
+    remove = actions.add_parser("remove", help="give up a node that never comes back")
+    remove.add_argument("node", metavar="NODE", help=NODE_NAMES)
+    split = actions.add_parser("split", help="cut a partition in two")
+    split.add_argument("subject", metavar="TABLE|PARTITION", help="of a table, its largest one")
+    split.add_argument(
+        "--at", type=_hash, metavar="HASH", help="where, in hexadecimal (half of its bytes)"
+    )
+    merge = actions.add_parser("merge", help="have a partition take over its right neighbour")
+    merge.add_argument("subject", metavar="PARTITION", type=_partition)
+    transfer = actions.add_parser("transfer", help="have another node lead a partition")
+    transfer.add_argument("subject", metavar="PARTITION", type=_partition)
+    transfer.add_argument("node", metavar="NODE", help=NODE_NAMES)
+    for action in actions.choices.values():
+        action.add_argument(
+            "--folder", type=Path, default=Path("data"), help="the cluster's folder (./data)"
+        )
+        action.add_argument(
+            "--output", choices=("table", "json"), default="table", help="how to print it (table)"
+        )
+
+
+def cluster_settings(
+    _parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> ClusterSettings:
+    return ClusterSettings(**_members(parsed))
+
+
+def _hash(text: str) -> str:
+    if not 0 < int(text, 16) < 1 << 64:
+        raise argparse.ArgumentTypeError(f"{text} cuts nothing: hashes have 16 hexadecimal digits")
+    return text
+
+
+def _partition(text: str) -> str:
+    if not text.isdecimal():
+        raise argparse.ArgumentTypeError(f"{text} is no partition: `stator cluster status` says")
+    return text

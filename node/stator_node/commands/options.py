@@ -1,0 +1,198 @@
+"""The flags that several commands have, and how ports, sizes, times and addresses are read.
+
+Called by `arguments.py`. A wrong value ends in argparse's usage and exit code 2.
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+from pathlib import Path
+
+from stator_node.commands.settings import (
+    Seed,
+)
+from stator_node.gateway.door_files import DoorFiles
+from stator_node.storage.memory_budget import DEFAULT_BYTES, MIB, PROCESS_BYTES
+from stator_node.transport.tls_files import TlsFiles
+
+SIZE_UNITS = {"": 1, "M": 10**6, "G": 10**9, "Mi": 2**20, "Gi": 2**30}
+
+
+def add_doors(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--host", default="127.0.0.1", help="address to listen on (127.0.0.1)")
+    add_port(parser, "--port", "HTTP port, 0 for any (8000)", default=8000)
+    add_port(parser, "--grpc-port", "gRPC port, 0 for any (8001)", default=8001)
+    parser.add_argument(
+        "--access-keys",
+        type=Path,
+        help="file of `access_key_id secret_access_key` lines; without it (and without "
+        "STATOR_ACCESS_KEYS) any key is taken and signatures are not verified",
+    )
+    parser.add_argument(
+        "--https-certificate",
+        type=Path,
+        metavar="FILE",
+        help="the certificate that clients are shown, in PEM: both ports then speak TLS alone. "
+        "Replaced files are taken up at once",
+    )
+    parser.add_argument(
+        "--https-key", type=Path, metavar="FILE", help="its key, without a password"
+    )
+    parser.add_argument(
+        "--region", default="us-east-1", help="Region in ARNs where a request names none"
+    )
+    add_account(parser)
+
+
+def https_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> DoorFiles | None:
+    """Both files or none."""
+    certificate, key = parsed.https_certificate, parsed.https_key
+    if (certificate is None) != (key is None):
+        parser.error("--https-certificate and --https-key go together")
+    return None if certificate is None else DoorFiles(certificate.absolute(), key.absolute())
+
+
+def add_tls(parser: argparse.ArgumentParser, when: str) -> None:
+    parser.add_argument(
+        "--tls-certificate",
+        type=Path,
+        metavar="FILE",
+        help=f"{when}the certificate that the pods of a cluster show each other, in PEM; they then "
+        "speak with nobody who has none of the same authority. Replaced files are taken up at once",
+    )
+    parser.add_argument("--tls-key", type=Path, metavar="FILE", help="its key, without a password")
+    parser.add_argument(
+        "--tls-authority", type=Path, metavar="FILE", help="the certificates of the authority"
+    )
+    parser.add_argument(
+        "--tls-peer-name",
+        metavar="NAME",
+        help="the DNS name that the certificate of every pod must be for; without it any of the "
+        "authority will do",
+    )
+
+
+def tls_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TlsFiles | None:
+    """All three files or none."""
+    paths = (parsed.tls_certificate, parsed.tls_key, parsed.tls_authority)
+    if any(path is None for path in paths):
+        if any(path is not None for path in paths):
+            parser.error("--tls-certificate, --tls-key and --tls-authority go together")
+        if parsed.tls_peer_name is not None:
+            parser.error("--tls-peer-name needs --tls-certificate, --tls-key and --tls-authority")
+        return None
+    certificate, key, authority = (path.absolute() for path in paths)
+    return TlsFiles(certificate, key, authority, parsed.tls_peer_name)
+
+
+def add_account(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--account", type=_account, default="111122223333", help="account in ARNs")
+
+
+def add_memory(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--memory",
+        type=_memory,
+        metavar="SIZE",
+        help="the memory that cache and write buffers are sized for, such as 512Mi or 4Gi (the "
+        f"container's limit, at most {DEFAULT_BYTES // MIB}Mi a process)",
+    )
+
+
+def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--ttl-round-seconds",
+        type=_seconds,
+        default=5.0,
+        help="how often items whose time to live is over are looked for (5.0)",
+    )
+
+
+def add_table_delay_seconds(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--table-delay-seconds",
+        type=float,
+        default=0.02,
+        help="how long a table stays CREATING, UPDATING or DELETING at least (0.02)",
+    )
+
+
+def add_cluster_id(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--cluster-id", required=True, help="the cluster that it is of")
+
+
+def add_health_port(parser: argparse.ArgumentParser, *, required: bool) -> None:
+    parser.add_argument(
+        "--health-port",
+        type=_port,
+        required=required,
+        help="HTTP port of /started, /alive and /ready, for a kubelet's probes, and of draining",
+    )
+
+
+def add_seeds(parser: argparse.ArgumentParser, *, required: bool) -> None:
+    parser.add_argument(
+        "--seeds",
+        type=_seeds,
+        required=required,
+        default=(),
+        metavar="HOST:PORT,...",
+        help="where storage pods are found: at every address of each host",
+    )
+
+
+def add_supervisor_address(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--supervisor",
+        type=_seeds,
+        default=(),
+        metavar="HOST:PORT",
+        help="where the supervisor listens, that makes and changes tables",
+    )
+
+
+def add_port(
+    parser: argparse.ArgumentParser, flag: str, purpose: str, default: int | None = None
+) -> None:
+    parser.add_argument(flag, type=_port, default=default, help=purpose)
+
+
+def _seeds(text: str) -> tuple[Seed, ...]:
+    seeds = []
+    for each in text.split(","):
+        host, colon, port = each.rpartition(":")
+        if not colon or not host or not port.isdecimal():
+            raise argparse.ArgumentTypeError(f"{each!r} is no HOST:PORT")
+        seeds.append((host.strip("[]"), _port(port)))
+    return tuple(seeds)
+
+
+def _seconds(text: str) -> float:
+    seconds = float(text)
+    if not 0 < seconds < float("inf"):
+        raise argparse.ArgumentTypeError(f"{text} is no time to wait")
+    return seconds
+
+
+def _memory(text: str) -> int:
+    found = re.fullmatch(r"(\d{1,15}(?:\.\d+)?)([MG]i?|)", text)
+    size = int(float(found[1]) * SIZE_UNITS[found[2]]) if found else 0
+    if not PROCESS_BYTES <= size < 2**50:
+        raise argparse.ArgumentTypeError(
+            f"{text} is no size of memory: write 512Mi or 4Gi, {PROCESS_BYTES // MIB}Mi at least"
+        )
+    return size
+
+
+def _port(text: str) -> int:
+    port = int(text)
+    if not 0 <= port <= 65535:
+        raise argparse.ArgumentTypeError(f"{text} is not a port: 0 to 65535")
+    return port
+
+
+def _account(text: str) -> str:
+    if len(text) != 12 or not text.isdecimal():
+        raise argparse.ArgumentTypeError(f"{text} is not an account: twelve digits")
+    return text

@@ -1,0 +1,129 @@
+"""What each command of `stator` runs with.
+
+Made from the command line by `arguments.py`; read by the module that does the command.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+from stator_node.gateway.door_files import DoorFiles
+from stator_node.transport.tls_files import TlsFiles
+
+Seed = tuple[str, int]  # a host's name, whose every address counts, and a port
+
+
+@dataclass(frozen=True, slots=True)
+class LocalSettings:
+    """What `stator local` runs with."""
+
+    folder: Path
+    host: str
+    port: int
+    grpc_port: int
+    access_keys: Path | None
+    region: str
+    account: str
+    sync: bool
+    table_delay_seconds: float
+    zones: int
+    test_clock: bool
+    ttl_round_seconds: float
+    tls: TlsFiles | None = None
+    https: DoorFiles | None = None
+    memory: int | None = None  # bytes; None: by the container's limit
+
+
+@dataclass(frozen=True, slots=True)
+class VerifySettings:
+    """What `stator verify` looks at."""
+
+    folder: Path
+
+
+@dataclass(frozen=True, slots=True)
+class NodeSettings:
+    """What `stator node` runs with."""
+
+    folder: Path
+    host: str
+    port: int
+    cluster_id: str
+    zone: str
+    with_parent: bool
+    ttl_round_seconds: float
+    test_clock: bool = False
+    tls: TlsFiles | None = None
+    health_port: int | None = None  # None: nobody asks
+    seeds: tuple[Seed, ...] = ()
+    fence_file: Path | None = None  # None: nobody can keep it out
+    memory: int | None = None  # bytes; None: by the container's limit
+
+
+@dataclass(frozen=True, slots=True)
+class GatewaySettings:
+    """What `stator gateway` runs with."""
+
+    host: str
+    port: int
+    grpc_port: int
+    cluster_id: str
+    zone: str
+    seeds: tuple[Seed, ...]
+    supervisor: tuple[Seed, ...]
+    access_keys: Path | None
+    region: str
+    account: str
+    health_port: int | None
+    tls: TlsFiles | None
+    https: DoorFiles | None
+
+
+@dataclass(frozen=True, slots=True)
+class SupervisorSettings:
+    """What `stator supervisor` runs with."""
+
+    folder: Path
+    host: str
+    port: int
+    cluster_id: str
+    seeds: tuple[Seed, ...]
+    account: str
+    table_delay_seconds: float
+    operator_port: int | None  # None: there is no operator
+    tables_by_operator: bool  # `Table` objects are the truth; clients ask them
+    region: str
+    health_port: int | None
+    tls: TlsFiles | None
+
+
+@dataclass(frozen=True, slots=True)
+class DrainSettings:
+    """Which pod `stator drain` asks: the one of this port."""
+
+    health_port: int
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterSettings:
+    """What `stator cluster` asks the supervisor for. What an action does not take is None."""
+
+    folder: Path
+    action: str  # "status", "drain", "remove", "split", "merge" or "transfer"
+    output: str
+    node: str | None = None
+    subject: str | None = None  # a partition, or a table
+    at: str | None = None
+    cancel: bool = False
+
+
+Settings = (
+    LocalSettings
+    | VerifySettings
+    | NodeSettings
+    | GatewaySettings
+    | SupervisorSettings
+    | DrainSettings
+    | ClusterSettings
+)

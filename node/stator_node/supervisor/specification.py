@@ -1,0 +1,82 @@
+"""The tables on record, as the planner takes them: a global index is a table of its own there.
+
+In: the catalog, the partitions that were begun, and who reports shards. Out: what is wanted.
+Called by `supervisor.py`; nothing is changed here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator
+
+from stator_core.partitions.descriptor import PartitionDescriptor
+from stator_core.placement.types import (
+    TableSpecification,
+)
+from stator_core.tables.status import DELETED
+from stator_core.tables.table import Index, Table
+from stator_node.cluster.view import ClusterView
+from stator_node.supervisor.record import SupervisorRecord
+from stator_node.tables.catalog import Catalog
+
+
+def specified_tables(
+    catalog: Catalog, view: ClusterView, record: SupervisorRecord, leaving: Container[int]
+) -> tuple[TableSpecification, ...]:
+    """A table that is DELETING stays whole until its identifier is among `leaving`."""
+    with_shards = {
+        each.descriptor.table_identifier
+        for node in view.nodes.values()
+        for each in node.replicas.values()
+        if each.shards
+    }
+    recorded: dict[int, list[PartitionDescriptor]] = {}
+    for descriptor in record.recorded.values():
+        recorded.setdefault(descriptor.table_identifier, []).append(descriptor)
+    tables = []
+    for name, identifier, status in _wanted(catalog, leaving):
+        assert status in ("CREATING", "ACTIVE", "UPDATING", "DELETING")
+        wanted = TableSpecification(
+            name=name,
+            identifier=identifier,
+            status=status,  # type: ignore[arg-type]  # asserted just before
+            recorded=tuple(recorded.get(identifier, ())),
+            has_shards=identifier in with_shards,
+        )
+        tables.append(wanted)
+    return tuple(tables)
+
+
+def _wanted(catalog: Catalog, leaving: Container[int]) -> Iterator[tuple[str, int, str]]:
+    """Name, identifier and status of tables and global indexes, all tables to the planner."""
+    for table in catalog.tables.values():
+        if table.status == "DELETING" and table.identifier not in leaving:
+            table = table.changed(status="ACTIVE")
+        # The partitions of a table that had a stream stay for its readers.
+        stays = table.status == "DELETING" and table.latest_stream_label is not None
+        yield table.name, table.identifier, "ACTIVE" if stays else table.status
+        for index in table.global_indexes:
+            name = f"{table.name}/{index.name}"  # No table can have this name.
+            yield name, index.identifier, _status_of(table, index)
+    for table in catalog.deleted.values():
+        status = "ACTIVE" if table.status == DELETED else table.status
+        yield f"{table.name}/{table.identifier}", table.identifier, status
+
+
+def _status_of(table: Table, index: Index) -> str:
+    """The status of an index as that of a table."""
+    if "DELETING" in (table.status, index.status):
+        return "DELETING"
+    return "CREATING" if "CREATING" in (table.status, index.status) else "ACTIVE"
+
+
+def made_before(catalog: Catalog) -> set[int]:
+    """The identifiers of tables and global indexes that had all their leaders once.
+
+    The planner marks what is CREATING; what has been made it looks after without a word.
+    """
+    made = set()
+    for table in catalog.tables.values():
+        if table.status != "CREATING":
+            made.add(table.identifier)
+            made.update(i.identifier for i in table.global_indexes if i.status != "CREATING")
+    return made
