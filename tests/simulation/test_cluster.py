@@ -19,7 +19,7 @@ from simulation.world import SimulationFailed
 from stator_core.followers import expiry
 from stator_node.commit.raft_commit import RaftCommit
 from stator_node.followers import cluster_expiries
-from stator_node.partitions import hosted as hosted_partition
+from stator_node.partitions import proposing
 from stator_node.routing.streams import ClusterStreams
 
 FIRST_SEED = 0
@@ -139,7 +139,7 @@ def test_a_record_behind_the_end_of_its_shard_is_found_out(monkeypatch: pytest.M
     monkeypatch.setattr(commands, "ROUND_SECONDS", 0.02)
     monkeypatch.setitem(cluster_run.STREAM_COMMANDS, "roll", 300)
     with monkeypatch.context() as planted:
-        planted.setattr(hosted_partition, "CUTS_THE_FEED", frozenset())
+        planted.setattr(proposing, "CUTS_THE_FEED", frozenset())
         found = next(filter(_fails, CUTTING_STREAMED), None)
 
     assert found is not None

@@ -2,7 +2,7 @@
 
 In: an entry that is not of kind WRITES (`entry_format.EntryKind`), or a new Raft configuration.
 Out: the next `PartitionState`, and for a split the child's. Every replica applies the same entries
-to the same state, so all of them hold the same. Called by `partitions/hosted.py`; the bodies are
+to the same state, so all of them hold the same. Called by `partitions/applying.py`; the bodies are
 made by whoever proposes an entry. Invariant: whether an entry fits is decided from state and entry
 alone; one that does not fit changes nothing.
 """
@@ -46,6 +46,12 @@ MERGING: Final = frozenset(
 )
 # What a frozen partition still takes: its followers go on until they have everything.
 OF_THE_FEED: Final = frozenset((EntryKind.FOLLOW, EntryKind.TRIM))
+# All that `apply_change` knows.
+KINDS: Final = (
+    MERGING
+    | OF_THE_FEED
+    | {EntryKind.SPLIT, EntryKind.DESCRIBE, EntryKind.ROLL, EntryKind.CONFIGURE}
+)
 # No write stands behind one of these in the log that was evaluated before it.
 WALLS: Final = frozenset((EntryKind.SPLIT, EntryKind.FREEZE))
 

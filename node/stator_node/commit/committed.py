@@ -1,6 +1,6 @@
 """Committed entries on their way into the state machine, batch by batch.
 
-In: what Raft hands out (`partitions/hosted.py`): entries, and the configuration after the last of
+In: what Raft hands out (`partitions/applying.py`): entries, and the configuration after the last of
 them. Out: the part that is applied next, and what a batch gathers while its entries are applied.
 Invariant: a configuration takes effect in the batch of the last entry of its part, so that every
 replica counts the same changes of members.
@@ -9,6 +9,7 @@ replica counts the same changes of members.
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from stator_core.partitions.state import PartitionState
@@ -61,9 +62,10 @@ class Batch:
     children: list[PartitionState] = field(default_factory=list)
     strangers: list[PartitionState] = field(default_factory=list)  # who have no replica here
     absorbed: PartitionState | None = None
-    scrubs: bool = False
+    # Called with the index of the entry that asked, when the store holds it and nothing later.
+    when_stored: Callable[[int], None] | None = None
 
     @property
     def ends_here(self) -> bool:
         """A digest is of that very index, and who takes over stands alone in its batch's end."""
-        return self.scrubs or self.absorbed is not None
+        return self.when_stored is not None or self.absorbed is not None

@@ -1,7 +1,7 @@
 """Reading a partition's feed out of a store: a part of it, in order.
 
 In: a store, a partition and stamps. Out: stored records. Called by `single/streams.py` and, for
-partitions of a cluster, by `partition_requests.py`: the body of READ_CHANGES and its answer are
+partitions of a cluster, by `item_requests.py`: the body of READ_CHANGES and its answer are
 written down here, too. What is applied is a prefix of the log, and stamps grow with the log: so any
 replica's answer is right, and one that is behind says less.
 """

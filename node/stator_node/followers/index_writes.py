@@ -3,7 +3,7 @@
 In: a batch of entries (`stator_core.followers.index_entries`) from the leader of a partition of the
 table, for the leader of this one. Each is held against what is stored and in flight under its key;
 what is newer goes into the log, and what is not does nothing. Out: an answer once all of the batch
-is stored by a quorum, whoever brought it. Called by `partition_requests.py`. Invariant: an entry
+is stored by a quorum, whoever brought it. Called by `item_requests.py`. Invariant: an entry
 outside the range is not touched, and then none of its batch.
 """
 

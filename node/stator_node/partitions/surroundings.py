@@ -1,47 +1,32 @@
 """What a hosted partition needs of its pod: a Protocol, so that neither knows the other's inside.
 
-`partition_host.PartitionHost` is the product's; tests have others.
+`host.PartitionHost` is the product's. The replica's type is a parameter: it is only handed back.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Protocol
+from collections.abc import Callable, Mapping
+from typing import Protocol, TypeVar
 
 from stator_core.clock import HybridClock
+from stator_core.formats.entry_format import EntryKind
 from stator_core.partitions.state import PartitionState
 from stator_core.raft.messages import InstallSnapshot, Message
 from stator_core.raft.settings import Settings
+from stator_node.commit.committed import Batch
 from stator_node.doors import ItemStore, Operation
 from stator_node.partitions.sync_loop import SyncLoop
 
-if TYPE_CHECKING:
-    from stator_node.partitions.hosted import HostedPartition
+Hosted_contra = TypeVar("Hosted_contra", contravariant=True)
+
+# Applies an entry of one kind: given the replica, the entry's timestamp and its body, it adds to
+# the batch, the same on every replica. The store does not show the batch's earlier entries yet.
+# False: the entry has to wait, and nothing was added. Raises EntryRefused.
+Applier = Callable[[Hosted_contra, int, bytes, Batch], bool]
 
 
-class Surroundings(Protocol):
-    """What a hosted partition needs of its pod. `partition_host.PartitionHost` is the product's."""
-
-    store: ItemStore
-    sync: SyncLoop
-    stamps: HybridClock
-    settings: Settings
-    random_below: Callable[[int], int]
-
-    def now(self) -> int:
-        """Monotonic milliseconds, for Raft."""
-
-    def now_milliseconds(self) -> int:
-        """Milliseconds since the epoch, for timestamps."""
-
-    def send(self, partition: HostedPartition, message: Message) -> None:
-        """Send a Raft message to the node of its receiver."""
-
-    def send_snapshot(self, partition: HostedPartition, message: InstallSnapshot) -> None:
-        """Begin to send what is applied now, and `message` behind it."""
-
-    def process_soon(self, partition: HostedPartition) -> None:
-        """Call `partition.process()` in a later turn of the event loop."""
+class Lineage(Protocol):
+    """What splits and merges do to the pod's other replicas. The product's is in `lives.py`."""
 
     def child_born(
         self, child: PartitionState, operations: list[Operation], timestamp: int
@@ -68,11 +53,41 @@ class Surroundings(Protocol):
     def absorbed(self, right: PartitionState) -> None:
         """The records that end a partition are written: its items are its neighbour's."""
 
-    def scrub(self, partition: HostedPartition, index: int) -> None:
-        """Take a digest of what the partition holds at this moment, which is this index."""
 
-    def followed(self, partition: HostedPartition) -> None:
+class Surroundings(Protocol[Hosted_contra]):
+    """What a hosted partition needs of its pod. `host.PartitionHost` is the product's."""
+
+    store: ItemStore
+    sync: SyncLoop
+    stamps: HybridClock
+    settings: Settings
+    random_below: Callable[[int], int]
+
+    @property
+    def lives(self) -> Lineage:
+        """Who makes and ends replicas here."""
+
+    @property
+    def appliers(self) -> Mapping[EntryKind, Applier[Hosted_contra]]:
+        """The kinds of entry that have docked."""
+
+    def now(self) -> int:
+        """Monotonic milliseconds, for Raft."""
+
+    def now_milliseconds(self) -> int:
+        """Milliseconds since the epoch, for timestamps."""
+
+    def send(self, partition: Hosted_contra, message: Message) -> None:
+        """Send a Raft message to the node of its receiver."""
+
+    def send_snapshot(self, partition: Hosted_contra, message: InstallSnapshot) -> None:
+        """Begin to send what is applied now, and `message` behind it."""
+
+    def process_soon(self, partition: Hosted_contra) -> None:
+        """Call `partition.process()` in a later turn of the event loop."""
+
+    def followed(self, partition: Hosted_contra) -> None:
         """Something has been applied here that somebody may follow."""
 
-    def changed(self, partition: HostedPartition) -> None:
+    def changed(self, partition: Hosted_contra) -> None:
         """Leader, range, members or table have changed: tell who wants to know."""

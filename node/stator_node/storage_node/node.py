@@ -27,7 +27,9 @@ from stator_node.followers.index_feeder import IndexFeeder
 from stator_node.movable_clock import MovableClock
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.sync_loop import SyncLoop
+from stator_node.storage_node import member_requests, range_requests, replica_requests
 from stator_node.storage_node.catching_up import CatchingUp
+from stator_node.storage_node.item_requests import ItemRequests
 from stator_node.storage_node.node_requests import NodeRequests
 from stator_node.storage_node.partition_load import PartitionLoads
 from stator_node.storage_node.partition_requests import PartitionRequests
@@ -54,6 +56,7 @@ class Node:
     server: FrameServer
     links: Links
     requests: NodeRequests
+    items: PartitionRequests
     members: ClusterMembers
     catching_up: CatchingUp
     background: list[asyncio.Task[None]]
@@ -137,6 +140,10 @@ def build(
     members = ClusterMembers(store, view)
     expiries = ClusterExpiries(host, feeder, items.writes, clock, round_seconds=ttl_round_seconds)
     requests = NodeRequests(host, items, loads, members, feeder, expiries)
+    items.dock(ItemRequests(host, items.writes, items.read_positions).kinds())
+    requests.dock(replica_requests.handlers(host))
+    requests.dock(member_requests.handlers(host))
+    requests.dock(range_requests.handlers(host))
     links.own = requests.own
     if isinstance(clock, MovableClock):
         clock.on_moved = expiries.wake
@@ -151,5 +158,7 @@ def build(
     background += renewing(tls, links, server)
     catching_up = CatchingUp(host, view)
     ended = asyncio.Event()
-    node = Node(host, feeder, server, links, requests, members, catching_up, background, ended)
+    node = Node(
+        host, feeder, server, links, requests, items, members, catching_up, background, ended
+    )
     return node

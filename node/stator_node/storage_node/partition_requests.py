@@ -5,13 +5,14 @@ write is for the leader: it answers under its lease, or after a round to a quoru
 be eventual is answered by any replica from what it has applied. Out: ANSWER frames. A wrong guess
 of the sender costs one redirect that carries the fresh descriptor. Invariants: a key outside this
 partition's range is never read or written here; what is refused as unavailable or redirected was
-not begun.
+not begun. What a request does is said by the room that docks it, such as `item_requests.py`.
 """
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
 from functools import partial
 
 import orjson
@@ -20,25 +21,19 @@ from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
     ProvisionedThroughputExceededException,
-    ResourceNotFoundException,
     ServiceUnavailable,
     ThrottlingException,
 )
 from stator_core.followers.index_entries import BatchRefused
-from stator_core.formats.change_format import ChangeDamaged
 from stator_core.partitions import descriptor as partition_descriptor
 from stator_core.tables.table import Index, Table
-from stator_node.cluster.operation_codes import NAMES, OperationCode
 from stator_node.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.commit.replica import Replica
-from stator_node.commit.storage_errors import DAMAGED, StorageTrouble, for_client
-from stator_node.doors import StorageFailed
-from stator_node.followers.feed_reading import read_changes
+from stator_node.commit.storage_errors import StorageTrouble
 from stator_node.followers.index_feeder import IndexFeeder
-from stator_node.followers.index_writes import IndexWrites
 from stator_node.followers.read_positions import ReadPositions
-from stator_node.operations.items import Answer, Fence, ItemOperation, ItemOperations, OutsideRange
-from stator_node.operations.plain import PlainOperations
+from stator_node.operations.items import Answer, Fence, OutsideRange
+from stator_node.partitions.docking import check_free
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.hosted import HostedPartition
 from stator_node.pending import Pending
@@ -50,17 +45,16 @@ logger = logging.getLogger(__name__)
 
 TOO_MUCH_WAITS = "Too many writes of this partition wait for a disk. Nothing was begun: try again."
 OfBytes = Callable[[bytes], Answer]
-OF_INDEX = (OperationCode.QUERY, OperationCode.SCAN)  # what clients ask of a global index
-READS = frozenset(
-    (
-        OperationCode.GET_ITEM,
-        OperationCode.QUERY,
-        OperationCode.SCAN,
-        OperationCode.BATCH_GET_ITEM,
-        OperationCode.PLAIN_GET,
-        OperationCode.READ_CHANGES,
-    )
-)
+
+
+@dataclass(frozen=True, slots=True)
+class RequestKinds:
+    """The requests of one room. `of` makes their operations, once for each replica."""
+
+    of: Callable[[HostedPartition, Replica, Fence], Mapping[int, OfBytes]]
+    reads: Collection[int] = ()
+    writes: Collection[int] = ()
+    in_steps: Collection[int] = ()  # those of the writes that may fail when a part is done
 
 
 class PartitionRequests:
@@ -73,12 +67,26 @@ class PartitionRequests:
         self._operations: dict[int, tuple[HostedPartition, dict[int, OfBytes]]] = {}
         self.writes: dict[int, int] = {}  # by table identifier, for statistics
         self.read_positions = ReadPositions(host.store)
+        self._docked: list[RequestKinds] = []
+        self._reads: set[int] = set()
+        self._claimed: set[int] = set()
+
+    def dock(self, kinds: RequestKinds) -> None:
+        """Have these answered; before the first request. Raises ValueError if a code is taken."""
+        self.claim((*kinds.reads, *kinds.writes))
+        self._docked.append(kinds)
+        self._reads.update(kinds.reads)
+
+    def claim(self, codes: Collection[int]) -> None:
+        """Requests to partitions and to the pod share their codes. Raises ValueError if taken."""
+        check_free(codes, self._claimed)
+        self._claimed.update(codes)
 
     def handle(self, request: Request) -> None:
         """Answer a request for an item operation, now or later."""
         hosted = self._host.partitions.get(request.partition_id)
         if hosted is None:
-            absorber = self._host.absorber_of(request.partition_id)
+            absorber = self._host.lives.absorber_of(request.partition_id)
             if absorber is None:
                 request.answer(Status.UNAVAILABLE, b"")
             else:
@@ -87,7 +95,7 @@ class PartitionRequests:
         if hosted.rebuilding or hosted.stopped or hosted.state is None:
             request.answer(Status.UNAVAILABLE, b"")
             return
-        if request.flags & EVENTUAL and request.operation in READS:
+        if request.flags & EVENTUAL and request.operation in self._reads:
             self._execute(hosted, request)
             return
         if not hosted.raft.leads:
@@ -96,7 +104,7 @@ class PartitionRequests:
         if hosted.state.frozen_for is not None:
             request.answer(Status.UNAVAILABLE, b"")
             return
-        if request.operation in READS:
+        if request.operation in self._reads:
             waiting = hosted.confirm_lead()
             if waiting is None:
                 self._execute(hosted, request)
@@ -155,7 +163,7 @@ class PartitionRequests:
                 if error.damaged:
                     self._host.rebuild(hosted)
                 # Single requests fail before they begin anything, batches maybe in the middle.
-                begun = request.operation == OperationCode.BATCH_WRITE_ITEM
+                begun = any(request.operation in kinds.in_steps for kinds in self._docked)
                 request.answer(Status.UNKNOWN if begun else Status.UNAVAILABLE, b"")
             case DynamoDBError():
                 request.answer(Status.REFUSED, refusal(error))
@@ -178,82 +186,15 @@ class PartitionRequests:
             hosted.commit, host.loop, host.clock, host.stamps, self.writes, hosted.partition_id
         )
         fence = Fence(_range_of(hosted), self._noter(hosted.partition_id))
-        assert hosted.state is not None
-        if hosted.state.is_of_index:
-            usual = ItemOperations(_serving(hosted), replica, fence).by_name()
-            operations: dict[int, OfBytes] = {
-                code: _of_json(usual[NAMES[code]]) for code in OF_INDEX
-            }
-            writes = IndexWrites(hosted.state.table, fence, hosted.commit, host.clock)
-            operations[OperationCode.INDEX_WRITE] = writes.write
-            return operations
-        usual = ItemOperations(_serving(hosted), replica, fence).by_name()
-        operations = {code: _of_json(usual[name]) for code, name in NAMES.items()}
-        plain = PlainOperations(
-            _table_of(hosted),
-            fence,
-            hosted.commit,
-            host.stamps,
-            host.clock,
-            self.writes,
-            usual["PutItem"],
-        )
-        operations[OperationCode.PLAIN_PUT] = plain.put
-        operations[OperationCode.PLAIN_GET] = plain.get
-        operations[OperationCode.READ_CHANGES] = self._read_changes(hosted)
+        operations: dict[int, OfBytes] = {}
+        for kinds in self._docked:
+            operations.update(kinds.of(hosted, replica, fence))
         return operations
-
-    def _read_changes(self, hosted: HostedPartition) -> OfBytes:
-        """A part of the feed, for a stream's reader; also of a table that is deleted."""
-
-        def read(body: bytes) -> bytes:
-            assert hosted.state is not None
-            try:
-                found = read_changes(self._host.store, hosted.state, self._host.stamps.last, body)
-            except ChangeDamaged as error:
-                logger.error("partition %d: %s", hosted.partition_id, error)
-                raise StorageTrouble(DAMAGED, damaged=True) from None
-            except StorageFailed as error:
-                raise for_client(error, (hosted.state.table,)) from None
-            if found.position is not None:
-                self.read_positions.note(hosted.partition_id, found.position)
-            return found.answer
-
-        return read
 
     def _noter(self, partition_id: int) -> Callable[[int], None]:
         """Notes the place of each key that is read or written, for the planner."""
         note = self._loads.note
         return lambda place: note(partition_id, place)
-
-
-def _of_json(operation: ItemOperation) -> OfBytes:
-    """An operation of the body's bytes."""
-    return lambda body: operation(orjson.loads(body))
-
-
-def _table_of(hosted: HostedPartition) -> Callable[[], Table]:
-    """The table of a partition while it serves; raises ResourceNotFoundException else."""
-
-    def table() -> Table:
-        state = hosted.state
-        if state is not None and state.table.status in ("ACTIVE", "UPDATING"):
-            return state.table
-        raise ResourceNotFoundException("Requested resource not found")
-
-    return table
-
-
-def _serving(hosted: HostedPartition) -> Callable[[str], Table]:
-    table_of = _table_of(hosted)
-
-    def serving(name: str) -> Table:
-        table = table_of()
-        if name in (table.name, table.arn):
-            return table
-        raise ResourceNotFoundException("Requested resource not found")
-
-    return serving
 
 
 def _range_of(hosted: HostedPartition) -> Callable[[], tuple[int, int]]:

@@ -147,7 +147,7 @@ class ReplicaReports:
             "read": self._positions.report(hosted.partition_id),
             "range_since": hosted.range_since,
             "frozen_for": None if frozen_for is None else astuple(frozen_for),
-            "is_durably_frozen": hosted.is_durably_frozen,
+            "is_durably_frozen": hosted.applying.is_durably_frozen,
             "absorbed": sorted(hosted.state.absorbed),
             **self._loads.of(hosted),
         }

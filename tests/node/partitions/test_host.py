@@ -71,11 +71,11 @@ def test_to_be_asked_twice_to_create_a_partition_is_nothing() -> None:
             pod = cluster.leader()
             before, state = pod.partitions[1], state_of(pod)
             asked: list[str] = []
-            host_of(pod).create(state, lambda: asked.append("again"))
+            host_of(pod).lives.create(state, lambda: asked.append("again"))
             assert asked == ["again"]
             assert pod.partitions[1] is before
             elsewhere = new_partition(9, "Music", 1, WHOLE_SPACE, ("somebody", "else"))
-            host_of(pod).create(
+            host_of(pod).lives.create(
                 PartitionState(elsewhere, state.table), lambda: asked.append("not here")
             )
             assert asked == ["again", "not here"]
@@ -100,7 +100,7 @@ def test_a_destroyed_replica_is_gone_with_its_data_and_no_late_message_brings_it
             await asyncio.sleep(0.2)  # Its leader goes on sending heartbeats meanwhile.
             assert 1 not in pod.partitions
             created: list[None] = []
-            host_of(pod).create(state, lambda: created.append(None))
+            host_of(pod).lives.create(state, lambda: created.append(None))
             assert created == [None]
             assert 1 not in pod.partitions
             await pod.kill()
@@ -118,7 +118,7 @@ def test_a_message_for_a_later_replica_waits_until_the_earlier_one_is_gone_from_
             pod = follower_of(cluster)
             host, old = host_of(pod), pod.partitions[1].replica_id
             gone: list[None] = []
-            host.destroy(1, old, lambda: gone.append(None))
+            host.lives.destroy(1, old, lambda: gone.append(None))
             message = raft_message_format.encode(Heartbeat(9, old + 10, 99, 9, 9))
             host.raft_received(PEER, 1, message)
             assert 1 not in pod.partitions
@@ -146,7 +146,7 @@ def test_a_replica_that_is_asked_for_its_vote_before_it_is_made_votes_and_stands
             await cluster.until(lambda: host.partitions[2].log.hard_state().vote == candidate)
 
             state = replace(known, descriptor=replace(known.descriptor, partition_id=2))
-            host.create(state, lambda: None)
+            host.lives.create(state, lambda: None)
             assert host.partitions[2].state == state
             assert host.partitions[2].log.hard_state() == HardState(9, candidate, BOOTSTRAP_INDEX)
 
@@ -159,7 +159,9 @@ def test_only_a_replica_up_to_the_named_one_is_destroyed() -> None:
             await with_table(cluster)
             pod = follower_of(cluster)
             asked: list[None] = []
-            host_of(pod).destroy(1, pod.partitions[1].replica_id - 1, lambda: asked.append(None))
+            host_of(pod).lives.destroy(
+                1, pod.partitions[1].replica_id - 1, lambda: asked.append(None)
+            )
             assert asked == [None]
             assert 1 in pod.partitions
 
@@ -195,7 +197,7 @@ def test_chunks_are_refused_where_another_partition_here_owns_a_part() -> None:
             pod = follower_of(cluster)
             before = content(pod)
             with pytest.raises(ChunkRefused, match="partition 2 here still owns a part"):
-                host_of(pod).chunk_received(1, chunk_of(whole, 0))
+                host_of(pod).snapshots.chunk_received(1, chunk_of(whole, 0))
             assert not pod.partitions[1].rebuilding
             assert content(pod) == before
 
@@ -219,7 +221,7 @@ def test_chunks_that_do_not_fit_change_nothing(
             before = content(pod)
             chunk = chunk_of(state_of(pod), sequence, until=until)
             with pytest.raises(ChunkRefused, match=reason):
-                host_of(pod).chunk_received(partition_id, chunk)
+                host_of(pod).snapshots.chunk_received(partition_id, chunk)
             assert content(pod) == before
             assert pod is cluster.leader()
 
@@ -233,7 +235,7 @@ def test_a_state_that_stands_already_counts_as_delivered() -> None:
             pod = cluster.leader()
             before = content(pod)
             chunk = chunk_of(state_of(pod), 0, until=1)
-            assert not host_of(pod).chunk_received(1, chunk)
+            assert not host_of(pod).snapshots.chunk_received(1, chunk)
             assert content(pod) == before
             assert not pod.partitions[1].rebuilding
 
@@ -293,7 +295,9 @@ def test_a_replica_stops_at_an_entry_that_it_cannot_apply_and_says_so_once(
             answer = await cluster.ask(pod.node_id, music, OperationCode.GET_ITEM, {})
             assert answer.status is Status.UNAVAILABLE
             with pytest.raises(ChunkRefused, match="stopped"):
-                host_of(pod).chunk_received(music, chunk_of(state_of(pod, music), 0, until=99))
+                host_of(pod).snapshots.chunk_received(
+                    music, chunk_of(state_of(pod, music), 0, until=99)
+                )
             await cluster.execute("PutItem", TableName="Films", Item={"pk": {"S": "a"}})
 
     virtual_hosts.run(run())
@@ -308,7 +312,7 @@ def test_a_stopped_replica_changes_nothing_for_its_peers_and_goes_on_after_a_sta
             def refuse() -> None:
                 raise EntryRefused("of a newer version")
 
-            host_of(pod)._guard(pod.partitions[1], refuse)
+            host_of(pod).guard(pod.partitions[1], refuse)
             assert pod.partitions[1].stopped
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "later"}})
             await cluster.until(lambda: cluster.has_leader())
@@ -332,9 +336,9 @@ def test_a_stopped_replica_can_be_destroyed() -> None:
             def refuse() -> None:
                 raise EntryRefused("of a newer version")
 
-            host._guard(hosted, refuse)
+            host.guard(hosted, refuse)
             gone: list[None] = []
-            host.destroy(1, hosted.replica_id, lambda: gone.append(None))
+            host.lives.destroy(1, hosted.replica_id, lambda: gone.append(None))
             await cluster.until(lambda: gone)
             assert 1 not in pod.partitions
             assert content(pod) == []
@@ -366,7 +370,7 @@ def test_a_replica_that_is_asked_for_its_vote_while_it_is_made_has_its_state() -
             candidate = next(r for r in descriptor.replicas if r is not mine)
             host, made = host_of(pod), asyncio.Event()
 
-            host.create(PartitionState(descriptor, state_of(pod).table), made.set)
+            host.lives.create(PartitionState(descriptor, state_of(pod).table), made.set)
             assert 7 not in pod.partitions  # not yet on the disk
             vote = RequestVote(candidate.replica_id, mine.replica_id, 2, 1, 1, pre_vote=False)
             peer = Hello("cluster-of-the-test", candidate.node_id, "node", "z1")

@@ -235,7 +235,7 @@ def test_a_pod_that_was_away_takes_part_when_it_is_back() -> None:
             body = freeze_body(left.descriptor.generation, left.descriptor.range_epoch)
             hosted.propose_change(EntryKind.FREEZE, body)
             await cluster.until(
-                lambda: [h.is_durably_frozen for h in states(cluster, 2)] == 3 * [True]
+                lambda: [h.applying.is_durably_frozen for h in states(cluster, 2)] == 3 * [True]
             )
             away = next(pod for pod in cluster.pods if pod is not leader)
             await away.kill()
@@ -269,7 +269,9 @@ def test_a_frozen_partition_answers_nobody_but_who_reads_eventually() -> None:
             body = {"left": [1, left.descriptor.range_epoch]}
             answer = await cluster.ask(leader.node_id, 2, OperationCode.FREEZE, body)
             assert answer.status is Status.RESULT
-            await cluster.until(lambda: all(h.is_durably_frozen for h in states(cluster, 2)))
+            await cluster.until(
+                lambda: all(h.applying.is_durably_frozen for h in states(cluster, 2))
+            )
 
             scan = {"TableName": "Music", "ConsistentRead": True}
             answer = await cluster.ask(leader.node_id, 2, OperationCode.SCAN, scan)
@@ -354,7 +356,9 @@ def test_a_write_that_comes_while_a_freeze_is_under_way_is_not_in_the_log_behind
             answer = hosted.commit.answer_after(group, b"{}")
             await cluster.until(lambda: answer.done)
             assert answer.error is not None
-            await cluster.until(lambda: all(h.is_durably_frozen for h in states(cluster, 2)))
+            await cluster.until(
+                lambda: all(h.applying.is_durably_frozen for h in states(cluster, 2))
+            )
             group = hosted.commit.stage(key, b"value", [])
             later = hosted.commit.answer_after(group, b"{}")
             await cluster.until(lambda: later.done)

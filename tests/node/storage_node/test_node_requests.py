@@ -74,7 +74,7 @@ def test_a_replica_that_has_no_state_yet_sends_nobody_on() -> None:
         async with SmallCluster() as cluster:
             pod = cluster.pods[0]
             assert pod.node is not None
-            pod.node.host._begin_empty(90, 5)
+            pod.node.host.lives.begin_empty(90, 5)
             answer = await cluster.ask(pod.node_id, 90, OperationCode.SEND_STATE, {"replica_id": 6})
             assert answer.status is Status.UNAVAILABLE
 
