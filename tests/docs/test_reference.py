@@ -115,7 +115,7 @@ def test_a_limit_is_enforced_here_exactly_where_the_page_says_so() -> None:
     text = "\n".join(
         path.read_text(encoding="utf-8")
         for path in sources
-        if path.name != "limits.py" and not path.name.startswith("placement")
+        if path.name != "limits.py" and path.parent.name != "placement"
     )
     named = {name for name in stated_limits() if re.search(rf"\b{name}\b", text)}
     page = rows("limits.md", "limit")
