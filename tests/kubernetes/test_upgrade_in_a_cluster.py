@@ -1,0 +1,112 @@
+"""From a release, with its own chart and image, to today's: `helm upgrade`, under judged load."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+
+from blackbox import wait_for
+from gateways import MORE, TABLE, create_table, gateway_of, is_there
+from released import releases
+from testbed.chart import CHART, RELEASE, ZONES, Helm
+from testbed.cluster import STORAGE_CLASS
+from testbed.given import GivenCluster
+from testbed.images import stator_archive
+
+SMALL = {"requests": {"cpu": "20m", "memory": "64Mi"}}
+POOL = {
+    "volume": {"size": "1Gi", "storageClassName": STORAGE_CLASS},
+    "resources": SMALL,
+    "gateway": {"replicas": 1, "resources": SMALL},
+}
+ROLES = sorted(["operator", "supervisor", "gateway", *["storage"] * len(ZONES)])
+ROLLED_SECONDS = 400
+
+
+class Installation:
+    """The chart in a namespace of its own."""
+
+    def __init__(self, cluster, helm, namespace):
+        self.cluster, self.kubectl, self.helm = cluster, cluster.kubectl, helm
+        self.namespace, self.own = namespace, f"--namespace={namespace}"
+
+    def apply(self, verb, chart, image):
+        repository, _, tag = image.rpartition(":")
+        values = {
+            "image": {"repository": repository, "tag": tag},
+            "operator": {"namespaces": [self.namespace]},
+            "pool": {"spec": POOL},
+        }
+        self.helm(verb, RELEASE, str(chart), self.own, values=values)
+
+    def pods(self):
+        """Role, image and readiness of each. No container may have ended and begun again."""
+        time.sleep(0.5)
+        found = []
+        for pod in self.kubectl.items("pods", self.own):
+            about, states = pod["metadata"], pod["status"].get("containerStatuses", [])
+            assert not any(each["restartCount"] for each in states), pod["status"]
+            ready = any(each["ready"] for each in states) and "deletionTimestamp" not in about
+            if (role := about["labels"].get("app.kubernetes.io/component")) in ROLES:
+                found.append((role, pod["spec"]["containers"][0]["image"], ready))
+        return sorted(found)
+
+    def wait_until_all_run(self, image, *, serving_min):
+        def look():
+            pods = self.pods()
+            assert sum(ready for role, _, ready in pods if role == "storage") >= serving_min, pods
+            return pods == [(role, image, True) for role in ROLES] or None
+
+        wait_for(look, f"every pod runs {image}", ROLLED_SECONDS)
+        self.kubectl.wait("condition=Ready", "storagepool/default", self.own, seconds=120)
+
+    def volumes(self):
+        return {each["metadata"]["uid"] for each in self.kubectl.items("pvc", self.own)}
+
+
+@pytest.fixture(params=releases.RELEASES)
+def installed(request, running_cluster, stator_image, helm3, tmp_path):
+    """A release that serves. Images are built first: the cluster's network has no registry."""
+    if isinstance(running_cluster, GivenCluster):
+        pytest.skip("the release's image cannot be brought into somebody's cluster")
+    tree, image = releases.source(request.param), f"localhost/stator:{request.param}"
+    archive, kubectl = tmp_path / "released.tar", running_cluster.kubectl
+    stator_archive(archive, image, tree)
+    running_cluster.load(archive)
+    archive.unlink()
+    with running_cluster.entered(), kubectl.namespace("upgrade") as namespace:
+        helm = Helm(helm3, tmp_path, running_cluster.kubeconfig)
+        made = Installation(running_cluster, helm, namespace)
+        made.apply("install", tree / "charts" / "stator", image)
+        made.wait_until_all_run(image, serving_min=0)
+        yield made
+        # Without the operator these would hold up their namespace.
+        kubectl("delete", "tables", "--all", made.own)
+        kubectl("delete", "storagepools", "--all", made.own)
+        helm("uninstall", RELEASE, made.own)
+
+
+@pytest.mark.timeout(2 * ROLLED_SECONDS, func_only=True)
+def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image, tmp_path):
+    volumes = installed.volumes()
+    with gateway_of(installed.cluster, "default", installed.namespace) as gateway:
+        with gateway.client() as client:
+            create_table(client)
+            client.put_item(TableName=TABLE, Item={"pk": {"S": "before"}})
+
+        with gateway.under_load(tmp_path, seed=1) as load:
+            load.wait_for_success(60, MORE)
+            installed.apply("upgrade", CHART, stator_image)
+            installed.wait_until_all_run(stator_image, serving_min=len(ZONES) - 1)
+            load.wait_for_success(60, MORE)
+        print(f"at most {load.longest_pause(load.began):.1f} s without an acknowledged write")
+
+        # These clients repeat nothing, and their gateway is replaced too.
+        assert load.outcomes["ok"] >= 0.99 * load.outcomes.total(), load.errors
+        with gateway.client() as client:
+            assert is_there(client, "before")
+            create_table(client, "After")
+    installed.kubectl.wait("condition=Ready", "tables", "--all", installed.own, seconds=60)
+    assert len(installed.kubectl.items("tables", installed.own)) == 2
+    assert installed.volumes() == volumes
