@@ -14,6 +14,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from blackbox import boto3_client, wait_for, wait_until_active
 from history_doors import Boto3Door, GrpcDoor
 from history_load import Load, judged_load
@@ -101,6 +103,17 @@ def create_table(client: Any, name: str = TABLE) -> None:
         BillingMode="PAY_PER_REQUEST",
     )
     wait_until_active(client, name)
+
+
+def wait_for_supervisor(client: Any) -> None:
+    """For where Ready does not say it: in a pool of the first release, or after it has moved."""
+
+    def answers() -> bool | None:
+        with pytest.raises(client.exceptions.ClientError) as said:
+            client.describe_table(TableName="NoSuchTable")  # Only the supervisor can say so.
+        return said.value.response["Error"]["Code"] == "ResourceNotFoundException" or None
+
+    wait_for(answers, "a supervisor that the gateway has found", 60)
 
 
 def is_there(client: Any, key: str) -> bool:
