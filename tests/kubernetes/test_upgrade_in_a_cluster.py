@@ -7,7 +7,7 @@ import time
 import pytest
 
 from blackbox import wait_for
-from gateways import MORE, TABLE, create_table, gateway_of, is_there
+from gateways import MORE, TABLE, create_table, gateway_of, is_there, wait_for_supervisor
 from released import releases
 from testbed.chart import CHART, RELEASE, ZONES, Helm
 from testbed.cluster import STORAGE_CLASS
@@ -92,6 +92,7 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
     volumes = installed.volumes()
     with gateway_of(installed.cluster, "default", installed.namespace) as gateway:
         with gateway.client() as client:
+            wait_for_supervisor(client)
             create_table(client)
             client.put_item(TableName=TABLE, Item={"pk": {"S": "before"}})
 
@@ -106,6 +107,7 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
         assert load.outcomes["ok"] >= 0.99 * load.outcomes.total(), load.errors
         with gateway.client() as client:
             assert is_there(client, "before")
+            wait_for_supervisor(client)
             create_table(client, "After")
     installed.kubectl.wait("condition=Ready", "tables", "--all", installed.own, seconds=60)
     assert len(installed.kubectl.items("tables", installed.own)) == 2
