@@ -11,18 +11,16 @@ from pathlib import Path
 
 # Files, and single tests that leave their file's lane.
 LANES = {
-    "life": ("test_pool_life_in_a_cluster.py",),
+    "life": ("test_image.py", "test_pool_life_in_a_cluster.py"),
     "chart": (
         "test_cert_manager.py",
         "test_chart_in_a_cluster.py",
-        "test_image.py",
         "test_install_page.py",
         "test_upgrade_in_a_cluster.py",
     ),
     "bad-days": (
         "test_bad_days_in_a_cluster.py",
         "test_tables_in_a_cluster.py",
-        "test_a_pod_restarts_in_place_while_the_api_server_is_away",
         "test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another",
     ),
 }

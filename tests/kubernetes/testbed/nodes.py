@@ -286,6 +286,7 @@ class Node:
                 "memory.available": "1Mi",
             },
             "nodeStatusUpdateFrequency": "2s",
+            "nodeStatusReportFrequency": "5m",  # where nothing has changed
             "nodeLeaseDurationSeconds": 8,
             # Half of the usual, so that what waits for it takes no minutes, and still long enough
             # to tell what is brought at once from what is brought when the kubelet looks next.

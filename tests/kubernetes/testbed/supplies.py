@@ -1,7 +1,7 @@
 """Everything that the tests take from a registry, had ahead: a cluster's network reaches none.
 
 A `Cluster` calls `fetch_all` before it makes its network. Run as a module, this is
-`make kubernetes-programs`, which builds the project's image as well.
+`make kubernetes-programs`, which builds the images of the project and its releases as well.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import Path
 
 from cluster import judge
+from released import releases
 from testbed.foreign_definitions import definitions_folder
 from testbed.images import basic_images, stator_archive
 from testbed.programs import PROGRAMS, Missing, program
@@ -42,7 +43,10 @@ def _images() -> None:
         raise Missing("images are built by root only")
     basic_images()
     with tempfile.TemporaryDirectory() as made:
-        stator_archive(Path(made) / "stator.tar")
+        archive = Path(made) / "stator.tar"
+        stator_archive(archive)
+        for release in releases.RELEASES:
+            stator_archive(archive, f"localhost/stator:{release}", releases.source(release))
 
 
 if __name__ == "__main__":
