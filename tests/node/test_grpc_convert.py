@@ -344,3 +344,22 @@ def named(file: Any) -> Any:
             if field.json_name == words[0] + "".join(word.capitalize() for word in words[1:]):
                 field.ClearField("json_name")
     return file
+
+
+def test_nobody_sees_a_plan_that_is_half_made() -> None:
+    """Clients of several threads share a converter; here the second comes amid the first call."""
+    first, second = data_pb2.GetItemRequest(), data_pb2.GetItemRequest()
+    waiting = [second]
+
+    class Interrupted(Converter):
+        def _put(self, member):
+            if waiting:
+                self.into_message(waiting.pop(), {"ConsistentRead": True})
+            return super()._put(member)
+
+    converter = Interrupted(
+        binary_in=None, binary_out=None, time_in=None, time_out=None, strict=True
+    )
+    converter.into_message(first, {"ConsistentRead": True})
+
+    assert first.consistent_read and second.consistent_read

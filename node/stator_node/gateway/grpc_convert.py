@@ -307,11 +307,13 @@ class Converter:
     def _plan(self, descriptor: Descriptor) -> MessagePlan:
         plan = self._plans.get(descriptor.full_name)
         if plan is None:
-            plan = self._plans[descriptor.full_name] = MessagePlan(descriptor.name)
+            plan = MessagePlan(descriptor.name)
             plan.always = ALWAYS_PRESENT.get(descriptor.name, {})
             for member in descriptor.fields:
                 plan.put[member.json_name] = self._put(member)
                 plan.take[member.number] = (member.json_name, self._take(member))
+            # Only now that it is whole: clients in other threads share this converter.
+            self._plans[descriptor.full_name] = plan
         return plan
 
     def _put(self, member: FieldDescriptor) -> Put:
