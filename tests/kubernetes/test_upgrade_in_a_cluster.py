@@ -7,12 +7,21 @@ import time
 import pytest
 
 from blackbox import wait_for
-from gateways import MORE, TABLE, create_table, gateway_of, is_there, wait_for_supervisor
+from gateways import (
+    BOTO3_CLIENTS,
+    GRPC_CLIENTS,
+    MORE,
+    TABLE,
+    create_table,
+    gateway_of,
+    is_there,
+    wait_for_supervisor,
+)
 from released import releases
 from testbed.chart import CHART, RELEASE, ZONES, Helm
 from testbed.cluster import STORAGE_CLASS
 from testbed.given import GivenCluster
-from testbed.images import stator_archive
+from testbed.images import RELEASED, stator_archive
 
 SMALL = {"requests": {"cpu": "20m", "memory": "64Mi"}}
 POOL = {
@@ -70,7 +79,7 @@ def installed(request, running_cluster, stator_image, helm3, tmp_path):
     """A release that serves. Images are built first: the cluster's network has no registry."""
     if isinstance(running_cluster, GivenCluster):
         pytest.skip("the release's image cannot be brought into somebody's cluster")
-    tree, image = releases.source(request.param), f"localhost/stator:{request.param}"
+    tree, image = releases.source(request.param), RELEASED.format(request.param)
     archive, kubectl = tmp_path / "released.tar", running_cluster.kubectl
     stator_archive(archive, image, tree)
     running_cluster.load(archive)
@@ -103,8 +112,10 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
             load.wait_for_success(60, MORE)
         print(f"at most {load.longest_pause(load.began):.1f} s without an acknowledged write")
 
-        # These clients repeat nothing, and their gateway is replaced too.
-        assert load.outcomes["ok"] >= 0.99 * load.outcomes.total(), load.errors
+        # Stator answers no error. These clients repeat nothing, so when their gateway ends each
+        # may lose the request under way, and one more on a connection that came just too late.
+        assert not {"InternalServerError", "ServiceUnavailable"} & set(load.errors), load.errors
+        assert load.outcomes["unknown"] <= 2 * (BOTO3_CLIENTS + GRPC_CLIENTS), load.errors
         with gateway.client() as client:
             assert is_there(client, "before")
             wait_for_supervisor(client)

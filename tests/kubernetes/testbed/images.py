@@ -30,6 +30,7 @@ PAUSE = "localhost/pause:1"
 PYTHON = "localhost/python:{digest}"
 BUILDER = "localhost/python-with-pip:{digest}"
 STATOR = "localhost/stator:test"
+RELEASED = "localhost/stator:{}"
 COMMAND_SECONDS = 900.0
 ARCHIVES_KEPT = 4
 # What the base has besides the smallest Debian, and what it can do without.

@@ -17,7 +17,7 @@ from pathlib import Path
 from cluster import judge
 from released import releases
 from testbed.foreign_definitions import definitions_folder
-from testbed.images import basic_images, stator_archive
+from testbed.images import RELEASED, basic_images, stator_archive
 from testbed.programs import PROGRAMS, Missing, program
 
 AT_ONCE = 4
@@ -46,7 +46,7 @@ def _images() -> None:
         archive = Path(made) / "stator.tar"
         stator_archive(archive)
         for release in releases.RELEASES:
-            stator_archive(archive, f"localhost/stator:{release}", releases.source(release))
+            stator_archive(archive, RELEASED.format(release), releases.source(release))
 
 
 if __name__ == "__main__":
