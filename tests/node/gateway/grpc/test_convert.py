@@ -215,3 +215,22 @@ def test_a_dict_that_the_contract_cannot_say_is_refused_with_its_place(
     with pytest.raises(NotInContract) as refused:
         PYTHON.into_message(OPERATIONS[operation].request(), members)
     assert message in str(refused.value)
+
+
+def test_nobody_sees_a_plan_that_is_half_made() -> None:
+    """Clients of several threads share a converter; here the second comes amid the first call."""
+    first, second = data_pb2.GetItemRequest(), data_pb2.GetItemRequest()
+    waiting = [second]
+
+    class Interrupted(Converter):
+        def _put(self, member):
+            if waiting:
+                self.into_message(waiting.pop(), {"ConsistentRead": True})
+            return super()._put(member)
+
+    converter = Interrupted(
+        binary_in=None, binary_out=None, time_in=None, time_out=None, strict=True
+    )
+    converter.into_message(first, {"ConsistentRead": True})
+
+    assert first.consistent_read and second.consistent_read
