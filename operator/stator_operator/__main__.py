@@ -8,7 +8,7 @@ import sys
 from importlib.util import find_spec
 
 # What the extra `operator` of `pyproject.toml` brings.
-EXTRA_MODULES = ("aiohttp", "cryptography", "kopf", "yaml")
+EXTRA_MODULES = ("aiohttp", "cryptography", "kopf", "kubernetes", "yaml")
 
 
 def main() -> None:

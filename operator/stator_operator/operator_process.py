@@ -54,12 +54,7 @@ DEFINITIONS_SECONDS = 5.0
 
 def run(settings: OperatorSettings) -> int:
     """Run until it is told to end. The exit code."""
-    try:
-        connection = Connection()
-    except NoCluster as reason:
-        logger.error("%s", reason)
-        return 1
-    return asyncio.run(_run(settings, connection))
+    return asyncio.run(_run(settings))
 
 
 def _watches() -> tuple[Watch, ...]:
@@ -73,18 +68,18 @@ def _watches() -> tuple[Watch, ...]:
 class _Parts:
     """Everything that the process is made of."""
 
-    def __init__(self, settings: OperatorSettings, connection: Connection) -> None:
+    def __init__(self, settings: OperatorSettings) -> None:
         self.settings = settings
         self.metrics = Metrics()
         self.watches = _watches()
         kinds = [each.kind for each in self.watches]
         self.freshness = WatchFreshness(kinds, time.monotonic, self.metrics)
         self.door = HealthDoor(self.freshness, self.metrics)
-        self.lease_api = KubernetesApi(connection)
+        self.lease_api = KubernetesApi(Connection())
         self.lease = LeaseHolder(
             self.lease_api, settings.own_namespace, settings.lease_name, settings.identity, _wall
         )
-        self.api = KubernetesApi(connection, self.lease.may_work)
+        self.api = KubernetesApi(Connection(), self.lease.may_work)
         self.supervisors = SupervisorClient(self.lease.may_work)
         self.observer = Observer(self.api, self.supervisors)
         self.table_observer = TableObserver(self.api, self.supervisors, self.observer)
@@ -143,9 +138,16 @@ def _complain(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         loop.default_exception_handler(context)
 
 
-async def _run(settings: OperatorSettings, connection: Connection) -> int:
+async def _run(settings: OperatorSettings) -> int:
     asyncio.get_running_loop().set_exception_handler(_complain)
-    parts = _Parts(settings, connection)
+    parts = _Parts(settings)
+    try:
+        await parts.api.open()
+        await parts.lease_api.open()
+    except NoCluster as reason:
+        logger.error("%s", reason)
+        await parts.close()
+        return 1
     try:
         await parts.door.start(settings.port)
     except OSError as error:

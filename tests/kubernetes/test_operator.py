@@ -15,10 +15,11 @@ from typing import Any
 import pytest
 
 from operators import ACCOUNT, WAIT_SECONDS, OperatorProcess, account_objects, define_resources
-from resource_changes import pool
+from resource_changes import pool, table
 from stator_operator.install.access_rules import served_rules
 from stator_operator.naming import ACCESS_KEYS_VERSION_ANNOTATION, COMPONENT_LABEL
 from stator_operator.operator_settings import LEASE_NAME
+from table_specs import plain
 from testbed.control_plane import ControlPlane
 from testbed.kubectl import Kubectl, KubectlFailed
 
@@ -86,6 +87,25 @@ def test_a_pool_becomes_its_children_and_a_status(
     assert status["observedGeneration"] == 1
     assert condition(kubectl, namespace, "Accepted")["status"] == "True"
     assert condition(kubectl, namespace, "Ready")["reason"] == "PodsNotReady"
+    assert operator.resident_bytes() < MEMORY_BYTES_MAX
+
+
+def test_with_200_tables_it_stays_under_150_megabytes(
+    operator: OperatorProcess, kubectl: Kubectl, namespace: str
+) -> None:
+    """Each is watched, reconciled and given a status. Without nodes none becomes active."""
+    own = f"--namespace={namespace}"
+    names = [f"table-{number}" for number in range(200)]
+    tables = [table(plain() | {"pool": "one", "tableName": name}, name) for name in names]
+    kubectl.apply(pool(), *tables, namespace=namespace, server_side=True)
+
+    def with_status() -> int:
+        return sum("conditions" in each.get("status", {}) for each in kubectl.items("tables", own))
+
+    operator.wait_until_says("holds the Lease")
+    until(lambda: operator.figure("reconcile_seconds_count", kind="Table") >= 400, "it has looked")
+    until(lambda: with_status() == 200, "each has a status")
+    print(f"the operator has {operator.resident_bytes() / 1e6:.0f} MB")
     assert operator.resident_bytes() < MEMORY_BYTES_MAX
 
 

@@ -10,7 +10,7 @@ server in tests/kubernetes. `answers` and `happens` make the bad days; `writes` 
 from __future__ import annotations
 
 import asyncio
-import contextlib
+import copy
 import functools
 import itertools
 import json
@@ -19,13 +19,14 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 from typing import Any
+from urllib.parse import parse_qsl
 
-import kopf
 import orjson
 from aiohttp import web
+from kubernetes.aio.client import ApiClient, Configuration
 
 from stator_operator.kubernetes.api import MERGE_PATCH, METADATA, KubernetesApi
-from stator_operator.kubernetes.connection import Connection
+from stator_operator.kubernetes.connection import AUTHORIZATION, Connection
 from stator_operator.kubernetes.kinds import KINDS, Kind
 
 Object = dict[str, Any]
@@ -96,10 +97,10 @@ class PretendedApi:
         await self._runner.cleanup()
 
     def connection(self) -> Connection:
-        return Connection(lambda: kopf.ConnectionInfo(server=f"http://127.0.0.1:{self.port}"))
+        return Connection(lambda: configured(f"http://127.0.0.1:{self.port}"))
 
     def client(self) -> KubernetesApi:
-        return KubernetesApi(_no_address(), session=DirectSession(self._serve))
+        return KubernetesApi(DirectConnection(self._serve))
 
     @property
     def writes(self) -> list[Asked]:
@@ -286,36 +287,51 @@ class PretendedApi:
             self.streams.discard(task)
 
 
-class DirectSession:
-    """What `KubernetesApi` needs of aiohttp's session: each request is a call of `serve`."""
+class DirectConnection(Connection):
+    """The package's client with this for aiohttp's session: each request is a call of `serve`."""
 
     def __init__(self, serve):
+        super().__init__()
         self._serve = serve
+        self._client = copy.copy(_no_address())
+        self._client.rest_client = copy.copy(self._client.rest_client)
+        self._client.rest_client.pool_manager = self
 
-    @contextlib.asynccontextmanager
-    async def request(self, method, path, *, params, data, headers, ssl):
+    async def client(self):
+        return self._client
+
+    async def request(self, method, url, headers, data=None, **_):
+        path, _, query = url.partition("?")
         # Reading takes a turn of the loop, both ways: others act meanwhile, and a kill arrives.
         answer = await self._serve(
             SimpleNamespace(
                 method=method,
                 path=path,
-                query=params or {},
+                query=dict(parse_qsl(query)),
                 headers=headers,
                 content_type=headers["Content-Type"],
                 read=lambda: asyncio.sleep(0, data),
             )
         )
-        yield SimpleNamespace(
-            status=answer.status, headers=answer.headers, read=lambda: asyncio.sleep(0, answer.body)
+        return SimpleNamespace(
+            status=answer.status,
+            reason=answer.reason,
+            headers=answer.headers,
+            read=lambda: asyncio.sleep(0, answer.body or b""),
         )
 
     async def close(self):
         self._serve = None
 
 
-@functools.cache  # Each connection reads all authorities of the machine.
-def _no_address() -> Connection:
-    return Connection(lambda: kopf.ConnectionInfo(server=""))
+@functools.cache  # Each client reads all authorities of the machine.
+def _no_address() -> ApiClient:
+    return ApiClient(Configuration(host=""))
+
+
+async def configured(address: str, token: str | None = None, **more: Any) -> Configuration:
+    """In place of `load_configuration`."""
+    return Configuration(address, {AUTHORIZATION: f"Bearer {token}"} if token else {}, **more)
 
 
 def copied(value: Any) -> Any:

@@ -5,19 +5,21 @@ the others of the contract in `pyproject.toml`), never from a planner. Out: requ
 API server answered. Nothing is tried again here: what may be done again, and when, the caller
 knows. Every call but `create` may be made twice with the effect of one.
 
-Why aiohttp, which kopf brings, and not the `kubernetes` package: docs/decisions, "The operator".
+Requests are made by the `kubernetes` package's `ApiClient`, which takes any kind as a dict. Its
+typed classes drop fields that they do not know, and its dynamic client writes a file.
+
 Kubernetes: "Kubernetes API Concepts", "Server-Side Apply", "API-initiated Eviction".
 """
 
 from __future__ import annotations
 
-import json
 from collections.abc import AsyncIterator, Callable
 from typing import Final
 
 import aiohttp
+from kubernetes.aio.client.exceptions import ApiException, UnauthorizedException
 
-from stator_operator.kubernetes.connection import Connection
+from stator_operator.kubernetes.connection import AUTHORIZATION, Connection
 from stator_operator.kubernetes.errors import (
     Conflict,
     Gone,
@@ -49,20 +51,17 @@ class KubernetesApi:
     """
 
     def __init__(
-        self,
-        connection: Connection,
-        may_write: Callable[[], bool] = lambda: True,
-        session: aiohttp.ClientSession | None = None,
+        self, connection: Connection, may_write: Callable[[], bool] = lambda: True
     ) -> None:
         self._connection = connection
         self._may_write = may_write
-        self._session = session or aiohttp.ClientSession(
-            timeout=aiohttp.ClientTimeout(total=REQUEST_SECONDS_MAX),
-            trust_env=True,
-        )
+
+    async def open(self) -> None:
+        """Find the cluster now, and not at the first request. Raises NoCluster."""
+        await self._connection.client()
 
     async def close(self) -> None:
-        await self._session.close()
+        await self._connection.close()
 
     async def get(self, kind: str, namespace: str | None, name: str) -> Object | None:
         """The object; None where there is none of that name. Raises ApiError.
@@ -213,33 +212,37 @@ class KubernetesApi:
         accept: str = JSON,
     ) -> Object:
         """The answer's JSON. Raises ApiError."""
+        asked = f"{method} {path}"
+        client = await self._connection.client()
+        request = await client.param_serialize(
+            method,
+            path,
+            query_params=query,
+            header_params={"Accept": accept, "Content-Type": content_type},
+            body=body,
+            auth_settings=[AUTHORIZATION],
+        )
+        # Last of all: getting a token may have taken a while.
         if method != "GET" and not self._may_write():
-            raise LeaseInDoubt(0, "LeaseInDoubt", f"{method} {path}")
-        sent = None if body is None else json.dumps(body).encode()
-        headers = {"Accept": accept, "Content-Type": content_type, **self._connection.headers()}
+            raise LeaseInDoubt(0, "LeaseInDoubt", asked)
         try:
-            async with self._session.request(
-                method,
-                self._connection.address + path,
-                params=query,
-                data=sent,
-                headers=headers,
-                ssl=self._connection.tls,
-            ) as answer:
-                received = await answer.read()
-                retry_after = answer.headers.get("Retry-After", "")
+            answer = await client.call_api(*request, _request_timeout=REQUEST_SECONDS_MAX)
+            await answer.read()
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
-            if isinstance(error, aiohttp.ClientConnectorCertificateError | aiohttp.ClientSSLError):
+            # The package has no types of its own for these.
+            if isinstance(error, aiohttp.ClientSSLError):
                 self._connection.refused()
-            raise Unavailable(0, "NoAnswer", f"{method} {path}: {error!r}") from error
-        if answer.status == 401:
-            self._connection.refused()
-        if answer.status >= 400:
-            raise error_of(answer.status, received, f"{method} {path}", retry_after)
+            raise Unavailable(0, "NoAnswer", f"{asked}: {error!r}") from error
         try:
-            read: Object = json.loads(received)
-        except ValueError as error:
-            raise Unavailable(answer.status, "NotJson", f"{method} {path}") from error
+            read: object = client.response_deserialize(answer, {"2XX": "object"}).data
+        except ApiException as error:
+            if isinstance(error, UnauthorizedException):
+                self._connection.refused()
+            raise error_of(error, asked) from error
+        except (ValueError, LookupError) as error:
+            raise Unavailable(answer.status, "NotJson", asked) from error
+        if not isinstance(read, dict):
+            raise Unavailable(answer.status, "NotJson", asked)
         return read
 
 

@@ -1,8 +1,8 @@
 """How the Kubernetes API is reached, and as whom.
 
-In: the ServiceAccount of the pod that this runs in, or else the file that KUBECONFIG names. Out:
-the address, a TLS context and the headers that say who asks. `api.py` asks here for its
-requests, and `watches.py` has kopf ask here too, so there is one source of it.
+In: the ServiceAccount of the pod that this runs in, or else the files that KUBECONFIG names, as the
+`kubernetes` package loads them. Out: its client, for `api.py`. `watches.py` has kopf log in with
+the same configuration, so there is one source of it. With a ServiceAccount no file is written.
 
 A ServiceAccount's token and the authority of the API server's certificate are replaced on the disk
 long before they end, so they are read anew every minute, and at once when the API server takes the
@@ -12,89 +12,126 @@ token no more, or shows a certificate that does not fit. What cannot be read the
 from __future__ import annotations
 
 import contextlib
-import ssl
-from collections.abc import Callable
+import math
+import os
+from collections.abc import Awaitable, Callable
 from pathlib import Path
+from typing import Final
 
-import kopf
+import aiohttp
 import yaml
+from kubernetes.aio.client import ApiClient, Configuration
+from kubernetes.aio.config import ConfigException, incluster_config, kube_config
 
 from stator_operator.clock import elapsed
 
 TOKEN_SECONDS = 60.0  # and of all else that is read
+# Under this key a configuration's `api_key` holds the whole value of the header Authorization.
+AUTHORIZATION: Final = "BearerToken"
 # What is not there, not readable, or not of the form that it should have.
-_UNUSABLE = (OSError, ValueError, TypeError, AttributeError)
+_UNUSABLE = (OSError, ValueError, TypeError, AttributeError, KeyError, ConfigException)
 
 
 class NoCluster(Exception):
     """Nothing here says where a Kubernetes API is. The text says what was looked for."""
 
 
-def connection_info() -> kopf.ConnectionInfo:
+async def load_configuration() -> Configuration:
     """Where the API is, and as whom it is asked. Raises NoCluster."""
-    settings = kopf.OperatorSettings()
+    found = _of_service_account() or await _of_kubeconfig(_kubeconfig_paths())
+    # A token's file may end with a newline, which no header may hold.
+    found.api_key = {name: value.strip() for name, value in found.api_key.items()}
+    # Requests take the way of kopf's watches, which heed no proxy of the environment.
+    found.client_session_kwargs = {"trust_env": False}
+    return found
+
+
+def _of_service_account() -> Configuration | None:
+    if not os.path.exists(incluster_config.SERVICE_TOKEN_FILENAME):
+        return None
+    found = Configuration()
     try:
-        found = kopf.login_with_service_account(settings=settings)
-        found = found or kopf.login_with_kubeconfig(settings=settings)
-    except (*_UNUSABLE, KeyError, kopf.LoginError, yaml.YAMLError) as error:
-        raise NoCluster(f"the kubeconfig cannot be used: {error!r}") from error
-    if found is None:
+        # The package's own refreshing leaves the authority out, and fails while a file is away.
+        incluster_config.load_incluster_config(found, try_refresh_token=False)
+    except _UNUSABLE as error:
+        raise NoCluster(f"the ServiceAccount cannot be used: {error!r}") from error
+    return found
+
+
+def _kubeconfig_paths() -> str:
+    paths = os.environ.get("KUBECONFIG") or "~/.kube/config"
+    if not any(os.path.exists(os.path.expanduser(each)) for each in paths.split(os.pathsep)):
         raise NoCluster("no Kubernetes: no ServiceAccount is mounted, and KUBECONFIG names no file")
+    return paths
+
+
+async def _of_kubeconfig(paths: str) -> Configuration:
+    found = Configuration(host="")
+    try:
+        # Of several files the first chooses the cluster, as for kubectl. The package asks the last.
+        files = kube_config.KubeConfigMerger(paths).config_files.values()
+        context = next(filter(None, (each.get("current-context") for each in files)), None)
+        await kube_config.load_kube_config(paths, context, found, persist_config=False)
+    except ConfigException as error:
+        # After the file's name it quotes the whole entry, with its secrets.
+        raise NoCluster(f"the kubeconfig cannot be used: {str(error).partition('/{')[0]}") from None
+    except (*_UNUSABLE, yaml.YAMLError, aiohttp.ClientError) as error:
+        raise NoCluster(f"the kubeconfig cannot be used: {error!r}") from error
+    if not found.host:
+        raise NoCluster("the kubeconfig cannot be used: its cluster names no server")
     return found
 
 
 class Connection:
-    """The present answer of `find`, not older than a minute. Raises NoCluster where it is made."""
+    """A client for what `load` answers, not older than a minute. Each has its own sockets."""
 
     def __init__(
         self,
-        find: Callable[[], kopf.ConnectionInfo] = connection_info,
+        load: Callable[[], Awaitable[Configuration]] = load_configuration,
         clock: Callable[[], float] = elapsed,
     ) -> None:
-        self._find = find
+        self._load = load
         self._clock = clock
-        self._found = find()
-        self._since = clock()
-        try:
-            self._files = _files_of(self._found)
-            self._tls = self._found.as_ssl_context()
-        except _UNUSABLE as error:
-            raise NoCluster(f"its certificates cannot be used: {error!r}") from error
+        self._since = -math.inf
+        self._made_of: tuple[object, ...] = ()
+        # The newest is the last. The one before it stays open for requests that are on their way.
+        self._clients: list[ApiClient] = []
 
-    @property
-    def address(self) -> str:
-        """`https://HOST:PORT`, without a slash at its end."""
-        return self._found.server.rstrip("/")
-
-    @property
-    def tls(self) -> ssl.SSLContext:
-        """Whose certificate is believed, and which is shown. Another one where files changed."""
-        self._look()
-        return self._tls
-
-    def headers(self) -> dict[str, str]:
-        """What says who asks."""
-        self._look()
-        return self._found.as_http_headers()
+    async def client(self) -> ApiClient:
+        """Another one where address or certificates changed. Raises NoCluster until it has one."""
+        if not self._clients:
+            await self._read()
+        elif self._clock() - self._since >= TOKEN_SECONDS:
+            with contextlib.suppress(NoCluster):
+                await self._read()
+        return self._clients[-1]
 
     def refused(self) -> None:
-        """One side knows the other no more: read all anew. What is not there is kept."""
+        """One side knows the other no more: read all anew before the next request."""
+        self._since = -math.inf
+
+    async def close(self) -> None:
+        while self._clients:
+            await self._clients.pop().close()
+
+    async def _read(self) -> None:
         self._since = self._clock()
-        with contextlib.suppress(NoCluster):
-            self._found = self._find()
-        with contextlib.suppress(*_UNUSABLE):
-            files = _files_of(self._found)
-            if files != self._files:
-                self._tls = self._found.as_ssl_context()
-                self._files = files
+        found = await self._load()
+        if self._clients and self._clients[-1].configuration.host == found.host:
+            self._clients[-1].configuration.api_key = found.api_key
+        try:
+            made_of = _made_of(found)
+            if not self._clients or made_of != self._made_of:
+                self._clients.append(ApiClient(found))
+                self._made_of = made_of
+        except _UNUSABLE as error:
+            raise NoCluster(f"its certificates cannot be used: {error!r}") from error
+        if len(self._clients) > 2:
+            await self._clients.pop(0).close()
 
-    def _look(self) -> None:
-        if self._clock() - self._since >= TOKEN_SECONDS:
-            self.refused()
 
-
-def _files_of(found: kopf.ConnectionInfo) -> tuple[object, ...]:
-    """What a TLS context is made of. Raises OSError."""
-    paths = (found.ca_path, found.certificate_path, found.private_key_path)
-    read = [None if path is None else Path(str(path)).read_bytes() for path in paths]
-    return (*read, found.ca_data, found.certificate_data, found.private_key_data, found.insecure)
+def _made_of(found: Configuration) -> tuple[object, ...]:
+    """What a client keeps for its whole life. Raises OSError."""
+    paths = (found.ssl_ca_cert, found.cert_file, found.key_file)
+    read = [None if path is None else Path(path).read_bytes() for path in paths]
+    return (*read, found.host, found.proxy, found.tls_server_name, found.verify_ssl)

@@ -1,7 +1,8 @@
 """What the Kubernetes API may answer instead of doing what was asked, as exceptions.
 
-In: a status and a body, from `api.py`. Out: the exception that says what can be done
-about it. Caught by those who ask, and in the end by `work_queue.py`, which tries again.
+In: an `ApiException` of the `kubernetes` package, from `api.py`. Out: the subclass of it that says
+what can be done, in one line that fits a condition. Caught by those who ask, and in the end by
+`work_queue.py`, which tries again.
 
 Kubernetes: "Kubernetes API Concepts"; the reasons are those of `metav1.Status`.
 """
@@ -12,23 +13,30 @@ import json
 import re
 from typing import Final
 
+from kubernetes.aio.client.exceptions import ApiException, ConflictException, NotFoundException
 
-class ApiError(Exception):
+
+class ApiError(ApiException):
     """The API server refused, or did not answer. `status` is its HTTP status, 0 for no answer."""
 
+    status: int
+    reason: str
+
     def __init__(self, status: int, reason: str, message: str, retry_seconds: float = 0.0) -> None:
-        super().__init__(f"{status} {reason}: {message}")
-        self.status = status
-        self.reason = reason
+        super().__init__(status, reason)
+        self.args = (f"{status} {reason}: {message}",)
         self.message = message
         self.retry_seconds = retry_seconds  # before which it does not want to be asked again
 
+    def __str__(self) -> str:
+        return str(self.args[0])
 
-class NotFound(ApiError):
+
+class NotFound(ApiError, NotFoundException):
     """404: there is no such object, or no such kind."""
 
 
-class Conflict(ApiError):
+class Conflict(ApiError, ConflictException):
     """409: it is not what it was taken for: another version, another uid, there already."""
 
 
@@ -79,13 +87,15 @@ _ERRORS: Final[dict[int, type[ApiError]]] = {
 }
 
 
-def error_of(status: int, received: bytes, asked: str, retry_after: str) -> ApiError:
+def error_of(refusal: ApiException, asked: str) -> ApiError:
     """The exception of an answer. The API server's `Status` says why; a proxy's page does not."""
+    status, received = refusal.status, refusal.body or refusal.reason or ""
+    retry_after = refusal.headers.get("Retry-After", "") if refusal.headers else ""
     try:
         said = json.loads(received)
         reason, message = str(said.get("reason", "")), str(said.get("message", ""))
     except (ValueError, AttributeError):
-        reason, message = "", received[:200].decode(errors="replace")
+        reason, message = "", received[:200]
     seconds = float(retry_after) if retry_after.isdecimal() else 0.0
     made = _ERRORS.get(status, Unavailable)
     if status == 403 and _BY_ROLE.search(message):

@@ -10,14 +10,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import kopf
 
 from stator_operator import naming
-from stator_operator.kubernetes.connection import connection_info
+from stator_operator.kubernetes.connection import AUTHORIZATION, load_configuration
 from stator_operator.kubernetes.kinds import KINDS, Object
 from stator_operator.kubernetes.watch_freshness import WatchFreshness
 from stator_operator.kubernetes.work_queue import Key
@@ -71,10 +71,21 @@ def registry(
     return made
 
 
-def _log_in(**_: Any) -> kopf.ConnectionInfo:
+async def _log_in(**_: Any) -> kopf.ConnectionInfo:
     """kopf reads files when it logs in, and never again: so a login is good for a while only."""
-    until = datetime.now(UTC) + timedelta(seconds=LOGIN_SECONDS)
-    return replace(connection_info(), expiration=until)
+    found = await load_configuration()
+    scheme, _space, token = found.api_key.get(AUTHORIZATION, "").partition(" ")
+    return kopf.ConnectionInfo(
+        server=found.host,
+        proxy_url=found.proxy,
+        ca_path=found.ssl_ca_cert,
+        insecure=not found.verify_ssl,
+        certificate_path=found.cert_file,
+        private_key_path=found.key_file,
+        scheme=scheme or None,
+        token=token or None,
+        expiration=datetime.now(UTC) + timedelta(seconds=LOGIN_SECONDS),
+    )
 
 
 def _add(

@@ -41,7 +41,7 @@ class Certificates:
         self._server = f"https://{address}:{port}"
         folder.mkdir(parents=True)
         self._make_authority()
-        addresses = dict.fromkeys(("127.0.0.1", address, SERVICE_ADDRESS))
+        addresses = dict.fromkeys(("127.0.0.1", "::1", address, SERVICE_ADDRESS))
         names = [f"IP:{one}" for one in addresses] + [f"DNS:{one}" for one in SERVER_NAMES]
         self._sign("apiserver", "/CN=kube-apiserver", "serverAuth", names)
         for name, subject in CLIENTS.items():

@@ -6,11 +6,10 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-import kopf
 import pytest
 from aiohttp import web
 
-from pretended_api import Asked, PretendedApi, refusal
+from pretended_api import Asked, PretendedApi, configured, refusal
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.connection import Connection
 from stator_operator.kubernetes.errors import (
@@ -236,28 +235,36 @@ def test_who_may_be_no_longer_the_one_writes_nothing() -> None:
 
 def test_an_api_server_that_forgot_the_token_is_told_the_newest() -> None:
     tokens = iter(("old", "new"))
-    heard: list[str] = []
+
+    def answers(asked: Asked) -> web.Response | None:
+        return refusal(401, "Unauthorized") if asked.token == "old" else None
 
     async def asked() -> None:
-        async with PretendedApi() as server:
-
-            def find() -> Any:
-
-                address = f"http://127.0.0.1:{server.port}"
-                return kopf.ConnectionInfo(server=address, token=next(tokens))
-
-            def answers(_: Asked) -> web.Response | None:
-                return refusal(401, "Unauthorized") if len(heard) == 1 else None
-
-            server.answers = answers
-            connection = Connection(find)
-            api = KubernetesApi(connection)
-            heard.append(connection.headers()["Authorization"])
+        async with PretendedApi(answers) as server:
+            address = f"http://127.0.0.1:{server.port}"
+            api = KubernetesApi(Connection(lambda: configured(address, next(tokens))))
             with pytest.raises(Unavailable):
                 await api.get("Service", "ours", "one")
-            heard.append(connection.headers()["Authorization"])
             assert await api.get("Service", "ours", "one") is None
             await api.close()
+            assert [each.token for each in server.asked] == ["old", "new"]
 
     asyncio.run(asked())
-    assert heard == ["Bearer old", "Bearer new"]
+
+
+@pytest.mark.parametrize("status", [200, 502])
+@pytest.mark.parametrize(
+    "body,type_",
+    [(b"{", "application/json"), (b"\xff", "text/html"), (b"", "image/png")],
+)
+def test_an_answer_that_cannot_be_read_is_no_answer(status, body, type_) -> None:
+    server = PretendedApi(lambda _: web.Response(status=status, body=body, content_type=type_))
+    with pytest.raises(Unavailable):
+        asyncio.run(server.client().apply(service()))
+
+
+def test_an_answer_that_never_ends_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("stator_operator.kubernetes.api.REQUEST_SECONDS_MAX", 0.05)
+    short = web.Response(body=b"{", headers={"Content-Length": "2"})
+    with pytest.raises(Unavailable, match="TimeoutError"):
+        ask(lambda api, _: api.apply(service()), lambda _: short)

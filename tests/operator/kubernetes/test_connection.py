@@ -8,13 +8,13 @@ import ssl
 import time
 from pathlib import Path
 
-import kopf
 import pytest
+from kubernetes.aio.config import incluster_config
 
-from pretended_api import PretendedApi
+from pretended_api import PretendedApi, configured, refusal
 from stator_operator.certificates.x509 import make_authority, sign
 from stator_operator.kubernetes.api import KubernetesApi
-from stator_operator.kubernetes.connection import Connection, NoCluster, connection_info
+from stator_operator.kubernetes.connection import AUTHORIZATION, Connection, NoCluster
 from stator_operator.kubernetes.errors import Unavailable
 
 
@@ -22,6 +22,16 @@ from stator_operator.kubernetes.errors import Unavailable
 def nothing_given(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.delenv("KUBECONFIG", raising=False)
     monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setattr(incluster_config, "SERVICE_TOKEN_FILENAME", str(tmp_path / "token"))
+    monkeypatch.setattr(incluster_config, "SERVICE_CERT_FILENAME", str(tmp_path / "ca.crt"))
+
+
+def client(connection: Connection):
+    return asyncio.run(connection.client())
+
+
+def shown(connection: Connection) -> str:
+    return client(connection).configuration.api_key[AUTHORIZATION]
 
 
 def kubeconfig(folder: Path, **user: str) -> str:
@@ -31,7 +41,7 @@ def kubeconfig(folder: Path, **user: str) -> str:
             {
                 "current-context": "one",
                 "contexts": [{"name": "one", "context": {"cluster": "one", "user": "one"}}],
-                "clusters": [{"name": "one", "cluster": {"server": "https://there:6443"}}],
+                "clusters": [{"name": "one", "cluster": {"server": "https://there:6443/"}}],
                 "users": [{"name": "one", "user": user}],
             }
         )
@@ -43,13 +53,49 @@ def test_a_kubeconfig_says_where_and_who(monkeypatch: pytest.MonkeyPatch, tmp_pa
     monkeypatch.setenv("KUBECONFIG", kubeconfig(tmp_path, token="secret"))
     connection = Connection()
 
-    assert connection.address == "https://there:6443"
-    assert connection.headers() == {"Authorization": "Bearer secret"}
+    assert client(connection).configuration.host == "https://there:6443"
+    assert shown(connection) == "Bearer secret"
+
+
+def test_of_several_kubeconfigs_the_first_chooses_the_cluster(monkeypatch, tmp_path) -> None:
+    first, second = Path(kubeconfig(tmp_path, token="secret")), tmp_path / "second"
+    second.write_text(first.read_text().replace("one", "two").replace("there", "elsewhere"))
+    monkeypatch.setenv("KUBECONFIG", f"{first}:{second}")
+
+    assert client(Connection()).configuration.host == "https://there:6443"
+
+
+@pytest.mark.parametrize(
+    "right,wrong,words",
+    [('"server"', '"sever"', "names no server"), ('"user": {', '"usr": {', "Expected key user")],
+)
+def test_a_misspelt_key_is_said_without_the_token(right, wrong, words, monkeypatch, tmp_path):
+    path = Path(kubeconfig(tmp_path, token="secret"))
+    path.write_text(path.read_text().replace(right, wrong))
+    monkeypatch.setenv("KUBECONFIG", str(path))
+
+    with pytest.raises(NoCluster, match=words) as refused:
+        client(Connection())
+    assert "secret" not in str(refused.value)
+
+
+def test_a_service_account_comes_first_and_its_host_may_be_ipv6(monkeypatch, tmp_path) -> None:
+    monkeypatch.setenv("KUBECONFIG", kubeconfig(tmp_path, token="secret"))
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "::1")
+    monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "443")
+    (tmp_path / "token").write_text("mounted\n")
+    connection = Connection()
+    with pytest.raises(NoCluster, match="the ServiceAccount cannot be used"):
+        client(connection)
+    Files(tmp_path).replace()
+
+    assert client(connection).configuration.host == "https://[::1]:443"
+    assert shown(connection) == "bearer mounted"
 
 
 def test_without_a_cluster_what_was_looked_for_is_said() -> None:
     with pytest.raises(NoCluster, match="KUBECONFIG names no file"):
-        connection_info()
+        client(Connection())
 
 
 @pytest.mark.parametrize("text", ["{", '{"current-context": "other"}', "[]"])
@@ -61,41 +107,40 @@ def test_a_kubeconfig_that_cannot_be_used_is_said(
     monkeypatch.setenv("KUBECONFIG", str(path))
 
     with pytest.raises(NoCluster, match="cannot be used"):
-        connection_info()
+        client(Connection())
 
 
 def test_certificates_that_are_not_there_are_said() -> None:
     with pytest.raises(NoCluster, match="certificates cannot be used"):
-        Connection(lambda: kopf.ConnectionInfo(server="https://a/", ca_path="/nowhere/ca.crt"))
+        client(Connection(lambda: configured("https://a", ssl_ca_cert="/nowhere/ca.crt")))
 
 
 def test_a_token_is_read_anew_every_minute_and_when_it_is_refused() -> None:
     tokens, now = iter(("first", "second", "third")), 0.0
-    connection = Connection(
-        lambda: kopf.ConnectionInfo(server="https://a/", token=next(tokens)), lambda: now
-    )
+    connection = Connection(lambda: configured("https://a", token=next(tokens)), lambda: now)
 
-    assert connection.address == "https://a"
+    assert client(connection).configuration.host == "https://a"
     now = 59.0
-    assert connection.headers() == {"Authorization": "Bearer first"}
+    assert shown(connection) == "Bearer first"
     now = 60.0
-    assert connection.headers() == {"Authorization": "Bearer second"}
+    assert shown(connection) == "Bearer second"
     connection.refused()
-    assert connection.headers() == {"Authorization": "Bearer third"}
+    assert shown(connection) == "Bearer third"
 
 
 def test_a_token_that_is_not_there_for_a_moment_is_kept() -> None:
     is_there = True
 
-    def find() -> kopf.ConnectionInfo:
+    def find():
         if not is_there:
             raise NoCluster("it is being replaced")
-        return kopf.ConnectionInfo(server="https://a", token="kept")
+        return configured("https://a", token="kept")
 
     connection = Connection(find)
+    client(connection)
     is_there = False
     connection.refused()
-    assert connection.headers() == {"Authorization": "Bearer kept"}
+    assert shown(connection) == "Bearer kept"
 
 
 class Files:
@@ -129,27 +174,24 @@ def test_an_authority_that_is_replaced_is_read_when_a_certificate_does_not_fit(
     files = Files(tmp_path)
     files.replace()
 
-    async def ask(connection: Connection) -> None:
-        api = KubernetesApi(connection)  # with connections of its own: those that are open go on
-        try:
-            assert await api.get("Service", "ours", "one") is None
-        finally:
-            await api.close()
+    def answers(_):
+        answer = refusal(404, "NotFound")
+        answer.force_close()  # A connection that is open would go on.
+        return answer
 
     async def asked() -> None:
-        async with PretendedApi(tls=files.tls) as server:
+        async with PretendedApi(answers, tls=files.tls) as server:
             address = f"https://localhost:{server.port}"
             path = str(files.authority)
-            connection = Connection(lambda: kopf.ConnectionInfo(server=address, ca_path=path))
-            await ask(connection)
-
-            files.made_anew()
-            with pytest.raises(Unavailable, match="certificate verify failed"):
-                await ask(connection)
-            files.replace()
-            with pytest.raises(Unavailable):
-                await ask(connection)
-            await ask(connection)
+            api = KubernetesApi(Connection(lambda: configured(address, ssl_ca_cert=path)))
+            assert await api.get("Service", "ours", "one") is None
+            for _ in range(3):
+                files.made_anew()
+                with pytest.raises(Unavailable, match="certificate verify failed"):
+                    await api.get("Service", "ours", "one")
+                files.replace()
+                assert await api.get("Service", "ours", "one") is None
+            await api.close()
 
     asyncio.run(asked())
 
@@ -159,21 +201,21 @@ def test_an_authority_is_looked_at_every_minute_and_kept_while_it_cannot_be_read
 ) -> None:
     files, now = Files(tmp_path), 0.0
     files.replace()
-    found = kopf.ConnectionInfo(server="https://a", ca_path=str(files.authority))
-    connection = Connection(lambda: found, lambda: now)
-    first = connection.tls
+    path = str(files.authority)
+    connection = Connection(lambda: configured("https://a", ssl_ca_cert=path), lambda: now)
+    first = client(connection)
     now = 60.0
-    assert connection.tls is first, "nothing has changed"
+    assert client(connection) is first, "nothing has changed"
 
     files.made_anew()
     files.replace()
-    assert connection.tls is first, "it is not read for each request"
+    assert client(connection) is first, "it is not read for each request"
     now = 120.0
-    second = connection.tls
+    second = client(connection)
     assert second is not first
     for text in (None, "half a certificate"):
         files.authority.unlink(missing_ok=True)
         if text is not None:
             files.authority.write_text(text)
         now += 60.0
-        assert connection.tls is second
+        assert client(connection) is second

@@ -9,7 +9,7 @@ from typing import Any
 import kopf
 import pytest
 
-from pretended_api import Asked, Object, PretendedApi, refusal
+from pretended_api import Asked, Object, PretendedApi, configured, refusal
 from stator_operator.kubernetes import watches
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.watch_freshness import BEHIND_SECONDS_MAX, WatchFreshness
@@ -78,9 +78,7 @@ def play(scene: Scene, monkeypatch: pytest.MonkeyPatch, **settings: Any) -> None
             address = f"http://127.0.0.1:{server.port}"
             made = Watched(server)
             monkeypatch.setattr(
-                watches,
-                "connection_info",
-                lambda: kopf.ConnectionInfo(server=address, token=made.token),
+                watches, "load_configuration", lambda: configured(address, made.token)
             )
             running = asyncio.ensure_future(
                 watch(WATCHES, (NAMESPACE,), made.wake, made.freshness, asyncio.Event())
