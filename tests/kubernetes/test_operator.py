@@ -102,8 +102,8 @@ def test_with_200_tables_it_stays_under_150_megabytes(
     def with_status() -> int:
         return sum("conditions" in each.get("status", {}) for each in kubectl.items("tables", own))
 
-    operator.wait_until_says("holds the Lease")
-    until(lambda: operator.figure("reconcile_seconds_count", kind="Table") >= 400, "it has looked")
+    for name in sorted(names):  # one by one: a busy machine is slow, not stuck
+        operator.wait_until_says(f"/{name}: SupervisorAway")
     until(lambda: with_status() == 200, "each has a status")
     print(f"the operator has {operator.resident_bytes() / 1e6:.0f} MB")
     assert operator.resident_bytes() < MEMORY_BYTES_MAX

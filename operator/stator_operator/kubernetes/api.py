@@ -17,7 +17,9 @@ from collections.abc import AsyncIterator, Callable
 from typing import Final
 
 import aiohttp
+from kubernetes.aio.client import ApiClient
 from kubernetes.aio.client.exceptions import ApiException, UnauthorizedException
+from kubernetes.aio.client.rest import RESTResponse
 
 from stator_operator.kubernetes.connection import AUTHORIZATION, Connection
 from stator_operator.kubernetes.errors import (
@@ -233,6 +235,10 @@ class KubernetesApi:
             if isinstance(error, aiohttp.ClientSSLError):
                 self._connection.refused()
             raise Unavailable(0, "NoAnswer", f"{asked}: {error!r}") from error
+        return self._object_of(client, answer, asked)
+
+    def _object_of(self, client: ApiClient, answer: RESTResponse, asked: str) -> Object:
+        """Raises ApiError."""
         try:
             read: object = client.response_deserialize(answer, {"2XX": "object"}).data
         except ApiException as error:
