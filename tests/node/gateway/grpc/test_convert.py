@@ -11,6 +11,7 @@ from google.protobuf.message import DecodeError
 from hypothesis import given
 from hypothesis import strategies as st
 
+from stator_node.gateway.generated.stator.v1 import data_pb2
 from stator_node.gateway.grpc.contract import ALWAYS_PRESENT, OPERATIONS, TRANSPARENT, NotInContract
 from stator_node.gateway.grpc.convert import JSON, PYTHON, Converter
 from stator_node.gateway.grpc.values import base64_from_binary
