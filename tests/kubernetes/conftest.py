@@ -39,6 +39,13 @@ from testbed.programs import Missing, program
 TEST_SECONDS = 300
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    """Linux shares processors out by session. In one, all lanes together would get no more than
+    one of their clusters' fifty programs does."""
+    if hasattr(config, "workerinput"):
+        os.setsid()
+
+
 def pytest_xdist_auto_num_workers() -> int:
     return lanes.workers()
 

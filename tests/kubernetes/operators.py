@@ -21,6 +21,7 @@ from stator_operator.access_rules import own_rules, served_rules
 from stator_operator.custom_resources import RESOURCES
 from stator_operator.operator_settings import LEASE_NAME
 from testbed.kubectl import Kubectl
+from testbed.processes import ENDS_WITH_US
 
 Object = dict[str, Any]
 
@@ -123,7 +124,13 @@ class OperatorProcess:
     def start(self) -> None:
         environment = {**os.environ, "KUBECONFIG": str(self._kubeconfig)}
         with self.log.open("ab") as log:
-            self._process = subprocess.Popen(self._command, env=environment, stdout=log, stderr=log)
+            self._process = subprocess.Popen(
+                [*ENDS_WITH_US, *self._command],
+                env=environment,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
 
     def kill(self) -> None:
         """kill -9."""

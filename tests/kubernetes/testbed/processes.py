@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
+ENDS_WITH_US = ("setpriv", "--pdeathsig", "KILL")
 STOP_SECONDS = 10.0
 LINES_OF_LOG = 15
 # Dozens of Go programs share the processors: none spins on a second one, and each collects less.
@@ -38,7 +39,7 @@ class Processes:
         assert name not in self._running
         with (self._folder / f"{name}.log").open("ab") as log:
             self._running[name] = subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", *command],
+                [*ENDS_WITH_US, *command],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
