@@ -1,7 +1,7 @@
-"""Which tests run side by side. Most of their time is waiting, so four lanes fit two processors.
+"""Which tests run side by side. Most of their time is waiting, so lanes can share processors.
 
 A lane is a worker of pytest-xdist with a cluster of its own, and runs its tests in their usual
-order. The lanes take about the same time: `--durations` shows which has room for a new file.
+order. `--durations` shows which lane has room for a new file.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ LANES = {
         "test_tables_in_a_cluster.py",
         "test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another",
     ),
+    "no-nodes": ("test_control_plane.py", "test_operator.py", "test_pool_objects.py"),
 }
 REST = "rest"
 # What the clusters of all lanes need together.
