@@ -35,7 +35,14 @@ COMMAND_SECONDS = 900.0
 ARCHIVES_KEPT = 4
 # What the base has besides the smallest Debian, and what it can do without.
 BASE_PACKAGES = "python3,ca-certificates"
-NOT_NEEDED = ("usr/share/doc", "usr/share/man", "usr/share/locale", "usr/share/info", "var/cache")
+NOT_NEEDED = (
+    "usr/share/doc",
+    "usr/share/man",
+    "usr/share/locale",
+    "usr/share/info",
+    "var/cache",
+    "var/lib/apt",
+)
 CERTIFICATES = Path("/etc/ssl/certs")
 # Settings of pip that mean a folder of this machine, which a build does not see.
 NOT_FOR_BUILDS = ("find-links", "cache-dir", "target", "prefix", "log")
