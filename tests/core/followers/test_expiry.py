@@ -28,7 +28,7 @@ from stator_core.values.number import canonical
 
 NOW = 1_800_000_000
 SECONDS = st.integers(1, SECOND_MAX)
-PARTITIONS = st.integers(0, 2**64 - 2)
+PARTITIONS = st.integers(0, 2**64 - 3)  # its neighbour has an end too
 
 
 def test_the_bytes_of_an_entry_never_change() -> None:
