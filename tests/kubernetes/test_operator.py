@@ -90,6 +90,7 @@ def test_a_pool_becomes_its_children_and_a_status(
     assert operator.resident_bytes() < MEMORY_BYTES_MAX
 
 
+@pytest.mark.timeout(900, func_only=True)
 def test_with_200_tables_it_stays_under_150_megabytes(
     operator: OperatorProcess, kubectl: Kubectl, namespace: str
 ) -> None:
@@ -102,8 +103,13 @@ def test_with_200_tables_it_stays_under_150_megabytes(
     def with_status() -> int:
         return sum("conditions" in each.get("status", {}) for each in kubectl.items("tables", own))
 
-    for name in sorted(names):  # one by one: a busy machine is slow, not stuck
-        operator.wait_until_says(f"/{name}: SupervisorAway")
+    def reconciled() -> int:
+        said = operator.says()
+        return sum(f"/{name}: SupervisorAway" in said for name in names)
+
+    # One by one, in whatever order: a busy machine is slow, not stuck.
+    while (count := reconciled()) < len(names):
+        until(lambda: reconciled() > count, f"more than {count} are reconciled")
     until(lambda: with_status() == 200, "each has a status")
     print(f"the operator has {operator.resident_bytes() / 1e6:.0f} MB")
     assert operator.resident_bytes() < MEMORY_BYTES_MAX
