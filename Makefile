@@ -23,7 +23,7 @@ WORKERS ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) +
 PARALLEL = -n $(WORKERS) --dist loadfile
 # What `make test` leaves out, and the properties of which it tries few examples.
 LONG := -m "long or hypothesis"
-# Folders whose long tests need the processor alone: they may run beside anything.
+# Folders whose long tests need the processor alone, and share no server.
 SEEDED := tests/simulation tests/core tests/fuzz
 # Tests start hundreds of processes; without bytecode each would compile the product again.
 unexport PYTHONDONTWRITEBYTECODE
