@@ -18,6 +18,8 @@ operator:
   workers: 4
   # The latest that a pod sees a changed Secret: steps of a change of authority lie so far apart.
   secretSpreadSeconds: 3600
+  # How long all partitions must be whole before the next pod is restarted or replaced.
+  settledSeconds: 20
   # The group that owns volumes; `none` where the cluster chooses one, as OpenShift does.
   volumeGroup: 65532
   resources:

@@ -11,7 +11,12 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from stator_operator.resources.storage_pool import SECRET_SPREAD_SECONDS, VOLUME_GROUP, PodSettings
+from stator_operator.resources.storage_pool import (
+    SECRET_SPREAD_SECONDS,
+    SETTLED_SECONDS,
+    VOLUME_GROUP,
+    PodSettings,
+)
 
 PORT = 8_080
 LEASE_NAME = "stator-operator"
@@ -59,6 +64,7 @@ def parse(words: list[str], environment: Mapping[str, str]) -> OperatorSettings:
             group=read.volume_group,
             operator_namespace=read.own_namespace,
             secret_spread_seconds=read.secret_spread_seconds,
+            settled_seconds=read.settled_seconds,
         ),
     )
 
@@ -150,6 +156,13 @@ def _add_pod_options(parser: argparse.ArgumentParser) -> None:
         metavar="SECONDS",
         help="the latest that a pod sees a changed Secret; steps of a change of authority lie so"
         " far apart (%(default)g)",
+    )
+    pods.add_argument(
+        "--settled-seconds",
+        type=_positive,
+        default=SETTLED_SECONDS,
+        metavar="SECONDS",
+        help="how long all partitions must be whole before the next pod is taken (%(default)g)",
     )
 
 

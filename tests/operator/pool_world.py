@@ -28,14 +28,13 @@ from stator_operator.pools.actions import (
     OrphanSet,
     RestartPod,
 )
-from stator_operator.pools.disruption import SETTLED_SECONDS
 from stator_operator.pools.observation import (
     ObservedClaim,
     ObservedPod,
     ObservedPool,
     ObservedSet,
 )
-from stator_operator.resources.storage_pool import Pool
+from stator_operator.resources.storage_pool import SETTLED_SECONDS, Pool
 
 STEP_SECONDS = 5.0
 

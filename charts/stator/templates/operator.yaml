@@ -73,6 +73,9 @@ spec:
             {{- end }}
             - --volume-group={{ .Values.operator.volumeGroup }}
             - --secret-spread-seconds={{ .Values.operator.secretSpreadSeconds }}
+            {{- with .Values.operator.settledSeconds }}
+            - --settled-seconds={{ . }}
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom:

@@ -13,10 +13,6 @@ from stator_operator.pools.observation import ObservedPod, ObservedPool
 from stator_operator.pools.sets import pods_to_have
 from stator_operator.resources.storage_pool import Pool
 
-# So long must every partition have been whole before the next pod goes: a replica that has just
-# come back may be about to fall behind again.
-SETTLED_SECONDS = 20.0
-
 
 def absence(pool: Pool, observed: ObservedPool, besides: str) -> str | None:
     """Which pod is away, or about to lose its volume, apart from the one of this name."""
@@ -53,14 +49,15 @@ def volume_that_goes(observed: ObservedPool, besides: str) -> str | None:
     return None
 
 
-def unsettled(observed: ObservedPool) -> str | None:
+def unsettled(pool: Pool, observed: ObservedPool) -> str | None:
     """Why the data is not such that a serving pod may go."""
     if observed.lacking is None:
         return "nobody knows whether all partitions have their replicas"
     if observed.lacking:
         return f"{observed.lacking} partitions lack a replica"
-    if observed.whole_seconds < SETTLED_SECONDS:
-        return f"all partitions must have had their replicas for {SETTLED_SECONDS:g} s"
+    seconds = pool.settings.settled_seconds
+    if observed.whole_seconds < seconds:
+        return f"all partitions must have had their replicas for {seconds:g} s"
     return None
 
 

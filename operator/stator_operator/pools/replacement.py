@@ -83,7 +83,7 @@ def _obstacle(pool: Pool, claim: ObservedClaim, observed: ObservedPool) -> str |
     """Why this volume may not go now."""
     pod = observed.pod_called(claim.pod_name)
     if pod is not None and pod.serves:
-        away = absence(pool, observed, claim.pod_name) or unsettled(observed)
+        away = absence(pool, observed, claim.pod_name) or unsettled(pool, observed)
     elif pod is not None and pod.is_to_be_replaced and pod.lost_seconds is not None:
         away = None  # It has gone already, and a person knows what else is away.
     elif pod is not None and pod.lost_seconds is not None:

@@ -25,7 +25,7 @@ def plan_restart(pool: Pool, observed: ObservedPool, draft: Draft) -> None:
     chosen = _in_order(pool, outdated)[0]
     obstacle = absence(pool, observed, chosen.name)
     if obstacle is None:
-        obstacle = unsettled(observed) if chosen.is_ready else _unready(chosen, observed)
+        obstacle = unsettled(pool, observed) if chosen.is_ready else _unready(chosen, observed)
     if obstacle is None:
         draft.do(RestartPod(chosen.name, chosen.uid))
     else:

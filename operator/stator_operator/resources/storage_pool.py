@@ -18,6 +18,9 @@ from stator_operator.resources.storage_pool_resource import CERTIFICATE_DAYS_DEF
 VOLUME_GROUP = 65_532
 # The latest that a pod sees a changed Secret: kubelets need up to two minutes.
 SECRET_SPREAD_SECONDS = 3_600.0
+# So long must every partition have been whole before the next pod goes: a replica that has just
+# come back may be about to fall behind again.
+SETTLED_SECONDS = 20.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +36,7 @@ class PodSettings:
     group: int | None = VOLUME_GROUP
     operator_namespace: str = "stator-system"
     secret_spread_seconds: float = SECRET_SPREAD_SECONDS
+    settled_seconds: float = SETTLED_SECONDS
 
 
 @dataclass(frozen=True, slots=True)
