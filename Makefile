@@ -49,8 +49,9 @@ test-long: test-long-seeds test-long-processes ## what `test` leaves out: the ne
 test-long-seeds: setup ## the simulator (SEEDS=500), properties with all their examples
 	$(PYTEST) -n $(WORKERS) $(LONG) --timeout 900 $(SEEDED) $(if $(SEEDS),--seeds $(SEEDS))
 
+# These mostly wait, so they have more workers.
 test-long-processes: setup ## clusters of processes, kills by the dozen, Java clients, every page's commands
-	$(PYTEST) $(PARALLEL) $(LONG) tests $(addprefix --ignore=,tests/differential $(SEEDED))
+	$(PYTEST) -n $$(($(WORKERS) + 2)) --dist loadfile $(LONG) tests $(addprefix --ignore=,tests/differential $(SEEDED))
 
 test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones
 	$(PYTEST) -n auto --dist loadgroup tests/kubernetes
@@ -141,7 +142,7 @@ clean: ## remove what was built here (not the data)
 	@touch $@
 
 .venv/installed-development: pyproject.toml | .venv/bin/pip
-	$(BIN)/pip install --quiet --disable-pip-version-check -e '.[development]'
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile -e '.[development]'
 	@touch $@ .venv/installed
 
 .venv/installed-fuzz: .venv/installed-development

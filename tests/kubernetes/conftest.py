@@ -32,7 +32,7 @@ from testbed.cluster import Cluster
 from testbed.control_plane import ControlPlane
 from testbed.foreign_definitions import Object, foreign_definition
 from testbed.given import GivenCluster, given_cluster
-from testbed.images import STATOR, stator_archive
+from testbed.images import STATOR
 from testbed.programs import Missing, program
 
 # A test's own time. Fixtures have longer, and end by themselves: the first one may have to build.
@@ -41,9 +41,10 @@ TEST_SECONDS = 300
 
 def pytest_configure(config: pytest.Config) -> None:
     """Linux shares processors out by session. In one, all lanes together would get no more than
-    one of their clusters' fifty programs does."""
+    one of their clusters' fifty programs does. As batch work, those interrupt each other less."""
     if hasattr(config, "workerinput"):
         os.setsid()
+        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
 
 
 def pytest_xdist_auto_num_workers() -> int:
@@ -117,24 +118,14 @@ def own_cluster(cluster: Cluster | GivenCluster) -> Cluster:
 
 
 @pytest.fixture(scope="session")
-def stator_image(
-    running_cluster: Cluster | GivenCluster, tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[str]:
+def stator_image(running_cluster: Cluster | GivenCluster) -> str:
     """The name of the image; of a given cluster, STATOR_IMAGE, which its nodes can get."""
     if isinstance(running_cluster, GivenCluster):
         named = os.environ.get("STATOR_IMAGE")
         if not named:
             pytest.skip("STATOR_IMAGE names no image that the cluster of KUBECONFIG can get")
-        yield named
-        return
-    archive = tmp_path_factory.mktemp("image") / "stator.tar"
-    try:
-        stator_archive(archive)
-    except Missing as reason:
-        refuse(reason)
-    running_cluster.load(archive)
-    yield STATOR
-    archive.unlink()
+        return named
+    return STATOR
 
 
 @pytest.fixture(scope="session")

@@ -30,7 +30,7 @@ TABLE = "History"
 HTTP_PORT, GRPC_PORT = 8000, 8001
 BOTO3_CLIENTS = 4
 GRPC_CLIENTS = 2
-PAUSE_SECONDS = 0.2  # two processors run everything: nodes, pods and clients
+PAUSE_SECONDS = 0.4  # two processors run everything: nodes, pods and clients
 MORE = 20  # writes that show that all goes on
 
 

@@ -11,12 +11,11 @@ from pathlib import Path
 
 # Files, and single tests that leave their file's lane.
 LANES = {
-    "life": ("test_image.py", "test_pool_life_in_a_cluster.py"),
+    "life": ("test_image.py", "test_pool_life_in_a_cluster.py", "test_upgrade_in_a_cluster.py"),
     "chart": (
         "test_cert_manager.py",
         "test_chart_in_a_cluster.py",
         "test_install_page.py",
-        "test_upgrade_in_a_cluster.py",
     ),
     "bad-days": (
         "test_bad_days_in_a_cluster.py",

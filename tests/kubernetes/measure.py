@@ -39,7 +39,7 @@ from support.blackbox import wait_for
 from support.history_doors import Boto3Door, Heard
 from testbed.chart import CHART, RELEASE, Helm
 from testbed.cluster import STORAGE_CLASS, Cluster
-from testbed.images import STATOR, stator_archive
+from testbed.images import STATOR
 from testbed.kubectl import Kubectl
 from testbed.programs import program
 
@@ -380,8 +380,6 @@ def main() -> None:
         cluster = Cluster(folder / "cluster")
         cluster.start()
         try:
-            stator_archive(folder / "stator.tar")
-            cluster.load(folder / "stator.tar")
             with cluster.entered():
                 cluster.kubectl("create", "namespace", NAMESPACE)
                 measured = Measured(cluster, folder)

@@ -28,6 +28,7 @@ Object = dict[str, Any]
 ACCOUNT = "stator-operator"
 CRDS = Path(__file__).resolve().parents[2] / "crds"
 WAIT_SECONDS = 60.0
+SETTLED_SECONDS = 3  # between two pods of a rolling restart
 PORT = re.compile(r"answers at port (\d+)")
 
 
@@ -92,7 +93,8 @@ class OperatorProcess:
         served = "--all-namespaces" if all_namespaces else f"--namespace={namespace}"
         self._command = [
             *(sys.executable, "-m", "stator_operator", served, f"--own-namespace={namespace}"),
-            *(f"--identity={name}", f"--image={image}", "--port=0", "--resync-seconds=5", *words),
+            *(f"--identity={name}", f"--image={image}", "--port=0", "--resync-seconds=5"),
+            *(f"--settled-seconds={SETTLED_SECONDS}", *words),
         ]
         objects = account_objects(namespace, all_namespaces=all_namespaces)
         kubectl.apply(*objects, namespace=namespace)

@@ -25,6 +25,7 @@ import yaml
 from cryptography import x509
 
 from gateways import MORE, TABLE, Gateway, access_keys, gateway_of, is_there
+from operators import SETTLED_SECONDS
 from pods import secrets_hurried, shown_certificate
 from resource_changes import an_object
 from support.blackbox import boto3_client, wait_for
@@ -54,6 +55,7 @@ class Release:
             "image": {"repository": repository, "tag": tag},
             "operator": {
                 "secretSpreadSeconds": SPREAD_SECONDS,
+                "settledSeconds": SETTLED_SECONDS,
                 "resyncSeconds": 5,
                 "namespaces": [namespace],
             },

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import socket
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -97,46 +98,34 @@ def test_controllers_work(api_server: ControlPlane | GivenCluster, namespace: st
     kubectl.wait("delete", "configmap/child", f"--namespace={namespace}", seconds=60)
 
 
-def test_two_control_planes_stand_side_by_side_and_leave_nothing(tmp_path: Path) -> None:
-    first, second = (ControlPlane(tmp_path / name).start() for name in ("first", "second"))
+def test_a_second_control_plane_keeps_its_own_objects_through_a_kill_and_leaves_nothing(
+    api_server: ControlPlane | GivenCluster, namespace: str, tmp_path: Path
+) -> None:
+    second = ControlPlane(tmp_path / "second").start()
     try:
-        with first.kubectl.namespace("mine") as name:
-            assert name in names(first.kubectl, "namespaces")
-            assert name not in names(second.kubectl, "namespaces")
+        assert namespace in names(api_server.kubectl, "namespaces")
+        assert namespace not in names(second.kubectl, "namespaces")
+        second.kubectl.apply(config_map("kept"))
+
+        second.kill_api_server()
+        with pytest.raises(KubectlFailed, match="refused"):
+            second.kubectl("get", "configmaps")
+        second.start_api_server()
+
+        assert "kept" in names(second.kubectl, "configmaps")
     finally:
-        processes = [*first.processes.ids(), *second.processes.ids()]
-        first.end()
+        processes = second.processes.ids()
         second.end()
 
-    assert len(processes) == 8
+    assert len(processes) == 4
     assert [pid for pid in processes if Path(f"/proc/{pid}").exists()] == []
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_killed_api_server_comes_back_with_its_objects(tmp_path: Path) -> None:
-    control_plane = ControlPlane(tmp_path / "control-plane").start()
-    try:
-        control_plane.kubectl.apply(config_map("kept"))
-
-        control_plane.kill_api_server()
-        with pytest.raises(KubectlFailed, match="refused"):
-            control_plane.kubectl("get", "configmaps")
-        control_plane.start_api_server()
-
-        assert "kept" in names(control_plane.kubectl, "configmaps")
-    finally:
-        control_plane.end()
-
-
 def test_a_control_plane_that_cannot_start_says_why_and_leaves_nothing(tmp_path: Path) -> None:
-    first = ControlPlane(tmp_path / "first")
-    first.start_etcd()
-    first.start_api_server()
-    try:
-        second = ControlPlane(tmp_path / "second", port=first.port)
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        control_plane = ControlPlane(tmp_path / "refused", port=taken.getsockname()[1])
         with pytest.raises(Exception, match="address already in use"):
-            second.start()
+            control_plane.start()
 
-        assert not os.path.exists(second.folder)
-    finally:
-        first.end()
+    assert not os.path.exists(control_plane.folder)

@@ -16,12 +16,13 @@ from gateways import (
     is_there,
     wait_for_supervisor,
 )
+from operators import SETTLED_SECONDS
 from released import releases
 from support.blackbox import wait_for
 from testbed.chart import CHART, RELEASE, ZONES, Helm
 from testbed.cluster import STORAGE_CLASS
 from testbed.given import GivenCluster
-from testbed.images import RELEASED, stator_archive
+from testbed.images import RELEASED
 
 SMALL = {"requests": {"cpu": "20m", "memory": "64Mi"}}
 POOL = {
@@ -40,11 +41,11 @@ class Installation:
         self.cluster, self.kubectl, self.helm = cluster, cluster.kubectl, helm
         self.namespace, self.own = namespace, f"--namespace={namespace}"
 
-    def apply(self, verb, chart, image):
+    def apply(self, verb, chart, image, **operator):
         repository, _, tag = image.rpartition(":")
         values = {
             "image": {"repository": repository, "tag": tag},
-            "operator": {"namespaces": [self.namespace]},
+            "operator": {"namespaces": [self.namespace], **operator},
             "pool": {"spec": POOL},
         }
         self.helm(verb, RELEASE, str(chart), self.own, values=values)
@@ -76,14 +77,11 @@ class Installation:
 
 @pytest.fixture(params=releases.RELEASES)
 def installed(request, running_cluster, stator_image, helm3, tmp_path):
-    """A release that serves. Images are built first: the cluster's network has no registry."""
+    """A release that serves."""
     if isinstance(running_cluster, GivenCluster):
         pytest.skip("the release's image cannot be brought into somebody's cluster")
     tree, image = releases.source(request.param), RELEASED.format(request.param)
-    archive, kubectl = tmp_path / "released.tar", running_cluster.kubectl
-    stator_archive(archive, image, tree)
-    running_cluster.load(archive)
-    archive.unlink()
+    kubectl = running_cluster.kubectl
     with running_cluster.entered(), kubectl.namespace("upgrade") as namespace:
         helm = Helm(helm3, tmp_path, running_cluster.kubeconfig)
         made = Installation(running_cluster, helm, namespace)
@@ -107,7 +105,7 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
 
         with gateway.under_load(tmp_path, seed=1) as load:
             load.wait_for_success(60, MORE)
-            installed.apply("upgrade", CHART, stator_image)
+            installed.apply("upgrade", CHART, stator_image, settledSeconds=SETTLED_SECONDS)
             installed.wait_until_all_run(stator_image, serving_min=len(ZONES) - 1)
             load.wait_for_success(60, MORE)
         print(f"at most {load.longest_pause(load.began):.1f} s without an acknowledged write")

@@ -46,19 +46,13 @@ def test_a_program_that_is_not_given_is_missed_by_name(assets: Path) -> None:
         program("kubelet")
 
 
-def test_the_cluster_of_a_kubeconfig_is_used(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    control_plane = ControlPlane(tmp_path / "control-plane").start()
-    try:
-        monkeypatch.setenv("KUBECONFIG", str(control_plane.kubeconfig))
-        given = given_cluster()
+def test_the_cluster_of_a_kubeconfig_is_used(api_server, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KUBECONFIG", str(api_server.kubeconfig))
+    given = given_cluster()
 
-        assert given is not None
-        with given.kubectl.namespace("given") as name:
-            control_plane.kubectl("get", "namespace", name)
-    finally:
-        control_plane.end()
+    assert given is not None
+    with given.kubectl.namespace("given") as name:
+        api_server.kubectl("get", "namespace", name)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="who is nobody already cannot become it")

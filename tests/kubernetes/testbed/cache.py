@@ -28,6 +28,15 @@ def kept(name: str, recipe: str, fill: Callable[[Path], object]) -> Path:
     return folder
 
 
+def keep_newest(used: Path, count: int) -> None:
+    """A kept folder is in use. Of those with its name, all but the last used go."""
+    name = used.name.rpartition("-")[0]
+    with locked(name):
+        used.touch()
+        for old in sorted(CACHE.glob(f"{name}-*"), key=lambda each: each.stat().st_mtime)[:-count]:
+            shutil.rmtree(old)
+
+
 @contextlib.contextmanager
 def locked(name: str) -> Iterator[None]:
     """One thread of one process at a time. The lock goes with a holder that is killed."""

@@ -29,14 +29,13 @@ from pathlib import Path
 from testbed import volumes
 from testbed.api import Refused
 from testbed.control_plane import SERVICES, ControlPlane
-from testbed.images import basic_images
+from testbed.image_store import image_store
 from testbed.kubectl import Kubectl
 from testbed.network_namespace import NetworkNamespace
 from testbed.nodes import (
     BRIDGE,
     CGROUPS,
     GATEWAY,
-    IMPORT_SECONDS,
     NODES_MAX,
     Node,
     NodeName,
@@ -102,7 +101,7 @@ class Cluster:
         remove_what_was_left()
         self.folder = folder
         self.id = f"{PREFIX}{os.getpid()}-{secrets.token_hex(3)}"
-        self._archives = sorted(basic_images().glob("*.tar"))
+        self._images = image_store()
         self._network = NetworkNamespace()
         self.processes = Processes(folder / "logs")
         with self.entered():
@@ -149,7 +148,7 @@ class Cluster:
     def start_node(self, node: Node) -> None:
         """Start a node, or start it again, with every image that the cluster has."""
         with self.entered():
-            node.start(self._archives)
+            node.start(self._images)
 
     def wait_until_ready(self, node: Node) -> None:
         """Wait until a node that was just started is Ready. Raises NotReady with its logs."""
@@ -157,19 +156,6 @@ class Cluster:
             self.processes.wait_for(node.name, "Ready node", lambda: self._is_ready(node), 120)
         except NotReady as failure:
             raise NotReady(f"{failure}\n{node.logs()}") from failure
-
-    def load(self, archive: Path) -> None:
-        """Bring the image of an archive onto every node. Raises NotReady.
-
-        The archive stays where it is: a node that is started again reads it again.
-        """
-        self._archives.append(archive)
-        with self.entered():
-            imports = [node.load(archive) for node in self.nodes if node.is_running()]
-            for importing in imports:
-                written, _ = importing.communicate(timeout=IMPORT_SECONDS)
-                if importing.returncode:
-                    raise NotReady(f"import of {archive.name}: {written}")
 
     def tag(self, image: str, name: str) -> None:
         """Have every node know an image by another name as well. Raises NotReady."""

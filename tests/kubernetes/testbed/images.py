@@ -20,7 +20,7 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from testbed.cache import CACHE, digest, kept, locked
+from testbed.cache import CACHE, digest, keep_newest, kept, locked
 from testbed.programs import Missing, found, program
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -71,23 +71,16 @@ def basic_images() -> Path:
     return kept("basic-images", f"{BUSYBOX_FILE}{PAUSE_FILE}", _build_basic_images)
 
 
-def stator_archive(archive: Path, image: str = STATOR, source: Path = ROOT) -> None:
-    """Build the image of a tree of the project and write it as an archive for `Cluster.load`.
+def stator_archive(image: str = STATOR, source: Path = ROOT) -> Path:
+    """The archive of the image of a tree of the project.
 
     Raises Missing where a base cannot be made, and BuildFailed where the Dockerfile fails.
     """
     with locked("layers"):
         recipe = f"{image}{_base()}{_contents(source)}"
         folder = kept("archive", recipe, lambda new: _build_stator(new / "tar", image, source))
-        folder.touch()
-        archive.unlink(missing_ok=True)
-        try:
-            archive.hardlink_to(folder / "tar")
-        except OSError:  # another file system
-            shutil.copyfile(folder / "tar", archive)
-        by_use = sorted(CACHE.glob("archive-*"), key=lambda each: each.stat().st_mtime)
-        for old in by_use[:-ARCHIVES_KEPT]:
-            shutil.rmtree(old)
+    keep_newest(folder, ARCHIVES_KEPT)
+    return folder / "tar"
 
 
 def _contents(source: Path) -> list[tuple[str, str]]:
@@ -246,7 +239,7 @@ def _build_from(text: str, context: Path, image: str) -> None:
 
 
 def _write_archive(image: str, archive: Path) -> None:
-    """Not compressed: three nodes are to unpack it, and none has far to fetch it."""
+    """Not compressed: it is unpacked on this machine."""
     archive.unlink(missing_ok=True)
     _buildah("push", image, f"docker-archive:{archive}:{image}")
 

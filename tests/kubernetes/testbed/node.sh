@@ -4,8 +4,8 @@
 # waits for eth0; ends when the first of the three ends. From outside: KILL the process that started
 # this one, and everything here ends with it.
 #
-# Arguments: archives of images. From the environment:
-# NAME ADDRESS GATEWAY CGROUP FOLDER PROGRAMS KUBECONFIG ZONE ROUTES ("subnet=address ...")
+# From the environment:
+# NAME ADDRESS GATEWAY CGROUP FOLDER PROGRAMS KUBECONFIG IMAGES ZONE ROUTES ("subnet=address ...")
 set -euo pipefail
 
 hostname "$NAME"
@@ -19,12 +19,18 @@ for place in /var/lib/kubelet /var/log/pods /var/log/containers; do
     mkdir -p "$place" "$FOLDER$place"
     mount --bind "$FOLDER$place" "$place"
 done
-# Images and containers are in memory: ten thousands of small files, and gone at once at the end.
+# Containers are in memory, and gone at once at the end.
 for place in /var/lib/containerd /var/lib/cni; do
     mkdir -p "$place"
     mount -t tmpfs tmpfs "$place"
 done
 mount --make-rshared /var/lib/kubelet
+# Layers never change, so all nodes share them (image_store.py). Each has its own databases.
+(cd "$IMAGES" && cp --parents ./*/*.db /var/lib/containerd)
+for part in io.containerd.snapshotter.v1.overlayfs/snapshots io.containerd.content.v1.content/blobs/sha256; do
+    mkdir -p "/var/lib/containerd/$part"
+    ln -s "$IMAGES/$part"/* "/var/lib/containerd/$part"
+done
 
 while ! ip link show eth0 >/dev/null 2>&1; do sleep 0.02; done
 ip link set lo up
@@ -45,12 +51,9 @@ done
 
 containerd --config "$FOLDER/containerd.conf" >"$FOLDER/containerd.log" 2>&1 &
 while ! ctr version >/dev/null 2>&1; do sleep 0.05; done
-for archive in "$@"; do
-    ctr --namespace k8s.io images import "$archive"
-done
 
 "$PROGRAMS/kubelet" --config="$FOLDER/kubelet.json" --kubeconfig="$KUBECONFIG" --node-ip="$ADDRESS" \
     --hostname-override="$NAME" --node-labels="topology.kubernetes.io/zone=$ZONE" \
-    --root-dir=/var/lib/kubelet >"$FOLDER/kubelet.log" 2>&1 &
+    --housekeeping-interval=60s --root-dir=/var/lib/kubelet >"$FOLDER/kubelet.log" 2>&1 &
 "$PROGRAMS/kube-proxy" --config="$FOLDER/proxy.json" >"$FOLDER/proxy.log" 2>&1 &
 wait -n

@@ -12,7 +12,6 @@ import json
 import os
 import subprocess
 import time
-from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -31,7 +30,6 @@ PODS = "10.244.0.0/16"
 CGROUPS = Path("/sys/fs/cgroup")
 # Debian keeps the plugins here; others, where their packages do.
 CNI_PLUGINS = ("/usr/lib/cni", "/opt/cni/bin", "/usr/libexec/cni")
-IMPORT_SECONDS = 300.0
 END_SECONDS = 30.0
 
 CONTAINERD = """\
@@ -109,8 +107,8 @@ class Node:
         self._processes = processes
         certificates.add_node(who.name, who.address)
 
-    def start(self, archives: Sequence[Path]) -> None:
-        """Start it with the images of those archives; does not wait for it."""
+    def start(self, images: Path) -> None:
+        """Start it with the images of that store; does not wait for it."""
         self._folder.mkdir(exist_ok=True)
         self._write_configuration()
         others = [NodeName(number) for number in range(1, NODES_MAX + 1)]
@@ -124,18 +122,19 @@ class Node:
             "FOLDER": str(self._folder),
             "PROGRAMS": str(program("kubelet").parent),
             "KUBECONFIG": str(self._certificates.path(f"{self.name}.kubeconfig")),
+            "IMAGES": str(images),
             "ZONE": self.zone,
             "ROUTES": routes,
         }
         spaces = ("--net", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc")
-        command = ["unshare", *spaces, "--propagation=private", str(SCRIPT), *map(str, archives)]
+        command = ["unshare", *spaces, "--propagation=private", str(SCRIPT)]
         outer = self._processes.start(self.name, command, os.environ | environment)
         self._connect(self._inner(outer))
 
     def kill(self) -> None:
         """The power is cut: every process of the node is gone at once.
 
-        What lies in volumes stays, and what the kubelet knows; images and containers do not.
+        What lies in volumes stays, and what the kubelet knows; containers do not.
         """
         self._processes.kill(self.name)
         run("ip", "link", "delete", self._who.link, check=False)
@@ -167,10 +166,6 @@ class Node:
         return subprocess.Popen(
             [*inside, *command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
         )
-
-    def load(self, archive: Path) -> subprocess.Popen[str]:
-        """Start to bring an image onto the node."""
-        return self.run("ctr", "--namespace=k8s.io", "images", "import", str(archive))
 
     def kill_container(self, pod: str, container: str, namespace: str) -> None:
         """kill -9 for what runs in a container; the kubelet starts it again. Raises NotReady."""
@@ -272,6 +267,7 @@ class Node:
             "cgroupRoot": f"/{self._cgroup}",
             "failCgroupV1": False,
             "failSwapOn": False,
+            "localStorageCapacityIsolation": False,  # It walks every container's files.
             "clusterDomain": "cluster.local",
             "clusterDNS": [GATEWAY],
             "resolvConf": str(self._folder / "resolv.conf"),
@@ -285,9 +281,9 @@ class Node:
                 "imagefs.available": "0%",
                 "memory.available": "1Mi",
             },
-            "nodeStatusUpdateFrequency": "2s",
+            "nodeStatusUpdateFrequency": "5s",
             "nodeStatusReportFrequency": "5m",  # where nothing has changed
-            "nodeLeaseDurationSeconds": 8,
+            "nodeLeaseDurationSeconds": 12,
             # Half of the usual, so that what waits for it takes no minutes, and still long enough
             # to tell what is brought at once from what is brought when the kubelet looks next.
             "syncFrequency": "30s",

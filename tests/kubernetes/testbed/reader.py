@@ -15,7 +15,7 @@ from testbed.api import Api, Refused
 
 Object = dict[str, Any]
 
-AGAIN_SECONDS = 0.25  # the same question waits so long for its next answer, which is a fresh one
+AGAIN_SECONDS = 0.4  # the same question waits so long for its next answer, which is a fresh one
 SELECTORS = {"--selector": "labelSelector", "--field-selector": "fieldSelector"}
 # What tests wait for, by the API that serves it. All of it lies in namespaces.
 RESOURCES = {

@@ -8,16 +8,13 @@ from __future__ import annotations
 
 import os
 import sys
-import tempfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from pathlib import Path
 
 from cluster import judge
-from released import releases
 from testbed.foreign_definitions import definitions_folder
-from testbed.images import RELEASED, basic_images, stator_archive
+from testbed.image_store import image_store
 from testbed.programs import PROGRAMS, Missing, program
 
 AT_ONCE = 4
@@ -41,12 +38,7 @@ def _judge() -> None:
 def _images() -> None:
     if os.geteuid() != 0:
         raise Missing("images are built by root only")
-    basic_images()
-    with tempfile.TemporaryDirectory() as made:
-        archive = Path(made) / "stator.tar"
-        stator_archive(archive)
-        for release in releases.RELEASES:
-            stator_archive(archive, RELEASED.format(release), releases.source(release))
+    image_store()
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@ PROVISIONER = "stator.dev/zonal-test-volumes"
 ZONE = "topology.kubernetes.io/zone"
 MACHINE = "kubernetes.io/hostname"
 BOUND_TO = "boundTo"  # a class's parameter: the label of nodes that a volume stays with
-LOOK_SECONDS = 0.5
+LOOK_SECONDS = 1.5
 CORE = "/api/v1"
 
 Object = dict[str, Any]

@@ -1,0 +1,60 @@
+"""Every image of the tests, unpacked once by a containerd of its own. Nodes link to it (`node.sh`).
+
+Unpacking takes twelve seconds of a processor, and a run of the tests starts twenty nodes.
+"""
+
+from __future__ import annotations
+
+import functools
+import subprocess
+import tempfile
+from pathlib import Path
+
+from released import releases
+from testbed.cache import keep_newest, kept
+from testbed.images import RELEASED, basic_images, stator_archive
+from testbed.processes import NotReady, Processes
+from testbed.programs import found
+
+STORES_KEPT = 3
+START_SECONDS = 60.0
+CONTAINERD = """\
+version = 2
+root = "{root}"
+state = "{folder}/state"
+disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]
+
+[grpc]
+  address = "{folder}/socket"
+"""
+
+
+@functools.cache
+def image_store() -> Path:
+    """containerd's folder with the small images, today's, and each release's. Raises Missing."""
+    archives = [*sorted(basic_images().glob("*.tar")), stator_archive()]
+    archives += [
+        stator_archive(RELEASED.format(each), releases.source(each)) for each in releases.RELEASES
+    ]
+    version = subprocess.check_output([found("containerd"), "--version"], text=True)
+    store = kept("unpacked", f"{version}{archives}", functools.partial(_unpack, archives))
+    keep_newest(store, STORES_KEPT)
+    return store
+
+
+def _unpack(archives: list[Path], root: Path) -> None:
+    with tempfile.TemporaryDirectory() as made:
+        folder = Path(made)
+        (folder / "config").write_text(CONTAINERD.format(root=root, folder=folder))
+        processes = Processes(folder)
+        processes.start("containerd", [str(found("containerd")), f"--config={folder}/config"])
+        try:
+            processes.wait_for("containerd", "socket", (folder / "socket").exists, START_SECONDS)
+            client = [found("ctr"), f"--address={folder}/socket", "--namespace=k8s.io"]
+            for archive in archives:
+                command = [*client, "images", "import", archive]
+                done = subprocess.run(command, capture_output=True, text=True, check=False)
+                if done.returncode:
+                    raise NotReady(f"import of {archive}: {done.stderr}")
+        finally:
+            processes.stop("containerd")
