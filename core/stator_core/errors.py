@@ -112,6 +112,32 @@ class ConditionalCheckFailedException(DynamoDBError):
     """The condition was false. Carries `Item` when the caller asked for the old item."""
 
 
+class DuplicateItemException(DynamoDBError):
+    """PartiQL's INSERT has met an item with its key."""
+
+
+class TransactionCanceledException(DynamoDBError):
+    """Nothing was written. Carries `CancellationReasons`, one for each action."""
+
+    message_member = "Message"
+
+
+class TransactionConflictException(DynamoDBError):
+    """A single write has met an item that a transaction holds."""
+
+
+class TransactionInProgressException(DynamoDBError):
+    """Another call with this client token has not ended yet."""
+
+    message_member = "Message"
+
+
+class IdempotentParameterMismatchException(DynamoDBError):
+    """This client token was used for another request."""
+
+    message_member = "Message"
+
+
 class ProvisionedThroughputExceededException(DynamoDBError):
     pass
 

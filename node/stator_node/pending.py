@@ -8,10 +8,11 @@ to by the doors. Invariants: resolved once; one listener; a listener set late is
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
-from typing import Generic, TypeVar
+from collections.abc import Callable, Coroutine
+from typing import Any, Generic, TypeVar
 
 T = TypeVar("T")
+U = TypeVar("U")
 
 
 class Pending(Generic[T]):
@@ -54,6 +55,54 @@ class Pending(Generic[T]):
         if self.error is not None:
             raise self.error
         return self.value  # type: ignore[return-value]  # resolve() set it; T may itself be None.
+
+
+def then(pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
+    """What `make` makes of the value. Fails as either of them does."""
+    made: Pending[U] = Pending()
+
+    def settle(done: Pending[T]) -> None:
+        try:
+            value = make(done.result())
+        except Exception as error:  # noqa: BLE001  # Who listens answers it.
+            made.fail(error)
+        else:
+            made.resolve(value)
+
+    pending.listen(settle)
+    return made
+
+
+class Tasks:
+    """Runs coroutines, and keeps them alive until they end."""
+
+    def __init__(self) -> None:
+        self._running: dict[asyncio.Task[None], None] = {}  # in the order of their starts
+
+    def start(self, work: Coroutine[Any, Any, T]) -> Pending[T]:
+        """The result of a coroutine. One that is cancelled has none."""
+        result: Pending[T] = Pending()
+
+        async def run() -> None:
+            try:
+                value = await work
+            except Exception as error:  # noqa: BLE001  # Who listens answers it.
+                result.fail(error)
+            else:
+                result.resolve(value)
+
+        def ended(task: asyncio.Task[None]) -> None:
+            del self._running[task]
+            work.close()  # It may have been cancelled before it began.
+
+        task = asyncio.get_running_loop().create_task(run())
+        self._running[task] = None
+        task.add_done_callback(ended)
+        return result
+
+    def cancel(self) -> None:
+        for task in self._running:
+            task.cancel()
 
 
 async def wait(pending: Pending[T]) -> T:

@@ -9,7 +9,7 @@ one answer. Invariant: nothing central is asked on the way; the view is this pro
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -43,7 +43,7 @@ from stator_node.doors import Caller
 from stator_node.operations.batch_totals import merge_consumed
 from stator_node.operations.plain import is_plain_get, is_plain_put, put_body
 from stator_node.operations.streams import StreamOperation
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending, Tasks, wait
 from stator_node.routing.pages import ScanOverPartitions
 
 Body = dict[str, Any]
@@ -76,8 +76,7 @@ class ClusterRouter:
         """`others` are the operations on tables and streams by name."""
         self._view = view
         self._errands = errands
-        self._loop = asyncio.get_running_loop()
-        self._tasks: set[asyncio.Task[bytes]] = set()
+        self._tasks = Tasks()
         self._others = others
         self._items: dict[str, Callable[[Body], bytes | Pending[bytes]]] = {
             "PutItem": self._put_item,
@@ -187,7 +186,7 @@ class ClusterRouter:
                     break
             return pages.response()
 
-        return self._later(walk())
+        return self._tasks.start(walk())
 
     def _batch_get_item(self, body: Body) -> Pending[bytes]:
         request = batch_get_item.parse(body)
@@ -213,7 +212,7 @@ class ClusterRouter:
                 eventual=eventual[name],
             )
 
-        return self._later(self._in_parts(entries, send))
+        return self._tasks.start(self._in_parts(entries, send))
 
     def _batch_write_item(self, body: Body) -> Pending[bytes]:
         request = batch_write_item.parse(body)
@@ -236,7 +235,7 @@ class ClusterRouter:
                 is_write=True,
             )
 
-        return self._later(self._in_parts(entries, send, "UnprocessedItems"))
+        return self._tasks.start(self._in_parts(entries, send, "UnprocessedItems"))
 
     async def _in_parts(
         self,
@@ -287,23 +286,6 @@ class ClusterRouter:
                 return partition
             await asyncio.sleep(PARTITION_RETRY_SECONDS)
         raise ServiceUnavailable(NO_LEADER)
-
-    def _later(self, work: Coroutine[Any, Any, bytes]) -> Pending[bytes]:
-        """The result of a coroutine as a Pending."""
-        result: Pending[bytes] = Pending()
-        task = self._loop.create_task(work)
-        self._tasks.add(task)
-
-        def done(finished: asyncio.Task[bytes]) -> None:
-            self._tasks.discard(finished)
-            error = finished.exception()
-            if error is not None:
-                result.fail(error)
-            else:
-                result.resolve(finished.result())
-
-        task.add_done_callback(done)
-        return result
 
 
 def holder_of(table: Table, read: RangeRead) -> int:

@@ -1,0 +1,25 @@
+"""What runs a checked transaction, wherever its items lie: a Protocol.
+
+The product's are `transactions/one_process.py` and `transactions/coordinator.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from stator_core.requests.transactions.actions import Action, Token, Written
+from stator_core.tables.table import Table
+from stator_node.pending import Pending
+
+Found = tuple[bytes, int] | None  # an item's JSON and its size; None: there is no item
+
+
+class Engine(Protocol):
+    """Each method raises, or fails with, DynamoDBError."""
+
+    def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
+        """Do all of these or none. No two are for one item."""
+
+    def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
+        """The items under these stored keys at one moment. Over 4 MB together are refused."""
