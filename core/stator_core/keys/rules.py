@@ -44,6 +44,10 @@ _UPDATED_INDEX_KEY = (
 _SURELY_SHORT = RANGE_KEY_BYTES_MAX // 4
 
 
+class EmptyKey(ValidationException):
+    """An empty value for a key of the table or an index: it refuses a whole transaction."""
+
+
 def _cannot_be_empty(kind: str) -> str:
     what = "string" if kind == "S" else "binary"
     return f"The AttributeValue for a key attribute cannot contain an empty {what} value."
@@ -61,14 +65,14 @@ def index_key_mismatch(
 
 def empty_index_key(index: Index, attribute: KeyAttribute) -> ValidationException:
     """The refusal of an empty value for the key attribute."""
-    return ValidationException(
+    return EmptyKey(
         f"{_NOT_VALID}{_INDEX_KEY}{_cannot_be_empty(attribute.type)} "
         f"IndexName: {index.name}, IndexKey: {attribute.name}"
     )
 
 
 def _updated_to_empty(attribute: KeyAttribute) -> ValidationException:
-    return ValidationException(_NOT_VALID + _UPDATED_INDEX_KEY + _cannot_be_empty(attribute.type))
+    return EmptyKey(_NOT_VALID + _UPDATED_INDEX_KEY + _cannot_be_empty(attribute.type))
 
 
 def check_key_value(attribute: KeyAttribute, value: AttributeValue, is_hash: bool) -> None:
@@ -78,9 +82,7 @@ def check_key_value(attribute: KeyAttribute, value: AttributeValue, is_hash: boo
     """
     content = value[attribute.type]
     if not content:
-        raise ValidationException(
-            f"{_NOT_VALID}{_cannot_be_empty(attribute.type)} Key: {attribute.name}"
-        )
+        raise EmptyKey(f"{_NOT_VALID}{_cannot_be_empty(attribute.type)} Key: {attribute.name}")
     if len(content) > _SURELY_SHORT:
         size = value_size(value)
         if is_hash and size > HASH_KEY_BYTES_MAX:

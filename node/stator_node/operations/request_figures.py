@@ -97,4 +97,4 @@ class CountedExecutor:
 def _name_of(error: BaseException | None) -> str:
     if error is None:
         return ""
-    return type(error).__name__ if isinstance(error, DynamoDBError) else UNFORESEEN
+    return error.name() if isinstance(error, DynamoDBError) else UNFORESEEN

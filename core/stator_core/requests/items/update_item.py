@@ -89,8 +89,8 @@ class UpdateItem:
 
     `update` is None where only the existence of the item is asked for. `request_charge` is what
     DynamoDB holds against the item size limit beside the finished item, in bytes; it is 0 for
-    AttributeUpdates, and where it is surely within; an action of a transaction is not charged at
-    all.
+    AttributeUpdates, and where it is surely within; an action of a transaction is refused for it
+    when it is parsed.
     """
 
     table_name: str

@@ -94,6 +94,11 @@ class Violations:
     def __bool__(self) -> bool:
         return bool(self.sentences)
 
+    @property
+    def full(self) -> bool:
+        """Whether a further violation would not be shown."""
+        return len(self.sentences) >= CONSTRAINT_VIOLATIONS_SHOWN_MAX
+
     def add(self, path: str, value: Any, rule: str) -> None:
         """Old wording. `path` as DynamoDB prints it: `keySchema.1.member.keyType`."""
         shown = "null" if value is None else f"'{echo(value)}'"
@@ -203,18 +208,16 @@ def table_name_of(text: str) -> str:
     return text if match is None else match[1]
 
 
-def collect_table_arn(violations: Violations, name: str) -> bool:
+def collect_table_arn(violations: Violations, name: str, path: str = "tableName") -> bool:
     """What is wrong with a TableName that is an ARN. False: it is none, so it must be a name."""
     match = _ANY_ARN.match(name)
     if name.startswith("arn:") and len(name) > TABLE_ARN_CHARACTERS_MAX:
-        violations.add("tableName", name, length_at_most(TABLE_ARN_CHARACTERS_MAX))
+        violations.add(path, name, length_at_most(TABLE_ARN_CHARACTERS_MAX))
     elif match is None:
         return False
     elif TABLE_ARN.fullmatch(name) is None:
         why = _ARN_FORMAT if match[1] == "table" else "Invalid resource type"
-        violations.add_sentence(
-            f"Value '{name}' at 'tableName' failed to satisfy constraint: {why}"
-        )
+        violations.add_sentence(f"Value '{name}' at '{path}' failed to satisfy constraint: {why}")
     return True
 
 

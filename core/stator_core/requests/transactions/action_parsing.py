@@ -1,0 +1,112 @@
+"""One action by itself: from its members to the single request that does the same.
+
+In: members that `members.py` has passed. Values, sizes and expressions are refused in the words of
+the single requests, without their envelope. Values are made canonical in place, so reading an
+action again, as a storage node does, gives the same request.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from stator_core.errors import ValidationException
+from stator_core.expressions import substitutions as placeholders
+from stator_core.expressions.evaluate import compile_condition
+from stator_core.expressions.projection import compile_projection
+from stator_core.expressions.substitutions import VALUES, Layer, Substitutions
+from stator_core.expressions.update import compile_update
+from stator_core.limits import ITEM_SIZE_BYTES_MAX
+from stator_core.requests.items.delete_item import DeleteItem
+from stator_core.requests.items.get_item import GetItem
+from stator_core.requests.items.put_item import PutItem
+from stator_core.requests.items.update_item import UpdateItem
+from stator_core.requests.members.constraints import table_name_of
+from stator_core.requests.members.return_values import NONE
+from stator_core.requests.transactions.actions import ConditionCheck
+from stator_core.requests.transactions.members import CONDITION, ON_FAILURE, Members
+from stator_core.values.item import (
+    TOO_LARGE,
+    UPDATE_TOO_LARGE,
+    ValueRefused,
+    check_names,
+    validate_item,
+    value_size,
+)
+
+Write = PutItem | UpdateItem | DeleteItem
+Sent = tuple[str, Members, str, str]  # the arguments of `read_write`
+_BARE = Layer.NEW
+
+
+def parse_action(sent: Sequence[Any]) -> Write:
+    """The request of an `Action.sent`, also after a JSON round trip."""
+    return read_write(*sent)[0]
+
+
+def read_write(kind: str, members: Members, capacity: str, metrics: str) -> tuple[Write, int]:
+    """The request, and the bytes that it adds to the payload. Raises DynamoDBError.
+
+    `capacity` and `metrics` are its ReturnConsumedCapacity and ReturnItemCollectionMetrics.
+    """
+    is_put = kind == "Put"
+    item = members["Item" if is_put else "Key"]
+    size = validate_item(item)
+    substitutions = Substitutions.parse(members, _BARE) if len(members) > 2 else None
+    if is_put and size > ITEM_SIZE_BYTES_MAX:
+        raise ValidationException(TOO_LARGE)
+    update = condition = None
+    if substitutions is not None:
+        if not is_put:
+            size += sum(map(value_size, substitutions.values.values()))
+        if kind == "Update":
+            update = compile_update(members["UpdateExpression"], substitutions)
+            if (
+                update.charge_bound(size) > ITEM_SIZE_BYTES_MAX
+                and update.request_charge() > ITEM_SIZE_BYTES_MAX
+            ):
+                raise ValidationException(UPDATE_TOO_LARGE)
+        if CONDITION in members:
+            condition = compile_condition(members[CONDITION], CONDITION, substitutions)
+        if update is not None or condition is not None:
+            substitutions.check_all_used(_BARE)
+    sent_name, old = members["TableName"], members.get(ON_FAILURE, NONE)
+    name = table_name_of(sent_name) if ":" in sent_name else sent_name
+    write: Write
+    if is_put:
+        write = PutItem(name, item, size, condition, NONE, old, capacity, metrics, sent_name)
+    elif update is not None:
+        write = UpdateItem(
+            name, item, update, condition, NONE, old, capacity, metrics, 0, sent_name
+        )
+    elif kind == "Delete":
+        write = DeleteItem(name, item, condition, NONE, old, capacity, metrics, sent_name)
+    else:
+        write = ConditionCheck(name, item, condition, NONE, old, capacity, NONE, sent_name)
+    return write, size
+
+
+def read_get(members: Members) -> GetItem:
+    """Raises DynamoDBError."""
+    sent_name, key = members["TableName"], members["Key"]
+    validate_item(key)
+    projection = None
+    if len(members) > 2:
+        substitutions = Substitutions.parse(members, _BARE)
+        if "ProjectionExpression" in members:
+            projection = compile_projection(members["ProjectionExpression"], substitutions)
+            substitutions.check_all_used(_BARE)
+    return GetItem(table_name_of(sent_name), key, projection, True, NONE, sent_name)
+
+
+def refuse_empty_names(members: Members) -> None:
+    """An empty attribute name anywhere in an action. Raises ValidationException."""
+    check_names({"M": members["Item" if "Item" in members else "Key"]})
+    placeholders.refuse_empty_names(members, _BARE)
+    for placeholder, value in members.get(VALUES, {}).items():
+        try:
+            check_names(value)
+        except ValueRefused as refused:
+            raise ValidationException(
+                f"{VALUES} contains invalid value: {refused.message} for key {placeholder}"
+            ) from None

@@ -1,0 +1,28 @@
+"""A ClientRequestToken and its request, as the two digests that an engine remembers.
+
+The digests are stored for ten minutes. A version that made them otherwise would, during an upgrade,
+run a repeated call a second time or refuse it.
+"""
+
+from __future__ import annotations
+
+from hashlib import blake2b
+from typing import Any, Final
+
+import orjson
+
+from stator_core.requests.transactions.actions import Token
+
+_DIGEST_BYTES: Final = 16
+
+
+def token_of(account: str, operation: str, client_token: str | None, asked: Any) -> Token | None:
+    """`asked` is checked JSON of all that a repeat must have alike; members may be in any order."""
+    if client_token is None:
+        return None
+    return Token(_digest((account, operation, client_token)), _digest(asked))
+
+
+def _digest(value: Any) -> bytes:
+    text = orjson.dumps(value, option=orjson.OPT_SORT_KEYS)
+    return blake2b(text, digest_size=_DIGEST_BYTES).digest()

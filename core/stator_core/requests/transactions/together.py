@@ -1,0 +1,58 @@
+"""What the actions of one transaction must keep together: one payload, each item once, all keys.
+
+Called by both calls of this room and by PartiQL's ExecuteTransaction, before any item is read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from stator_core.errors import ValidationException
+from stator_core.keys import keys
+from stator_core.keys.rules import EmptyKey
+from stator_core.limits import TRANSACTION_BYTES_MAX
+from stator_core.requests.items.get_item import GetItem
+from stator_core.requests.transactions.action_parsing import Write
+from stator_core.requests.transactions.actions import Reason, cancelled, reason_of
+from stator_core.tables.table import Table
+
+ITEM_TWICE: Final = "Transaction request cannot include multiple operations on one item"
+
+
+def check_payload(size: int) -> None:
+    """`size`: bytes of the items that are put, and of the other actions' keys and values."""
+    if size > TRANSACTION_BYTES_MAX:
+        raise ValidationException(
+            f"Transaction payload size cannot exceed 4MB. Payload Size: {size}"
+        )
+
+
+def check_distinct(stored_keys: Collection[bytes]) -> None:
+    """Refuse an item that is named twice. A stored key tells its table too."""
+    if len(set(stored_keys)) != len(stored_keys):
+        raise ValidationException(ITEM_TWICE)
+
+
+def checked_keys(requests: Sequence[Write | GetItem], tables: Sequence[Table]) -> list[bytes]:
+    """The stored key of each request, which fits its table.
+
+    Raises ValidationException for a write's empty key value, then for an item named twice; then
+    TransactionCanceledException with every other fault.
+    """
+    stored_keys: list[bytes] = []
+    faults: dict[int, Reason] = {}
+    for number, request in enumerate(requests):
+        table = tables[number]
+        try:
+            request.check(table)
+        except ValidationException as error:
+            if isinstance(error, EmptyKey) and not isinstance(request, GetItem):
+                raise
+            faults[number] = reason_of(error)
+        else:
+            stored_keys.append(keys.item_key(table, request.key_item()))
+    check_distinct(stored_keys)
+    if faults:
+        raise cancelled([faults.get(number) for number in range(len(requests))])
+    return stored_keys

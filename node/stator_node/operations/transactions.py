@@ -1,0 +1,50 @@
+"""TransactWriteItems and TransactGetItems: from a JSON body to the answer, over either engine.
+
+Called by both routers. A request is parsed, held against its tables, and only then handed to the
+engine: a call that is refused, or cancelled for its keys, reads no item and leaves its token free.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from stator_core.errors import ResourceNotFoundException
+from stator_core.requests.members.constraints import table_name_of
+from stator_core.requests.transactions import transact_get_items, transact_write_items
+from stator_core.tables.table import Table
+from stator_node.doors import Caller
+from stator_node.operations.engine import Engine
+from stator_node.pending import Pending, then
+
+
+class TransactionOperations:
+    """Each operation raises, or fails with, DynamoDBError."""
+
+    def __init__(self, serving: Callable[[str], Table], engine: Engine) -> None:
+        """`serving` finds the table of a name, or raises ResourceNotFoundException."""
+        self._serving = serving
+        self._engine = engine
+
+    def operations(self) -> dict[str, Callable[[dict[str, Any], Caller], Pending[bytes]]]:
+        """The operations by DynamoDB's names."""
+        return {"TransactWriteItems": self._write, "TransactGetItems": self._get}
+
+    def _write(self, body: dict[str, Any], caller: Caller) -> Pending[bytes]:
+        request = transact_write_items.parse(body, partial(self._is_foreign, caller))
+        actions = request.actions(self._serving)
+        return then(self._engine.write(actions, request.token(caller.account)), request.answer)
+
+    def _get(self, body: dict[str, Any], caller: Caller) -> Pending[bytes]:
+        request = transact_get_items.parse(body, partial(self._is_foreign, caller))
+        return then(self._engine.read(request.items(self._serving)), request.answer)
+
+    def _is_foreign(self, caller: Caller, arn: str) -> bool:
+        """All Regions are one here, so the ARN that describes a table is taken from any of them."""
+        if arn.split(":")[3] == caller.region:
+            return False
+        try:
+            return self._serving(table_name_of(arn)).arn != arn
+        except ResourceNotFoundException:
+            return True
