@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal, Protocol
+from typing import Any, Literal, Protocol, get_args
 
 from stator_node.pending import Pending
 
-Family = Literal["items", "indexes", "changes", "expiries", "meta", "log"]
-FAMILIES: tuple[Family, ...] = ("items", "indexes", "changes", "expiries", "meta", "log")
+Family = Literal["items", "indexes", "changes", "expiries", "transactions", "meta", "log"]
+FAMILIES: tuple[Family, ...] = get_args(Family)
 
 # (family, key, value); value None deletes the key.
 Operation = tuple[Family, bytes, bytes | None]
@@ -33,13 +33,15 @@ class Caller:
     """Who signed a request: the access key, and the account and Region that it acts in.
 
     `endpoint` is the host and port by which the client reached this server; a door need tell it
-    for DescribeEndpoints only.
+    for DescribeEndpoints only. `invocation` is the SDK's id of the call, where its repeats are to
+    be answered once.
     """
 
     access_key: str
     account: str
     region: str
     endpoint: str = ""
+    invocation: str = ""
 
 
 class Executor(Protocol):

@@ -57,6 +57,15 @@ class Pending(Generic[T]):
         return self.value  # type: ignore[return-value]  # resolve() set it; T may itself be None.
 
 
+def as_pending(answer: T | Pending[T]) -> Pending[T]:
+    """An answer as a Pending, also one that is there already."""
+    if isinstance(answer, Pending):
+        return answer
+    done: Pending[T] = Pending()
+    done.resolve(answer)
+    return done
+
+
 def then(pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
     """What `make` makes of the value. Fails as either of them does."""
     made: Pending[U] = Pending()

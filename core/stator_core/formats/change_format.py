@@ -1,12 +1,15 @@
-"""The bytes of a change record, version 1: what one write did to one item, for those who follow.
+"""The bytes of a change record: what one write did to one item, for those who follow.
 
 In: a write as `partition.py` has evaluated it. Out: what stands under `partition | stamp` in the
 family `changes`, and back. Read by streams and by the feeder of global indexes. Golden bytes in
-tests/core/formats/test_change_format.py pin the layout: DO NOT CHANGE IT, make a version 2.
+tests/core/formats/test_change_format.py pin the layout: DO NOT CHANGE IT, make a version 3.
 
     key    partition u64 | stamp u64
     value  checksum u64 | version u8 | flags u8 | item key length u32 | before length u32
            | item key | before | after
+
+That is version 1. Version 2 is written for a transaction's changes alone: it ends with their common
+commit time, u64.
 
 Integers are big-endian. The stamp is of `clock.py`; a partition gives no two changes the same one.
 The item key is the stored one (`key_format.py`). `before` and `after` are the item's JSON where
@@ -24,6 +27,8 @@ from typing import Final, NamedTuple
 from xxhash import xxh3_64_digest
 
 VERSION: Final = 1
+TRANSACTION_VERSION: Final = 2
+_COMMIT_TIME_BYTES: Final = 8
 _KEY = Struct(">QQ")
 _HEADER = Struct(">BBII")
 _CHECKSUM_BYTES: Final = 8
@@ -47,6 +52,7 @@ class Change(NamedTuple):
     item_key: bytes
     before: bytes
     after: bytes
+    commit_time: int = 0  # 0: a single write
 
 
 class ChangeDamaged(Exception):
@@ -79,9 +85,20 @@ def _bound(partition_id: int, stamp: int) -> bytes:
     return (partition_id + 1).to_bytes(PARTITION_BYTES, "big")
 
 
-def encode(key: bytes, flags: ChangeFlag, item_key: bytes, before: bytes, after: bytes) -> bytes:
+def encode(
+    key: bytes,
+    flags: ChangeFlag,
+    item_key: bytes,
+    before: bytes,
+    after: bytes,
+    commit_time: int = 0,
+) -> bytes:
     """The stored form of a record under its key."""
-    content = _HEADER.pack(VERSION, flags, len(item_key), len(before)) + item_key + before + after
+    version = VERSION
+    if commit_time:
+        version = TRANSACTION_VERSION
+        after += commit_time.to_bytes(_COMMIT_TIME_BYTES, "big")
+    content = _HEADER.pack(version, flags, len(item_key), len(before)) + item_key + before + after
     return xxh3_64_digest(key + content) + content
 
 
@@ -94,12 +111,14 @@ def decode(key: bytes, stored: bytes) -> Change:
     version, flags, key_bytes, before_bytes = _HEADER.unpack_from(stored, _CHECKSUM_BYTES)
     before_at = _HEADER_BYTES + key_bytes
     after_at = before_at + before_bytes
-    if version != VERSION or after_at > len(stored):
-        raise ChangeDamaged(f"change under key {key.hex()}: no record of version {VERSION}")
+    end = len(stored) - (_COMMIT_TIME_BYTES if version == TRANSACTION_VERSION else 0)
+    if version not in (VERSION, TRANSACTION_VERSION) or after_at > end:
+        raise ChangeDamaged(f"change under key {key.hex()}: no record of version 1 or 2")
     return Change(
         stamp_of(key),
         ChangeFlag(flags),
         stored[_HEADER_BYTES:before_at],
         stored[before_at:after_at],
-        stored[after_at:],
+        stored[after_at:end],
+        int.from_bytes(stored[end:], "big"),
     )

@@ -27,11 +27,18 @@ _HEADER = Struct(">BBQ")
 _WRITE = Struct(">BII")
 _DELETED: Final = 0xFFFFFFFF
 
-StoredFamily = Literal["items", "indexes", "changes", "expiries"]
+StoredFamily = Literal["items", "indexes", "changes", "expiries", "transactions"]
 StoredWrite = tuple[StoredFamily, bytes, bytes | None]  # None deletes the key
 
 # DO NOT REORDER: the position of a family is its number on disk and on the wire.
-_FAMILIES: Final[tuple[StoredFamily, ...]] = ("items", "indexes", "changes", "expiries")
+# A replica that does not know a family stops at it, so it cannot lead and overlook a lock.
+_FAMILIES: Final[tuple[StoredFamily, ...]] = (
+    "items",
+    "indexes",
+    "changes",
+    "expiries",
+    "transactions",
+)
 _FAMILY_NUMBERS: Final[dict[StoredFamily, int]] = {
     family: number for number, family in enumerate(_FAMILIES)
 }

@@ -38,19 +38,22 @@ GIGABYTE = 1024**3
 NOTHING = b"{}"
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class View:
     """The partition's state as the leader sees it: what is applied, under what is in flight.
 
     `item` reads a stored item by its key, `index` a key of the family `indexes`. `partition_id` is
     whose feed a change is noted in; where one process holds all tables, a table's identifier stands
     for it. With `feeds_indexes` global indexes follow the feed; else they are written at once.
+    `commit_time` is a transaction's; once that `is_promised`, no limit refuses the write.
     """
 
     item: Callable[[bytes], bytes | None]
     index: Callable[[bytes], bytes | None]
     partition_id: int | None = None
     feeds_indexes: bool = False
+    commit_time: int = 0
+    is_promised: bool = False
 
 
 @dataclass(slots=True)
@@ -150,7 +153,8 @@ def change_write(
         if table.stream_view not in NEW_IMAGES:
             after = b""
     record_key = change_format.change_key(_partition_of(table, view), stamp)
-    return "changes", record_key, change_format.encode(record_key, flags, key, before, after)
+    record = change_format.encode(record_key, flags, key, before, after, view.commit_time)
+    return "changes", record_key, record
 
 
 def _partition_of(table: Table, view: View) -> int:
@@ -229,7 +233,7 @@ def _grow_collection(
     stored = view.index(counter_key)
     total = growth + (0 if stored is None else int.from_bytes(stored, "big"))
     assert total >= 0
-    if growth > 0 and total > ITEM_COLLECTION_BYTES_MAX:
+    if growth > 0 and total > ITEM_COLLECTION_BYTES_MAX and not view.is_promised:
         raise ItemCollectionSizeLimitExceededException("Collection size exceeded.")
     if growth != 0:
         beside.append(("indexes", counter_key, total.to_bytes(8, "big") if total else None))

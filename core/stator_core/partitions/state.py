@@ -18,7 +18,7 @@ import orjson
 
 from stator_core.followers import expiry, stream_shards
 from stator_core.followers.stream_shards import Shards
-from stator_core.formats import change_format
+from stator_core.formats import change_format, transaction_format
 from stator_core.formats.entry_format import StoredFamily
 from stator_core.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES
 from stator_core.partitions import descriptor as partition_descriptor
@@ -103,15 +103,20 @@ class PartitionState:
             forgotten += [each for each in self._ranges(0) if each[0] != "changes"]
         return forgotten
 
-    def _ranges(self, feed_from: int) -> list[OwnedRange]:
+    def item_bounds(self) -> tuple[bytes, bytes]:
+        """[start, end) of the stored keys of its items."""
         held, identifier = self.descriptor.range, self.descriptor.table_identifier
-        start, end = place_key(identifier, held.start), place_key(identifier, held.end)
+        return place_key(identifier, held.start), place_key(identifier, held.end)
+
+    def _ranges(self, feed_from: int) -> list[OwnedRange]:
+        start, end = self.item_bounds()
         partition_id = self.descriptor.partition_id
         return [
             ("items", start, end),
             ("indexes", start, end),
             ("changes", *change_format.feed_bounds(partition_id, feed_from - 1)),
             ("expiries", *expiry.partition_bounds(partition_id)),
+            *(("transactions", kind + start, kind + end) for kind in transaction_format.KINDS),
         ]
 
 

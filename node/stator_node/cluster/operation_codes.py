@@ -17,6 +17,14 @@ class OperationCode(IntEnum):
     SCAN = 6
     BATCH_GET_ITEM = 7
     BATCH_WRITE_ITEM = 8
+    PREPARE = 9  # from here to 16: `transactions/participant.py`
+    DECIDE = 10
+    FINISH = 11
+    ABORT = 12
+    FATE = 13
+    READ_TOGETHER = 14
+    IS_SETTLED = 15
+    WRITE_ONCE = 16
     PLAIN_PUT = 24  # bodies of these two: `operations/plain.py`
     PLAIN_GET = 25
     INDEX_WRITE = 26  # its body: `stator_core.followers.index_entries`
@@ -39,6 +47,7 @@ class OperationCode(IntEnum):
     TAKE_OVER = 48
     REFUSE_MERGE = 49
     THAW = 50
+    TABLES_GONE = 51
     CLUSTER_STATUS = 64
     CLUSTER_DRAIN = 65
     CLUSTER_REMOVE = 66

@@ -42,6 +42,7 @@ REPORT_AGE_SECONDS_MAX = 5.0  # an older report says nothing of who leads
 # Before it serves, a gateway waits for the pods that it has found, but not for one that is silent.
 FIRST_NEWS_SECONDS = 3.0
 LOOK_SECONDS = 0.05
+TRANSACTIONS = "transactions"  # a member of the report of every node that knows them
 NOT_INFORMED = "The storage pods that may know of it have not been heard yet: try again."
 
 
@@ -234,6 +235,19 @@ class ClusterView:
         self.check_informed()
         return self.tables
 
+    def all_know_transactions(self) -> bool:
+        """False while a node of an older version answers, or is a member of some partition."""
+        older = {
+            node.node_id
+            for node in self.nodes.values()
+            if node.report and TRANSACTIONS not in node.report
+        }
+        return not older or not any(
+            node.node_id in older
+            or any(of.descriptor.replica_on(old) for of in node.replicas.values() for old in older)
+            for node in self.fresh()
+        )
+
     def check_informed(self) -> None:
         """Raise ServiceUnavailable while there may be a partition that nobody has told of.
 
@@ -262,9 +276,15 @@ class ClusterView:
             await self.poll()
             await asyncio.sleep(POLL_SECONDS)
 
-    async def poll(self) -> None:
-        """Ask every pod once, and put together what they say."""
-        await asyncio.gather(*(self._ask(node) for node in tuple(self.nodes.values())))
+    async def poll(self, *, eagerly: bool = False) -> None:
+        """Ask every pod once, and put together what they say; `eagerly`: with each answer."""
+
+        async def ask(node: NodeView) -> None:
+            await self._ask(node)
+            if eagerly:
+                self._combine()
+
+        await asyncio.gather(*map(ask, tuple(self.nodes.values())))
         self._combine()
 
     def fresh(self) -> list[NodeView]:

@@ -34,6 +34,7 @@ from stator_node.storage.rocksdb import RocksItemStore
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 from stator_node.tables.statistics import TableCounter
+from stator_node.transactions import memo_sweep
 
 logger = logging.getLogger(__name__)
 
@@ -93,6 +94,7 @@ async def _serve_store(
         loop.create_task(counter.run(catalog.tables)),
         loop.create_task(expiries.run()),
         loop.create_task(streams.run()),
+        loop.create_task(memo_sweep.run_alone(commit, lasting)),
     ]
     process.settle()
     doors.say_ready(f"data in {settings.folder}")

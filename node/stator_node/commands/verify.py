@@ -24,19 +24,19 @@ import orjson
 from stator_core.followers import expiry, index_entries
 from stator_core.followers.indexes import IndexChange, index_change
 from stator_core.followers.stream_shards import Shards
-from stator_core.formats import change_format, item_format
+from stator_core.formats import change_format, item_format, transaction_format
 from stator_core.formats.change_format import ChangeDamaged
 from stator_core.formats.item_format import Damaged
 from stator_core.keys import keys
 from stator_core.partitions.state import EXPIRIES, PartitionState
 from stator_core.tables.table import Index, Table
 from stator_node.commands import verify_replicas
-from stator_node.doors import FAMILIES, Family, StorageFailed
+from stator_node.doors import Family, StorageFailed
 from stator_node.single.expiries import mark_key, setting_of
 from stator_node.single.streams import read_feeds
 from stator_node.storage import log_files, log_holes, table_files
 from stator_node.storage.folder import DataFolder, FolderRefused
-from stator_node.storage.rocksdb import RocksItemStore
+from stator_node.storage.rocksdb import COLUMNS, RocksItemStore
 from stator_node.tables.catalog import TABLE_PREFIX, read_descriptors
 
 FINDINGS_MAX = 100  # enough to see what is wrong; a broken disk finds thousands
@@ -119,6 +119,7 @@ def _check_database(database_path: Path, findings: Findings) -> Findings:
             _check_table(store, table, findings)
         _check_replicas(store, findings)
         _check_streams(store, findings)
+        _check_transactions(store, findings)
     finally:
         store.close()
     return findings
@@ -163,7 +164,7 @@ def _check_files(store: RocksItemStore, findings: Findings) -> None:
     """Look at every checksum of every file."""
     for damage in _table_damages(store.path):
         findings.add(damage)
-    for family in FAMILIES:
+    for family in COLUMNS:
         start: bytes | None = b""
         while start is not None:
             start = _walk(store, family, start, findings)
@@ -219,6 +220,16 @@ def _check_streams(store: RocksItemStore, findings: Findings) -> None:
                 findings.add(f"the stream's record under key {key.hex()} is in no shard")
     except StorageFailed:
         findings.add("the records of streams cannot be read whole")
+
+
+def _check_transactions(store: RocksItemStore, findings: Findings) -> None:
+    """The checksums of locks, decisions and tokens."""
+    for kind, read in transaction_format.READERS.items():
+        try:
+            for key, stored in store.cursor("transactions", *transaction_format.bounds(kind)):
+                read(key, stored)
+        except (Damaged, StorageFailed) as error:
+            findings.add(f"the records of transactions: {error}")
 
 
 def _is_held(shards: Shards, stamp: int) -> bool:

@@ -22,6 +22,7 @@ from typing import Protocol
 
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.keys.key_format import PREFIX_BYTES
+from stator_node.commit.open_records import OpenRecords
 from stator_node.commit.stamp_mark import StampMark
 from stator_node.commit.sync_pace import SyncPace, stall_pauses
 from stator_node.commit.sync_thread import SyncThread
@@ -39,22 +40,39 @@ STORAGE_FAILED = "The request processing has failed because the storage refuses 
 class Group:
     """Writes that become durable together."""
 
-    __slots__ = ("after", "index_values", "operations", "prefixes", "values", "waiters")
+    __slots__ = ("after", "index_values", "operations", "prefixes", "records", "values", "waiters")
 
     def __init__(self) -> None:
         self.operations: list[Operation] = []
         # What the group makes of each item key; None is a delete. The replica's overlay.
         self.values: dict[bytes, bytes | None] = {}
         self.index_values: dict[bytes, bytes | None] = {}  # the same of the family "indexes"
+        self.records: dict[bytes, bytes | None] = {}  # and of "transactions"
         self.prefixes: set[bytes] = set()  # table and hash of every key written
         self.waiters: list[tuple[Pending[bytes], bytes | DynamoDBError]] = []
         self.after: list[Callable[[], None]] = []  # reads that wait for this group
+
+    def take_in(self, operations: Sequence[Operation], known: OpenRecords) -> None:
+        """Add writes of any family."""
+        self.operations.extend(operations)
+        for family, key, value in operations:
+            if family == "items":
+                self.values[key] = value
+                self.prefixes.add(key[:PREFIX_BYTES])
+            elif family == "indexes":
+                self.index_values[key] = value
+            elif family == "transactions":
+                self.records[key] = value
+                if value is not None:
+                    known.add(key)
 
 
 class Commit(Protocol):
     """How a replica's writes become durable: alone (`GroupCommit`) or with peers (`RaftCommit`)."""
 
     store: ItemStore
+    open: OpenRecords
+    collecting: Group
     syncing: Group | None  # its writes are stored and not yet durable: reads of them wait
     failed: str | None
     reads_failed: bool
@@ -63,7 +81,14 @@ class Commit(Protocol):
 
     def index_entry(self, key: bytes) -> bytes | None: ...
 
-    def group_of(self, key: bytes) -> Group | None: ...
+    def record(self, key: bytes) -> bytes | None: ...
+
+    def has_records_in_flight(self) -> bool: ...
+
+    def witness(self, key: bytes) -> Group | None:
+        """The group to wait for before anybody is told what `item` has shown."""
+
+    def stage_together(self, operations: Sequence[Operation]) -> Group: ...
 
     def stage(self, key: bytes, value: bytes | None, operations: Sequence[Operation]) -> Group: ...
 
@@ -92,6 +117,7 @@ class GroupCommit:
     ) -> None:
         """`sync=False` acknowledges what only the operating system holds (a power cut loses it)."""
         self.store = store
+        self.open = OpenRecords()
         self.collecting = Group()
         self.syncing: Group | None = None
         self.failed: str | None = None  # the store's own words, while it refuses
@@ -121,7 +147,15 @@ class GroupCommit:
                 return group.index_values[key]
         return self.store.get_from("indexes", key)
 
-    def group_of(self, key: bytes) -> Group | None:
+    def record(self, key: bytes) -> bytes | None:
+        """The same for a key of the family "transactions"."""
+        records = self.collecting.records
+        return records[key] if key in records else self.store.get_from("transactions", key)
+
+    def has_records_in_flight(self) -> bool:
+        return bool(self.collecting.records)
+
+    def witness(self, key: bytes) -> Group | None:
         """The newest group that writes this item key and is not yet durable."""
         if key in self.collecting.values:
             return self.collecting
@@ -144,6 +178,11 @@ class GroupCommit:
                 if family == "indexes":
                     group.index_values[index_key] = index_value
         return group
+
+    def stage_together(self, operations: Sequence[Operation]) -> Group:
+        """Put writes of several items into that group: all become durable, or none."""
+        self.collecting.take_in(operations, self.open)
+        return self.collecting
 
     def stage_beside(self, operations: Sequence[Operation]) -> Group:
         """Put writes that no read asks for, such as expiries, alone into that group."""

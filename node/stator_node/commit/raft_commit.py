@@ -16,12 +16,14 @@ asks for a write looks at `is_full` first: beyond it memory would have no bound.
 from __future__ import annotations
 
 import logging
-from collections import deque
+import zlib
+from collections import Counter, deque
 from collections.abc import Callable, Sequence
 
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.formats.entry_format import StoredWrite
 from stator_node.commit.group_commit import Group
+from stator_node.commit.open_records import OpenRecords
 from stator_node.doors import ItemStore, Operation
 from stator_node.pending import Pending
 
@@ -33,6 +35,7 @@ GROUP_BYTES_MAX = 1024 * 1024
 WAITING_BYTES_MAX = 32 * 1024 * 1024
 # So long writes of a deposed leader wait to hear what became of them: whoever deposed it is near.
 UNCERTAIN_MILLISECONDS_MAX = 1_000
+DELETION_COUNTERS = 256
 OUTCOME_UNKNOWN = "The request may or may not have taken effect: its partition lost its leader."
 
 
@@ -47,10 +50,15 @@ class OutcomeUnknown(InternalServerError):
 class RaftCommit:
     """Collects writes into groups and has them replicated one after the other."""
 
-    def __init__(self, store: ItemStore, propose_soon: Callable[[], None]) -> None:
+    def __init__(
+        self, store: ItemStore, propose_soon: Callable[[], None], has_lease: Callable[[], bool]
+    ) -> None:
         """`propose_soon` has `take` called, soon and not within this turn."""
         self.store = store
+        self.open = OpenRecords()
+        self._deletions: Counter[int] = Counter()
         self._propose_soon = propose_soon
+        self._has_lease = has_lease
         self.syncing: Group | None = None  # What is applied is durable at a quorum.
         self.failed: str | None = None
         self.reads_failed = False
@@ -96,6 +104,31 @@ class RaftCommit:
                 return group.index_values[key]
         return self.store.get_from("indexes", key)
 
+    def record(self, key: bytes) -> bytes | None:
+        """The same for a key of the family "transactions"."""
+        for group in self._newest_first():
+            if key in group.records:
+                return group.records[key]
+        return self.applied_record(key)
+
+    def applied_record(self, key: bytes) -> bytes | None:
+        """That record as a reader must see it."""
+        return self.store.get_from("transactions", key)
+
+    def is_in_flight(self, key: bytes) -> bool:
+        return any(key in group.records for group in self._newest_first())
+
+    def has_records_in_flight(self) -> bool:
+        return any(group.records for group in self._newest_first())
+
+    def deletions_near(self, key: bytes) -> int:
+        """A count that grows when this leader deletes the item, and seldom else."""
+        return self._deletions[zlib.crc32(key) % DELETION_COUNTERS]
+
+    def witness(self, key: bytes) -> Group | None:
+        """Without a lease another leader may have changed the item: only the log can tell."""
+        return self.group_of(key) or (None if self._has_lease() else self.collecting)
+
     def group_of(self, key: bytes) -> Group | None:
         """The newest group in flight that writes this item key."""
         if key in self.collecting.values:
@@ -110,10 +143,7 @@ class RaftCommit:
         """Put one item write, and `operations` beside it, into the group being collected."""
         group = self.collecting
         if self.collecting_bytes > GROUP_BYTES_MAX:
-            self._waiting.append((self.collecting_bytes, group))
-            self._waiting_bytes += self.collecting_bytes
-            group = self.collecting = Group()
-            self.collecting_bytes = 0
+            group = self._close()
         group.values[key] = value
         group.operations.append(("items", key, value))
         self.collecting_bytes += len(key) + (0 if value is None else len(value))
@@ -125,6 +155,20 @@ class RaftCommit:
                     group.index_values[index_key] = index_value
         return group
 
+    def stage_together(self, operations: Sequence[Operation]) -> Group:
+        """Put writes into the group being collected that must be in one entry."""
+        group = self._close() if self.collecting_bytes > GROUP_BYTES_MAX else self.collecting
+        group.take_in(operations, self.open)
+        self.collecting_bytes += size_of(operations)
+        return group
+
+    def _close(self) -> Group:
+        """Have the collected group wait, and begin the next."""
+        self._waiting.append((self.collecting_bytes, self.collecting))
+        self._waiting_bytes += self.collecting_bytes
+        self.collecting, self.collecting_bytes = Group(), 0
+        return self.collecting
+
     def stage_beside(self, operations: Sequence[Operation]) -> Group:
         """Put writes into the group being collected that are no items' and follow from none."""
         group = self.collecting
@@ -132,7 +176,7 @@ class RaftCommit:
         for family, key, value in operations:
             if family == "indexes":
                 group.index_values[key] = value
-        self.collecting_bytes += sum(len(key) + len(value or b"") for _, key, value in operations)
+        self.collecting_bytes += size_of(operations)
         return group
 
     def answer_after(self, group: Group, answer: bytes | DynamoDBError) -> Pending[bytes]:
@@ -209,6 +253,13 @@ class RaftCommit:
 
     def applied(self, group: Group) -> None:
         """The group is committed and applied: everybody who waits for it hears."""
+        if not all(group.values.values()):
+            deleted = (key for key, value in group.values.items() if value is None)
+            self._deletions.update(zlib.crc32(key) % DELETION_COUNTERS for key in deleted)
+        for key, value in group.records.items():
+            # A later group, of this batch too, may have locked the item again.
+            if value is None and not self.is_in_flight(key) and self.applied_record(key) is None:
+                self.open.discard(key)
         _answer(group, None)
 
     def refuse(self, group: Group) -> None:
@@ -245,6 +296,7 @@ class RaftCommit:
 
     def stand_still(self) -> None:
         """This replica applies nothing any more: nobody will say here what became of writes."""
+        self.open.clear()
         self.lead_no_more(0, 0)  # No term is earlier, so nothing waits.
         self._give_up_uncertain()
 
@@ -297,6 +349,10 @@ def _answer(group: Group, error: Exception | None) -> None:
         except Exception:
             # One listener's bug must not leave the others waiting for ever.
             logger.exception("an answer could not be given")
+
+
+def size_of(operations: Sequence[Operation]) -> int:
+    return sum(len(key) + len(value or b"") for _, key, value in operations)
 
 
 def stored_writes(group: Group) -> list[StoredWrite]:

@@ -11,21 +11,23 @@ from __future__ import annotations
 import asyncio
 import itertools
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 
-from stator_core.clock import HybridClock
+from stator_core.clock import HybridClock, stamp_at
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.formats.item_format import contents_of, payload_and_size
 from stator_core.keys import keys
-from stator_core.keys.key_format import PREFIX_BYTES
+from stator_core.keys.key_format import PREFIX_BYTES, identifier_of
 from stator_core.partitions.partition import NOTHING, View, WriteRequest, answer_get, evaluate_write
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.ranges.page import PageReader, whole_page
 from stator_core.requests.ranges.read import RangeRead
 from stator_core.tables.table import Table
+from stator_core.transactions.trial import Ground
 from stator_node.commit.group_commit import STORAGE_FAILED, Commit, Group
 from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
-from stator_node.doors import Clock, Cursor, ItemStore
-from stator_node.pending import Pending
+from stator_node.doors import Clock, Cursor, ItemStore, Operation
+from stator_node.pending import Pending, as_pending
 
 # A page is read in slices of this many entries; the loop serves others between two slices.
 SLICE_ENTRIES = 200
@@ -76,19 +78,17 @@ class Replica:
             )
         except DynamoDBError as error:
             # The refusal tells what the item is; it may leave no sooner than that is durable.
-            group = commit.group_of(keys.item_key(table, request.key_item()))
+            group = commit.witness(keys.item_key(table, request.key_item()))
             if group is None:
                 raise
             return commit.answer_after(group, error)
         except STORAGE_ERRORS as error:
             raise for_client(error, (table,)) from None
         if evaluation.unchanged:
-            group = commit.group_of(evaluation.key)
+            group = commit.witness(evaluation.key)
             if group is not None:
                 return commit.answer_after(group, evaluation.answer)
-            done: Pending[bytes] = Pending()
-            done.resolve(evaluation.answer)
-            return done
+            return as_pending(evaluation.answer)
         writes = self._writes
         identifier = table.identifier
         writes[identifier] = writes.get(identifier, 0) + 1
@@ -130,6 +130,23 @@ class Replica:
         if not writes:
             every.resolve(answers)
         return every
+
+    def ground(self) -> Ground:
+        """What a step of a transaction is judged on, in this turn. Raises DynamoDBError."""
+        commit = self.commit
+        if commit.failed is not None:
+            raise InternalServerError(STORAGE_FAILED)
+        now = int(self._clock.now() * 1000)
+        stamp = partial(self._stamps.next, now)
+        return Ground(self._view, commit.record, commit.open.locks, stamp, stamp_at(now))
+
+    def stage(self, operations: Sequence[Operation]) -> None:
+        """Have what a step has decided written, all or nothing."""
+        for family, key, _ in operations:
+            if family == "items":
+                identifier = identifier_of(key)
+                self._writes[identifier] = self._writes.get(identifier, 0) + 1
+        self.commit.stage_together(operations)
 
     def get(self, table: Table, request: GetItem) -> bytes | Pending[bytes]:
         """Answer GetItem; strong and eventual reads are one here."""

@@ -139,6 +139,8 @@ class SweepPass:
             except expiry.ExpiryDamaged as error:
                 logger.error("%s; its item decides", error)
             second, item_key = expiry.read_key(key)
+            if item_key in self._place.replica.commit.open.locks:
+                continue  # A transaction holds it: the next round.
             try:
                 ends = self._second_of(table, item_key)
             except Damaged as error:

@@ -13,7 +13,14 @@ from typing import NamedTuple
 
 import orjson
 
-from stator_core.formats.change_format import Change, change_key, decode, feed_bounds, stamp_of
+from stator_core.formats.change_format import (
+    Change,
+    change_key,
+    decode,
+    encode,
+    feed_bounds,
+    stamp_of,
+)
 from stator_core.limits import GET_RECORDS_BYTES_MAX
 from stator_core.partitions.state import PartitionState
 from stator_node.doors import ItemStore
@@ -108,7 +115,9 @@ def read_changes(store: ItemStore, state: PartitionState, last: int, body: bytes
     flags = more * _MORE | (end is not None) * _CLOSED
     parts = [_HEADER.pack(flags, end or 0, last, len(entries))]
     for key, value in entries:
-        decode(key, value)  # What is damaged here is whole elsewhere.
+        change = decode(key, value)  # What is damaged here is whole elsewhere.
+        if change.commit_time:  # No stream shows it, and the gateway may read version 1 alone.
+            value = encode(key, change.flags, change.item_key, change.before, change.after)
         parts += (_ENTRY.pack(stamp_of(key), len(value)), value)
     return ChangesRead(b"".join(parts), position)
 

@@ -17,7 +17,8 @@ from stator_core.tables.table import Table
 from stator_node.commit.raft_commit import RaftCommit
 from stator_node.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
 from stator_node.doors import Clock, Operation
-from stator_node.operations.items import Answer, Fence
+from stator_node.operations.fence import Fence
+from stator_node.operations.items import Answer
 from stator_node.pending import Pending
 
 assert BATCH_SECONDS_MAX < TOMBSTONE_SECONDS, "an older batch might miss a tombstone"

@@ -15,10 +15,9 @@ import orjson
 
 from stator_core.formats import item_format
 from stator_core.keys import keys
-from stator_core.keys.key_format import PREFIX_BYTES, hash_of, identifier_of
+from stator_core.keys.key_format import PREFIX_BYTES
 from stator_core.limits import PAGE_BYTES_MAX
 from stator_core.partitions.partition import WriteRequest
-from stator_core.partitions.state import place_key
 from stator_core.requests.items import (
     batch_get_item,
     batch_write_item,
@@ -30,11 +29,11 @@ from stator_core.requests.items import (
 from stator_core.requests.items.batch_get_item import BatchGetAnswer, BatchGetItem
 from stator_core.requests.items.batch_write_item import BatchWriteAnswer, BatchWriteItem
 from stator_core.requests.ranges import query, scan
-from stator_core.requests.ranges.read import RangeRead
 from stator_core.tables.table import Table
 from stator_node.commit.replica import Replica
 from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.operations.batch_totals import merge_consumed, merge_metrics
+from stator_node.operations.fence import Fence
 from stator_node.pending import Pending
 
 Answer = bytes | Pending[bytes]
@@ -47,47 +46,6 @@ ItemOperation = Callable[[dict[str, Any]], Answer]
 PAGE_BYTES = "StatorPageBytes"
 START_PLACE = "StatorStartPlace"
 END_PLACE = "StatorEndPlace"
-
-
-class OutsideRange(Exception):
-    """The request is for keys that another partition holds; nothing was begun."""
-
-
-class Fence:
-    """The hashes [start, end) that a partition holds: what lies outside is not touched here."""
-
-    def __init__(self, held: Callable[[], tuple[int, int]], note: Callable[[int], None]) -> None:
-        """`note` is told of each hash that passes: the planner wants to know where traffic is."""
-        self._held = held
-        self._note = note
-
-    def check(self, key: bytes) -> None:
-        """Raises OutsideRange for the stored key of an item that is not held here."""
-        start, end = self._held()
-        place = hash_of(key)
-        if not start <= place < end:
-            raise OutsideRange
-        self._note(place)
-
-    def clip(self, read: RangeRead, start: int, end: int) -> RangeRead:
-        """Leave of a walk over many partition keys what lies in [start, end).
-
-        Raises OutsideRange where less is held: the asker would take the rest for empty.
-        """
-        held_start, held_end = self._held()
-        if start < held_start or held_end < end:
-            raise OutsideRange
-        clipped: list[tuple[bytes, bytes]] = []
-        for low, high in read.ranges:
-            identifier = identifier_of(low)
-            low, high = (
-                max(low, place_key(identifier, start)),
-                min(high, place_key(identifier, end)),
-            )
-            if low < high:
-                clipped.append((low, high))
-        read.ranges = clipped
-        return read
 
 
 class ItemOperations:
@@ -145,8 +103,7 @@ class ItemOperations:
         request = query.parse(body)
         read = request.bind(self._serving(request.table_name))
         if self._fence is not None:
-            for start, _ in read.ranges:
-                self._fence.check(start)
+            self._fence.check_query(read)
         return self._replica.read_page(read)
 
     def _scan(self, body: dict[str, Any]) -> Answer:
@@ -167,9 +124,7 @@ class ItemOperations:
             for wanted, table in zip(request.tables, tables, strict=True)
         ]
         if self._fence is not None:
-            for wanted_keys in stored_keys:
-                for key in wanted_keys:
-                    self._fence.check(key)
+            self._fence.check_all([key for wanted in stored_keys for key in wanted])
         prefixes = [key[:PREFIX_BYTES] for wanted in stored_keys for key in wanted]
         return self._replica.read_durable(
             prefixes, lambda: self._answer_batch_get(request, tables, stored_keys)
@@ -207,8 +162,7 @@ class ItemOperations:
             for write in wanted.writes
         ]
         if self._fence is not None:
-            for table, write in writes:
-                self._fence.check(keys.item_key(table, write.key_item()))
+            self._fence.check_all([keys.item_key(of, write.key_item()) for of, write in writes])
         answer: Pending[bytes] = Pending()
 
         def written(done: Pending[list[bytes]]) -> None:

@@ -29,7 +29,8 @@ from stator_core.tables.table import Table
 from stator_node.commit.raft_commit import RaftCommit
 from stator_node.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
 from stator_node.doors import Clock
-from stator_node.operations.items import Answer, Fence, ItemOperation
+from stator_node.operations.fence import Fence
+from stator_node.operations.items import Answer, ItemOperation
 
 # Bytes of the key, DynamoDB's size of the item; the key and the item's JSON follow.
 PUT_HEADER = Struct(">HI")

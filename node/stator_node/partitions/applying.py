@@ -26,9 +26,10 @@ from stator_core.raft.messages import (
 )
 from stator_core.raft.messages import EntryKind as RaftEntryKind
 from stator_core.raft.raft import Raft
+from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.commit.committed import Batch, Committed
 from stator_node.commit.raft_commit import RaftCommit
-from stator_node.doors import Operation
+from stator_node.doors import Operation, StorageDamaged
 from stator_node.partitions.surroundings import Surroundings
 from stator_node.storage.log_store import LogStore
 
@@ -54,6 +55,7 @@ class Walled(Protocol):
     """Who holds writes back until the entry at `wall` is applied (`proposing.py`)."""
 
     wall: int
+    term_start: int
 
     def pass_wall(self) -> None: ...
 
@@ -174,6 +176,7 @@ class Applying(Generic[Hosted]):
             )
             hosted.configuration = configuration
         is_changed = hosted.state is not before or configuration is not None
+        begins_to_serve = hosted.log.applied < self._proposing.term_start <= last
         batch.operations.append(hosted.log.apply(last, timestamp))
         if is_changed:
             batch.operations.append(hosted.record())
@@ -200,6 +203,21 @@ class Applying(Generic[Hosted]):
             self._compact(last)
         if batch.when_stored is not None:
             batch.when_stored(last)
+        if self._proposing.term_start:
+            epoch = hosted.state.descriptor.range_epoch
+            self._mind_transactions(anew=begins_to_serve or epoch != before.descriptor.range_epoch)
+
+    def _mind_transactions(self, *, anew: bool) -> None:
+        """A leader knows its locks and decisions before it takes another request."""
+        hosted, known = self._hosted, self._hosted.commit.open
+        if anew:
+            assert hosted.state is not None
+            try:
+                known.take_up(self._around.store, *hosted.state.item_bounds())
+            except StorageDamaged as error:
+                raise ReplicaDamaged(f"its locks cannot be read: {error}") from None
+        if known.locks or known.decisions:
+            self._around.has_open(hosted)
 
     def _note_change_of_state(self, before: PartitionState) -> None:
         hosted = self._hosted

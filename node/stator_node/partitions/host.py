@@ -78,6 +78,7 @@ class PartitionHost:
         self.partitions: dict[int, HostedPartition] = {}
         self.on_changed: Callable[[HostedPartition], None] = lambda _: None
         self.on_followed: Callable[[HostedPartition], None] = lambda _: None
+        self.on_open: Callable[[HostedPartition], None] = lambda _: None
         # A write of a replica was refused. What it has in memory is ahead of its disk: the pod must
         # end, and go on from what is there.
         self.on_storage_failed: Callable[[StorageFailed], None] = lambda _: None
@@ -201,6 +202,9 @@ class PartitionHost:
 
     def followed(self, partition: HostedPartition) -> None:
         self.on_followed(partition)
+
+    def has_open(self, partition: HostedPartition) -> None:
+        self.on_open(partition)
 
     def changed(self, partition: HostedPartition) -> None:
         self.on_changed(partition)

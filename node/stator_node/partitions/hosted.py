@@ -64,7 +64,7 @@ class HostedPartition:
         self.state: PartitionState | None = record.state
         self.configuration = record.configuration
         self.needs_snapshot = record.needs_snapshot
-        self.commit = RaftCommit(surroundings.store, self._propose_soon)
+        self.commit = RaftCommit(surroundings.store, self._propose_soon, self._has_lease)
         self.raft = self._new_raft()
         self.last_active = surroundings.now()
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
@@ -152,15 +152,17 @@ class HostedPartition:
 
         Fails with NotLeading where another replica leads.
         """
-        now = self._around.now()
-        # While a split or a freeze is under way, peers may have applied it before this replica, and
-        # another partition may serve: only what is committed by now says what is still held here.
-        if self.raft.lease_valid(now) and not self._proposing.wall:
+        if self._has_lease():
             return None
-        waiting = self._reading.ask(self.raft, now)
+        waiting = self._reading.ask(self.raft, self._around.now())
         if not waiting.done:
             self._around.process_soon(self)
         return waiting
+
+    def _has_lease(self) -> bool:
+        # While a split or a freeze is under way, peers may have applied it before this replica, and
+        # another partition may serve: only what is committed by now says what is still held here.
+        return self.raft.lease_valid(self._around.now()) and not self._proposing.wall
 
     def propose_change(self, kind: EntryKind, body: bytes) -> int:
         """Propose an entry of any kind but writes. Raises raft.refusals.Refusal."""
@@ -204,6 +206,7 @@ class HostedPartition:
             self._proposing.lead()
         else:
             self._proposing.lead_no_more()
+            self.commit.open.clear()
             self.commit.lead_no_more(self._around.now(), self.raft.term)
             self._reading.fail()
         self._around.changed(self)

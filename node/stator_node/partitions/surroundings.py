@@ -89,5 +89,8 @@ class Surroundings(Protocol[Hosted_contra]):
     def followed(self, partition: Hosted_contra) -> None:
         """Something has been applied here that somebody may follow."""
 
+    def has_open(self, partition: Hosted_contra) -> None:
+        """It leads, and has locks or decisions that somebody must see to."""
+
     def changed(self, partition: Hosted_contra) -> None:
         """Leader, range, members or table have changed: tell who wants to know."""

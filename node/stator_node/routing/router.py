@@ -19,6 +19,7 @@ from stator_core.errors import (
     ProvisionedThroughputExceededException,
     ServiceUnavailable,
     ThrottlingException,
+    TransactionConflictException,
     UnknownOperationException,
 )
 from stator_core.keys import keys
@@ -43,8 +44,11 @@ from stator_node.doors import Caller
 from stator_node.operations.batch_totals import merge_consumed
 from stator_node.operations.plain import is_plain_get, is_plain_put, put_body
 from stator_node.operations.streams import StreamOperation
+from stator_node.operations.transactions import TransactionOperations
 from stator_node.pending import Pending, Tasks, wait
 from stator_node.routing.pages import ScanOverPartitions
+from stator_node.transactions.coordinator import Coordinator
+from stator_node.transactions.repeats import SINGLE_WRITES, Repeatable, call_of
 
 Body = dict[str, Any]
 THROTTLED = (ProvisionedThroughputExceededException, ThrottlingException)
@@ -77,7 +81,11 @@ class ClusterRouter:
         self._view = view
         self._errands = errands
         self._tasks = Tasks()
-        self._others = others
+        self._engine = Coordinator(errands)
+        self._others = {
+            **others,
+            **TransactionOperations(view.serving, self._engine).operations(),
+        }
         self._items: dict[str, Callable[[Body], bytes | Pending[bytes]]] = {
             "PutItem": self._put_item,
             "UpdateItem": self._update_item,
@@ -88,12 +96,16 @@ class ClusterRouter:
             "BatchGetItem": self._batch_get_item,
             "BatchWriteItem": self._batch_write_item,
         }
-        self.operations = frozenset(self._items) | frozenset(others)
+        self.operations = frozenset(self._items) | frozenset(self._others)
 
     def execute(self, operation: str, body: Body, caller: Caller) -> bytes | Pending[bytes]:
         """Answer one operation. Raises, or fails with, DynamoDBError."""
         handler = self._items.get(operation)
         if handler is not None:
+            is_repeatable = caller.invocation and operation in SINGLE_WRITES
+            if is_repeatable and self._view.all_know_transactions():
+                write = Repeatable(operation, body, call_of(caller), self._view.serving)
+                return self._engine.write_once(write)
             return handler(body)
         other = self._others.get(operation)
         if other is None:
@@ -247,6 +259,7 @@ class ClusterRouter:
 
         What a partition is throttled for goes back as the member `unprocessed`, unless it is all.
         Source: AWS API Reference, BatchWriteItem: "If none of the items can be processed ...".
+        So does an item that a transaction holds.
         """
         parts: dict[tuple[int, int, str], list[BatchEntry]] = {}
         for entry in entries:
@@ -260,23 +273,28 @@ class ClusterRouter:
                 return await wait(send(part))
             except Scattered:
                 return await self._in_parts(part, send, unprocessed)
+            except TransactionConflictException:
+                if len(part) == 1:
+                    return orjson.dumps({unprocessed: {part[0].name: [part[0].sent]}})
+                return await joined([[entry] for entry in part])
 
-        if len(parts) == 1:
-            return await answer_of(entries)
-        answers = []
-        throttled: list[BaseException] = []
-        found = await asyncio.gather(*map(answer_of, parts.values()), return_exceptions=True)
-        for part, answer in zip(parts.values(), found, strict=True):
-            if isinstance(answer, bytes):
-                answers.append(orjson.loads(answer))
-            elif isinstance(answer, THROTTLED) and unprocessed:
-                throttled.append(answer)
-                answers.append({unprocessed: {part[0].name: [entry.sent for entry in part]}})
-            else:
-                raise answer
-        if len(throttled) == len(answers):
-            raise throttled[0]
-        return merge_batch(answers)
+        async def joined(several: list[list[BatchEntry]]) -> bytes:
+            answers = []
+            throttled: list[BaseException] = []
+            found = await asyncio.gather(*map(answer_of, several), return_exceptions=True)
+            for part, answer in zip(several, found, strict=True):
+                if isinstance(answer, bytes):
+                    answers.append(orjson.loads(answer))
+                elif isinstance(answer, THROTTLED) and unprocessed:
+                    throttled.append(answer)
+                    answers.append({unprocessed: {part[0].name: [entry.sent for entry in part]}})
+                else:
+                    raise answer
+            if len(throttled) == len(answers):
+                raise throttled[0]
+            return merge_batch(answers)
+
+        return await (answer_of(entries) if len(parts) == 1 else joined([*parts.values()]))
 
     async def _partition(self, identifier: int, place: int) -> PartitionDescriptor:
         """The partition that holds a hash; waits a while for one to be heard of."""

@@ -16,8 +16,11 @@ from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.doors import Caller
 from stator_node.operations.items import Answer, ItemOperations
 from stator_node.operations.streams import StreamOperations
+from stator_node.operations.transactions import TransactionOperations
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
+from stator_node.transactions.one_process import OneProcess
+from stator_node.transactions.repeats import SINGLE_WRITES, Repeatable, call_of
 
 
 class Router:
@@ -27,13 +30,23 @@ class Router:
         self, catalog: Catalog, replica: Replica, tables: TableLife, streams: StreamOperations
     ) -> None:
         self._items = ItemOperations(catalog.serving, replica).by_name()
-        self._others = {**tables.operations(), **streams.operations()}
+        self._serving = catalog.serving
+        self._replica = replica
+        engine = OneProcess(replica)
+        self._others = {
+            **tables.operations(),
+            **streams.operations(),
+            **TransactionOperations(catalog.serving, engine).operations(),
+        }
         self.operations = frozenset(self._items) | frozenset(self._others)
 
     def execute(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
         """Answer one operation. Raises, or fails with, DynamoDBError."""
         handler = self._items.get(operation)
         if handler is not None:
+            if caller.invocation and operation in SINGLE_WRITES:
+                write = Repeatable(operation, body, call_of(caller), self._serving)
+                return write.write(self._replica)
             return handler(body)
         other = self._others.get(operation)
         if other is None:

@@ -1,7 +1,7 @@
 """The item store on RocksDB: the real twin of `memory.MemoryItemStore`.
 
 In: batches of puts and deletes from `group_commit.py`, point reads and range reads from
-`replica.py`. Out: bytes. One database per process, one column family per `Family`. A batch is
+`replica.py`. Out: bytes. One database per process, with the column families `COLUMNS`. A batch is
 atomic, also over families. `write(sync=False)` puts it in the log and in memory; `sync()` makes
 everything written so far durable, may run in a thread and lets other threads run meanwhile. While
 flushes are behind, `write` waits with the interpreter in its hand; `offer` says no instead.
@@ -55,6 +55,10 @@ WALK_ENTRIES = 100  # that an iteration one by one fetches at a time
 REOPEN_BYTES_FREE_MIN = 8 * 1024 * 1024
 STALLED = "Result incomplete"  # how RocksDB's refusal to wait begins
 CLOSED = "the database is closed"
+# Transactions share a column family, under keys of their own: a release that does not know one of
+# a folder's column families cannot open it.
+_COLUMN_OF: dict[Family, Family] = {name: name for name in FAMILIES} | {"transactions": "meta"}
+COLUMNS = tuple(dict.fromkeys(_COLUMN_OF.values()))
 
 
 def database_options(*, create: bool, strict_log: bool, buffered_log: bool) -> Options:
@@ -96,7 +100,7 @@ def family_options(cache: Cache, budget: MemoryBudget) -> Options:
     options.set_block_based_table_factory(blocks)
     options.set_compression_type(DBCompressionType.lz4())
     options.set_write_buffer_size(
-        min(WRITE_BUFFER_BYTES_MAX, budget.write_buffers_bytes // len(FAMILIES))
+        min(WRITE_BUFFER_BYTES_MAX, budget.write_buffers_bytes // len(COLUMNS))
     )
     options.set_max_write_buffer_number(WRITE_BUFFERS_MAX)
     options.set_level_compaction_dynamic_level_bytes(True)
@@ -213,7 +217,7 @@ class RocksItemStore:
             database = Rdict(
                 str(self.path),
                 options,
-                column_families={name: family_options(cache, self._budget) for name in FAMILIES},
+                column_families={name: family_options(cache, self._budget) for name in COLUMNS},
                 access_type=access,
             )
         except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
@@ -223,8 +227,10 @@ class RocksItemStore:
             damages = damages or [f"cannot open the database at {self.path}: {error}"]
             raise kind("; ".join(damages)) from error
         self._database = database
-        self._handles = {name: database.get_column_family_handle(name) for name in FAMILIES}
-        self._families = {name: database.get_column_family(name) for name in FAMILIES}
+        self._handles = {
+            name: database.get_column_family_handle(of) for name, of in _COLUMN_OF.items()
+        }
+        self._families = {name: database.get_column_family(of) for name, of in _COLUMN_OF.items()}
         self.get = _get_of(self._families["items"].get)
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:

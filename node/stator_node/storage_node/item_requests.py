@@ -23,7 +23,8 @@ from stator_node.doors import StorageFailed
 from stator_node.followers.feed_reading import read_changes
 from stator_node.followers.index_writes import IndexWrites
 from stator_node.followers.read_positions import ReadPositions
-from stator_node.operations.items import Fence, ItemOperation, ItemOperations
+from stator_node.operations.fence import Fence
+from stator_node.operations.items import ItemOperation, ItemOperations
 from stator_node.operations.plain import PlainOperations
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.hosted import HostedPartition
@@ -73,7 +74,7 @@ class ItemRequests:
         usual = ItemOperations(_serving(hosted), replica, fence).by_name()
         operations = {code: _of_json(usual[name]) for code, name in NAMES.items()}
         plain = PlainOperations(
-            _table_of(hosted),
+            served_table(hosted),
             fence,
             hosted.commit,
             host.stamps,
@@ -110,7 +111,7 @@ def _of_json(operation: ItemOperation) -> OfBytes:
     return lambda body: operation(orjson.loads(body))
 
 
-def _table_of(hosted: HostedPartition) -> Callable[[], Table]:
+def served_table(hosted: HostedPartition) -> Callable[[], Table]:
     """The table of a partition while it serves; raises ResourceNotFoundException else."""
 
     def table() -> Table:
@@ -123,7 +124,7 @@ def _table_of(hosted: HostedPartition) -> Callable[[], Table]:
 
 
 def _serving(hosted: HostedPartition) -> Callable[[str], Table]:
-    table_of = _table_of(hosted)
+    table_of = served_table(hosted)
 
     def serving(name: str) -> Table:
         table = table_of()

@@ -27,12 +27,18 @@ from stator_node.followers.index_feeder import IndexFeeder
 from stator_node.movable_clock import MovableClock
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.sync_loop import SyncLoop
-from stator_node.storage_node import member_requests, range_requests, replica_requests
+from stator_node.storage_node import (
+    member_requests,
+    range_requests,
+    replica_requests,
+    transaction_requests,
+)
 from stator_node.storage_node.catching_up import CatchingUp
 from stator_node.storage_node.item_requests import ItemRequests
 from stator_node.storage_node.node_requests import NodeRequests
 from stator_node.storage_node.partition_load import PartitionLoads
 from stator_node.storage_node.partition_requests import PartitionRequests
+from stator_node.transactions.homes import Homes
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Links
 from stator_node.transport.server import FrameServer
@@ -134,9 +140,10 @@ def build(
     host.on_storage_failed = disk_failed
     loads = PartitionLoads(store, clock, folder)
     view = ClusterView(links, clock, hello.zone)
-    feeder = IndexFeeder(host, view, Errands(view, clock, chance.random), clock)
+    errands = Errands(view, clock, chance.random)
+    feeder, homes = IndexFeeder(host, view, errands, clock), Homes(errands)
     host.on_followed = feeder.wake
-    items = PartitionRequests(host, loads, feeder)
+    items = PartitionRequests(host, loads, feeder, homes)
     members = ClusterMembers(store, view)
     expiries = ClusterExpiries(host, feeder, items.writes, clock, round_seconds=ttl_round_seconds)
     requests = NodeRequests(host, items, loads, members, feeder, expiries)
@@ -152,6 +159,7 @@ def build(
         loop.create_task(tombstone_sweep.run(host.partitions, clock)),
         loop.create_task(FeedKeeper(host.partitions, clock).run()),
         loop.create_task(expiries.run()),
+        *transaction_requests.dock(host, items, requests, homes),
     ]
     server = FrameServer(hello, requests, tls=for_listening(tls))
     server.on_greeted = links.wake

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import logging
 import socket
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 import orjson
@@ -54,6 +54,7 @@ class NodeRequests:
         self._host = host
         self._items = items
         self._loads = loads
+        self.reported: dict[str, Callable[[], Any]] = {}  # further members of every report
         self._handlers: dict[int, Handler] = {}
         self.dock(
             {
@@ -116,6 +117,7 @@ class NodeRequests:
         """What a report says of the pod itself. `life`: milliseconds, to reckon ages by."""
         empty = [each for each in self._host.partitions.values() if each.state is None]
         return {
+            **{name: told() for name, told in self.reported.items()},
             "node_id": self._host.node_id,
             "zone": self._host.links.hello.zone,
             "pod": socket.gethostname(),

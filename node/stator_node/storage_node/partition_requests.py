@@ -6,6 +6,10 @@ be eventual is answered by any replica from what it has applied. Out: ANSWER fra
 of the sender costs one redirect that carries the fresh descriptor. Invariants: a key outside this
 partition's range is never read or written here; what is refused as unavailable or redirected was
 not begun. What a request does is said by the room that docks it, such as `item_requests.py`.
+
+A write or strong read that meets locks is set aside while their homes are asked, and those that are
+decided are finished. Then it is handled once more: a write that still meets one is refused, and a
+read takes the old item. That was the latest when home answered, or when a newer lock was taken.
 """
 
 from __future__ import annotations
@@ -23,21 +27,28 @@ from stator_core.errors import (
     ProvisionedThroughputExceededException,
     ServiceUnavailable,
     ThrottlingException,
+    TransactionConflictException,
 )
 from stator_core.followers.index_entries import BatchRefused
+from stator_core.formats.item_format import Damaged
 from stator_core.partitions import descriptor as partition_descriptor
 from stator_core.tables.table import Index, Table
+from stator_core.transactions.trial import ONGOING
+from stator_node.commit.open_records import ItemsLocked, LockGuard
 from stator_node.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.commit.replica import Replica
-from stator_node.commit.storage_errors import StorageTrouble
+from stator_node.commit.storage_errors import StorageTrouble, for_client
+from stator_node.doors import StorageFailed
 from stator_node.followers.index_feeder import IndexFeeder
 from stator_node.followers.read_positions import ReadPositions
-from stator_node.operations.items import Answer, Fence, OutsideRange
+from stator_node.operations.fence import Fence, OutsideRange
+from stator_node.operations.items import Answer
 from stator_node.partitions.docking import check_free
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.hosted import HostedPartition
 from stator_node.pending import Pending
 from stator_node.storage_node.partition_load import PartitionLoads
+from stator_node.transactions.homes import Homes
 from stator_node.transport.frame_format import EVENTUAL, RESULT, Status
 from stator_node.transport.server import Request
 
@@ -55,20 +66,28 @@ class RequestKinds:
     reads: Collection[int] = ()
     writes: Collection[int] = ()
     in_steps: Collection[int] = ()  # those of the writes that may fail when a part is done
+    give_reasons: Collection[int] = ()  # are not refused for a lock or a late index: they tell it
+
+
+Served = tuple[HostedPartition, dict[int, OfBytes], Fence]
 
 
 class PartitionRequests:
     """Executes item operations on the partitions of one pod."""
 
-    def __init__(self, host: PartitionHost, loads: PartitionLoads, feeder: IndexFeeder) -> None:
+    def __init__(
+        self, host: PartitionHost, loads: PartitionLoads, feeder: IndexFeeder, homes: Homes
+    ) -> None:
         self._host = host
         self._feeder = feeder
+        self._homes = homes
         self._loads = loads
-        self._operations: dict[int, tuple[HostedPartition, dict[int, OfBytes]]] = {}
+        self._operations: dict[int, Served] = {}
         self.writes: dict[int, int] = {}  # by table identifier, for statistics
         self.read_positions = ReadPositions(host.store)
         self._docked: list[RequestKinds] = []
         self._reads: set[int] = set()
+        self._give_reasons: set[int] = set()
         self._claimed: set[int] = set()
 
     def dock(self, kinds: RequestKinds) -> None:
@@ -76,14 +95,15 @@ class PartitionRequests:
         self.claim((*kinds.reads, *kinds.writes))
         self._docked.append(kinds)
         self._reads.update(kinds.reads)
+        self._give_reasons.update(kinds.give_reasons)
 
     def claim(self, codes: Collection[int]) -> None:
         """Requests to partitions and to the pod share their codes. Raises ValueError if taken."""
         check_free(codes, self._claimed)
         self._claimed.update(codes)
 
-    def handle(self, request: Request) -> None:
-        """Answer a request for an item operation, now or later."""
+    def handle(self, request: Request, asked: bool = False) -> None:
+        """Answer a request now or later. `asked`: so have been the homes of the locks it met."""
         hosted = self._host.partitions.get(request.partition_id)
         if hosted is None:
             absorber = self._host.lives.absorber_of(request.partition_id)
@@ -96,7 +116,7 @@ class PartitionRequests:
             request.answer(Status.UNAVAILABLE, b"")
             return
         if request.flags & EVENTUAL and request.operation in self._reads:
-            self._execute(hosted, request)
+            self._execute(hosted, request, asked)
             return
         if not hosted.raft.leads:
             request.answer(Status.REDIRECT, redirect(hosted))
@@ -107,9 +127,9 @@ class PartitionRequests:
         if request.operation in self._reads:
             waiting = hosted.confirm_lead()
             if waiting is None:
-                self._execute(hosted, request)
+                self._execute(hosted, request, asked)
             else:
-                waiting.listen(partial(self._confirmed, hosted, request))
+                waiting.listen(partial(self._confirmed, hosted, request, asked))
             return
         if not hosted.may_write:
             request.answer(Status.UNAVAILABLE, b"")
@@ -118,24 +138,38 @@ class PartitionRequests:
             request.answer(Status.REFUSED, refusal(ServiceUnavailable(TOO_MUCH_WAITS)))
             return
         late = self._feeder.late(hosted.partition_id, hosted.state.table)
-        if late is not None:
+        if late is not None and request.operation not in self._give_reasons:
             request.answer(Status.REFUSED, refusal(throttled(hosted.state.table, late)))
             return
-        self._execute(hosted, request)
+        self._execute(hosted, request, asked)
+
+    def throttled(self, hosted: HostedPartition) -> DynamoDBError | None:
+        """Why a partition takes no write of a client now."""
+        assert hosted.state is not None
+        late = self._feeder.late(hosted.partition_id, hosted.state.table)
+        return None if late is None else throttled(hosted.state.table, late)
 
     def _confirmed(
-        self, hosted: HostedPartition, request: Request, confirmed: Pending[None]
+        self, hosted: HostedPartition, request: Request, asked: bool, confirmed: Pending[None]
     ) -> None:
         if confirmed.error is not None:
             request.answer(Status.REDIRECT, redirect(hosted))
         elif hosted.state is None or hosted.state.frozen_for is not None:
             request.answer(Status.UNAVAILABLE, b"")
         else:
-            self._execute(hosted, request)
+            self._execute(hosted, request, asked)
 
-    def _execute(self, hosted: HostedPartition, request: Request) -> None:
+    def _execute(self, hosted: HostedPartition, request: Request, asked: bool) -> None:
         try:
-            answer: Answer = self._of(hosted)[request.operation](request.body)
+            _, operations, fence = self._of(hosted)
+            fence.guard = self._guard(hosted, request, asked) if hosted.commit.open.locks else None
+            answer: Answer = operations[request.operation](request.body)
+        except ItemsLocked as met:
+            if asked:
+                self._refuse(hosted, request, TransactionConflictException(ONGOING))
+            else:
+                self._homes.settle(met.locks).listen(partial(self._heard, request))
+            return
         except Exception as error:  # noqa: BLE001  # _refuse logs what is not an answer.
             self._refuse(hosted, request, error)
             return
@@ -143,6 +177,21 @@ class PartitionRequests:
             request.answer(RESULT, answer)
         else:
             answer.listen(partial(self._settle, hosted, request))
+
+    def _guard(self, hosted: HostedPartition, request: Request, asked: bool) -> LockGuard | None:
+        commit = hosted.commit
+        if request.operation in self._reads:
+            is_free = asked or request.flags & EVENTUAL
+            return None if is_free else LockGuard(commit.open.locks, commit.applied_record)
+        is_free = asked and request.operation in self._give_reasons
+        return None if is_free else LockGuard(commit.open.locks, commit.record)
+
+    def _heard(self, request: Request, settled: Pending[bool]) -> None:
+        code = request.operation
+        if not settled.value and code in self._reads and code not in self._give_reasons:
+            request.answer(Status.UNAVAILABLE, b"")  # Either item might be the wrong one.
+        else:
+            self.handle(request, asked=True)
 
     def _settle(self, hosted: HostedPartition, request: Request, pending: Pending[bytes]) -> None:
         if pending.error is None:
@@ -159,6 +208,8 @@ class PartitionRequests:
                 request.answer(Status.REDIRECT, redirect(hosted))
             case OutcomeUnknown():
                 request.answer(Status.UNKNOWN, b"")
+            case Damaged() | StorageFailed():
+                self._refuse(hosted, request, for_client(error, ()))
             case StorageTrouble():
                 if error.damaged:
                     self._host.rebuild(hosted)
@@ -173,14 +224,14 @@ class PartitionRequests:
                     Status.REFUSED, refusal(InternalServerError("Internal server error"))
                 )
 
-    def _of(self, hosted: HostedPartition) -> dict[int, OfBytes]:
+    def _of(self, hosted: HostedPartition) -> Served:
         """The operations of a replica by their codes."""
         known = self._operations.get(hosted.partition_id)
         if known is None or known[0] is not hosted:
-            known = self._operations[hosted.partition_id] = hosted, self._put_together(hosted)
-        return known[1]
+            known = self._operations[hosted.partition_id] = self._put_together(hosted)
+        return known
 
-    def _put_together(self, hosted: HostedPartition) -> dict[int, OfBytes]:
+    def _put_together(self, hosted: HostedPartition) -> Served:
         host = self._host
         replica = Replica(
             hosted.commit, host.loop, host.clock, host.stamps, self.writes, hosted.partition_id
@@ -189,7 +240,7 @@ class PartitionRequests:
         operations: dict[int, OfBytes] = {}
         for kinds in self._docked:
             operations.update(kinds.of(hosted, replica, fence))
-        return operations
+        return hosted, operations, fence
 
     def _noter(self, partition_id: int) -> Callable[[int], None]:
         """Notes the place of each key that is read or written, for the planner."""

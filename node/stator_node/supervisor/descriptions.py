@@ -32,7 +32,6 @@ class Descriptions:
         self._actions = actions
         self._ready = ready
         self._coming: dict[int, Table] = {}  # by identifier: descriptions on their way
-        self.leaving: set[int] = set()  # identifiers of tables that know that they are deleted
 
     async def round(self) -> None:
         """Bring the descriptions that partitions hold up to those on record."""
@@ -58,11 +57,6 @@ class Descriptions:
         self._coming[table.identifier] = table
         # A partition that is between two leaders has not been told.
         return await self._describe_as(table) and self._every_partition(table, lambda _: True)
-
-    def let_go(self, table: Table) -> None:
-        """Have the partitions of a table that is DELETING thrown away, from now on."""
-        self.leaving.add(table.identifier)
-        self.saved(table)
 
     def saved(self, table: Table) -> None:
         """What was described is on record by now."""

@@ -27,6 +27,7 @@ class SupervisorRecord:
 
     `replaced`: nodes that a person, or an empty folder, gave up. `members`: by node, its `host`,
     `port`, `zone` and `pod`; one that is away is awaited, also by a supervisor that begins anew.
+    `leaving`: deleted tables whose partitions may be thrown away.
     """
 
     next_partition_id: int = FIRST_PARTITION_ID
@@ -34,6 +35,7 @@ class SupervisorRecord:
     draining: set[str] = field(default_factory=set)
     replaced: set[str] = field(default_factory=set)
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
+    leaving: set[int] = field(default_factory=set)
 
     def operation(self) -> Operation:
         """What stores it."""
@@ -44,6 +46,7 @@ class SupervisorRecord:
                 "draining": sorted(self.draining),
                 "replaced": sorted(self.replaced),
                 "members": self.members,
+                "leaving": sorted(self.leaving),
             }
         )
         return "meta", RECORD_KEY, log_format.seal(RECORD_KEY, content)
@@ -66,4 +69,5 @@ def read(store: ItemStore) -> SupervisorRecord | None:
         set(members["draining"]),
         set(members["replaced"]),
         members.get("members", {}),
+        set(members.get("leaving", ())),
     )

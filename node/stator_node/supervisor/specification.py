@@ -20,9 +20,9 @@ from stator_node.tables.catalog import Catalog
 
 
 def specified_tables(
-    catalog: Catalog, view: ClusterView, record: SupervisorRecord, leaving: Container[int]
+    catalog: Catalog, view: ClusterView, record: SupervisorRecord
 ) -> tuple[TableSpecification, ...]:
-    """A table that is DELETING stays whole until its identifier is among `leaving`."""
+    """A table that is DELETING stays whole until its identifier is on record as leaving."""
     with_shards = {
         each.descriptor.table_identifier
         for node in view.nodes.values()
@@ -33,7 +33,7 @@ def specified_tables(
     for descriptor in record.recorded.values():
         recorded.setdefault(descriptor.table_identifier, []).append(descriptor)
     tables = []
-    for name, identifier, status in _wanted(catalog, leaving):
+    for name, identifier, status in _wanted(catalog, record.leaving):
         assert status in ("CREATING", "ACTIVE", "UPDATING", "DELETING")
         wanted = TableSpecification(
             name=name,

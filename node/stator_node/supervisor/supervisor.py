@@ -36,6 +36,7 @@ from stator_core.placement.types import (
 from stator_core.tables import status as table_status
 from stator_core.tables.table import Table
 from stator_node.cluster.action_words import words
+from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.doors import Clock, ItemStore
 from stator_node.supervisor import record as supervisor_record
@@ -46,6 +47,7 @@ from stator_node.supervisor.record import SupervisorRecord
 from stator_node.supervisor.specification import made_before, specified_tables
 from stator_node.supervisor.upkeep import Merges, Scrubs, clear_empty
 from stator_node.tables.catalog import Catalog
+from stator_node.transactions import deleted_tables
 
 logger = logging.getLogger(__name__)
 
@@ -118,6 +120,7 @@ class Supervisor:
         await clear_empty(self._catalog, self._view, self._actions)
         await self.descriptions.round()
         self.descriptions.let_deleted_go(self.gone)
+        deleted_tables.tell_gone(self._view, self._catalog, self._record.leaving)
         self.membership.forget_emptied()
         await self.merges.round()
         await self.scrubs.round()
@@ -138,6 +141,20 @@ class Supervisor:
         """Do what a person asks for, as if the planner had decided it. False: it was refused."""
         self._take_on(action)
         return await self._execute(action)
+
+    async def let_go(self, table: Table) -> None:
+        """Have the partitions of a table in DELETING thrown away, once no lock needs them.
+
+        They know of their end first, so a lost record can be rebuilt (`found_cluster.py`).
+        """
+        record = self._record
+        if table.identifier not in record.leaving:
+            errands = Errands(self._view, self._clock, lambda: 0.5)
+            await deleted_tables.until_settled(errands, table, self.descriptions.describe)
+        record.leaving &= {each.identifier for each in self._catalog.tables.values()}
+        record.leaving.add(table.identifier)
+        record.write(self._store)
+        self.descriptions.saved(table)
 
     @property
     def next_partition_id(self) -> int:
@@ -160,9 +177,7 @@ class Supervisor:
 
     def specification(self) -> Specification:
         """The tables on record, as the planner needs them."""
-        tables = specified_tables(
-            self._catalog, self._view, self._record, self.descriptions.leaving
-        )
+        tables = specified_tables(self._catalog, self._view, self._record)
         return Specification(tables, self._configuration)
 
     def observation(self) -> Observation:

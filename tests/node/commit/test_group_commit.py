@@ -121,9 +121,9 @@ def test_writes_in_flight_are_seen_by_writers_newest_first() -> None:
         assert writer.commit.item(key("first")) == b"v"
         writer.put("first", b"newer")
         assert writer.commit.item(key("first")) == b"newer"
-        assert writer.commit.group_of(key("first")) is writer.commit.collecting
-        assert writer.commit.group_of(key("second")) is writer.commit.syncing
-        assert writer.commit.group_of(key("else")) is None
+        assert writer.commit.witness(key("first")) is writer.commit.collecting
+        assert writer.commit.witness(key("second")) is writer.commit.syncing
+        assert writer.commit.witness(key("else")) is None
         writer.store.release()
         await writer.commit.drain()
 
@@ -164,7 +164,7 @@ def test_a_refusal_waits_for_the_write_that_it_reveals() -> None:
         writer = Writer()
         writer.store.hold()
         await until_syncing(writer)
-        group = writer.commit.group_of(key("first"))
+        group = writer.commit.witness(key("first"))
         assert group is not None
         refusal = writer.commit.answer_after(group, ConditionalCheckFailedException("no"))
         await turns()

@@ -32,7 +32,7 @@ class Writer:
     def __init__(self) -> None:
         self.store = MemoryItemStore()
         self.asked = 0  # how often it wanted to propose
-        self.commit = RaftCommit(self.store, self._ask)
+        self.commit = RaftCommit(self.store, self._ask, lambda: True)
         self.index = 0
 
     def _ask(self) -> None:

@@ -13,7 +13,7 @@ from stator_core.formats.item_format import encode
 from stator_node.commit.raft_commit import RaftCommit
 from stator_node.followers.index_writes import IndexWrites
 from stator_node.memory import ManualClock, MemoryItemStore
-from stator_node.operations.items import Fence, OutsideRange
+from stator_node.operations.fence import Fence, OutsideRange
 from stator_node.pending import Pending
 from support.table_bodies import active, attributes, create_body, index
 
@@ -42,7 +42,7 @@ class Led:
         self.store = MemoryItemStore()
         self.clock = ManualClock()
         self.asked = 0
-        self.commit = RaftCommit(self.store, self._propose_soon)
+        self.commit = RaftCommit(self.store, self._propose_soon, lambda: True)
         fence = Fence(lambda: (0, HALF), lambda _: None)
         self.writes = IndexWrites(TABLE, fence, self.commit, self.clock)
 

@@ -97,7 +97,7 @@ def test_a_table_that_was_being_deleted_goes_on_being_deleted() -> None:
             await fill(cluster)
             leader = cluster.leader()
             table = cluster.catalog.tables["Music"]
-            cluster.supervisor.descriptions.let_go = lambda _: None  # type: ignore[method-assign]
+            cluster.supervisor.let_go = cluster.supervisor.descriptions.describe
             await cluster.execute("DeleteTable", TableName="Music")
             leaving = table.changed(status="DELETING")
             await cluster.until(

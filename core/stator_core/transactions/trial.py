@@ -1,0 +1,86 @@
+"""The actions of a transaction, tried on a partition: what each would write, or why it cannot.
+
+Called by `steps.py`. Invariant: every action is tried, so that all faults are told together.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+import orjson
+
+from stator_core.errors import DynamoDBError, TransactionConflictException
+from stator_core.formats.transaction_format import LOCK, NO_DIGEST, Attempt, Lock, read_lock
+from stator_core.partitions.partition import NOTHING, Evaluation, View, evaluate_write
+from stator_core.requests.transactions.actions import Action, ConditionCheck, Reason, reason_of
+
+ONGOING: Final = "Transaction is ongoing for the item"
+
+
+@dataclass(slots=True)
+class Ground:
+    """A partition as its writer sees it: what is applied, under what is in flight.
+
+    `record` reads the family `transactions`. No item outside `locked` has a lock. `stamp` gives the
+    next timestamp, and `now` is the wall clock as one. `throttled`: why no action is taken now.
+    """
+
+    view: View
+    record: Callable[[bytes], bytes | None]
+    locked: Container[bytes]
+    stamp: Callable[[], int]
+    now: int
+    throttled: DynamoDBError | None = None
+
+    def lock(self, item_key: bytes) -> Lock | None:
+        stored = self.record(LOCK + item_key) if item_key in self.locked else None
+        return None if stored is None else read_lock(LOCK + item_key, stored)
+
+
+@dataclass(slots=True)
+class Trial:
+    """`evaluations` are whole only if no action has a reason. `twins` hold items, by this token."""
+
+    evaluations: list[Evaluation] = field(default_factory=list)
+    reasons: list[Reason | None] = field(default_factory=list)
+    twins: list[Attempt] = field(default_factory=list)
+
+    def answers(self) -> list[dict[str, Any]]:
+        return [
+            {} if each.answer == NOTHING else orjson.loads(each.answer) for each in self.evaluations
+        ]
+
+
+def try_actions(
+    attempt: Attempt, actions: Sequence[Action], ground: Ground, commit_time: int = 0
+) -> Trial:
+    """Evaluate the actions, and change nothing."""
+    trial, below = Trial(), ground.view
+    written: dict[bytes, bytes | None] = {}  # Items of one collection share its counter.
+
+    def index(key: bytes) -> bytes | None:
+        return written[key] if key in written else below.index(key)
+
+    view = View(below.item, index, below.partition_id, below.feeds_indexes, commit_time)
+    for action in actions:
+        lock = ground.lock(action.key)
+        try:
+            if lock is not None and lock.attempt.id != attempt.id:
+                if lock.attempt.token == attempt.token != NO_DIGEST:
+                    trial.twins.append(lock.attempt)
+                raise TransactionConflictException(ONGOING)
+            if ground.throttled is not None:
+                raise ground.throttled
+            evaluation = evaluate_write(action.table, action.request, view, ground.stamp())
+        except DynamoDBError as error:
+            trial.reasons.append(reason_of(error))
+            continue
+        if isinstance(action.request, ConditionCheck):
+            evaluation.unchanged = True
+        if action.table.local_indexes:
+            written.update({key: value for of, key, value in evaluation.beside if of == "indexes"})
+        trial.evaluations.append(evaluation)
+        trial.reasons.append(None)
+    return trial

@@ -1,0 +1,61 @@
+"""Docks transactions to a storage node: their requests, their part of its report, their upkeep."""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+
+import orjson
+
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.cluster.view import TRANSACTIONS
+from stator_node.commit.replica import Replica
+from stator_node.operations.fence import Fence
+from stator_node.partitions.host import PartitionHost
+from stator_node.partitions.hosted import HostedPartition
+from stator_node.storage_node.item_requests import served_table
+from stator_node.storage_node.node_requests import NodeRequests
+from stator_node.storage_node.partition_requests import OfBytes, PartitionRequests, RequestKinds
+from stator_node.storage_node.steering import OK
+from stator_node.transactions import memo_sweep
+from stator_node.transactions.homes import Homes
+from stator_node.transactions.participant import Participant
+from stator_node.transactions.recovery import Recovery
+from stator_node.transport.frame_format import Status
+from stator_node.transport.server import Request
+
+READS = (OperationCode.FATE, OperationCode.READ_TOGETHER, OperationCode.IS_SETTLED)
+STEPS = (OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.FINISH, OperationCode.ABORT)
+
+
+def dock(
+    host: PartitionHost, items: PartitionRequests, requests: NodeRequests, homes: Homes
+) -> list[asyncio.Task[None]]:
+    """Returns what runs in the background."""
+
+    def of(hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+        throttled = partial(items.throttled, hosted)
+        it = Participant(hosted, replica, fence, host.stamps, served_table(hosted), throttled)
+        return {
+            OperationCode.PREPARE: it.prepare,
+            OperationCode.DECIDE: it.decide,
+            OperationCode.FINISH: it.finish,
+            OperationCode.ABORT: it.abort,
+            OperationCode.WRITE_ONCE: it.write_once,
+            OperationCode.FATE: it.fate,
+            OperationCode.READ_TOGETHER: it.read,
+            OperationCode.IS_SETTLED: it.is_settled,
+        }
+
+    def tables_gone(request: Request) -> None:
+        homes.note_gone(orjson.loads(request.body))
+        request.answer(Status.RESULT, OK)
+
+    writes = (*STEPS, OperationCode.WRITE_ONCE)
+    items.dock(RequestKinds(of, READS, writes, give_reasons=(*STEPS, *READS)))
+    requests.dock({OperationCode.TABLES_GONE: tables_gone})
+    requests.reported[TRANSACTIONS] = lambda: {"missed": sorted(homes.missed)}
+    recovery = Recovery(host, homes)
+    host.on_open = recovery.watch
+    sweep = memo_sweep.run(host.partitions, host.clock, host.stamps)
+    return [host.loop.create_task(recovery.run()), host.loop.create_task(sweep)]

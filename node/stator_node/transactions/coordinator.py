@@ -1,0 +1,201 @@
+"""A gateway's side of a transaction: prepare away from home, decide at home, finish.
+
+Home is the partition of the least stored key. The gateway keeps nothing that matters: it may die or
+sleep at any moment, and `recovery.py` ends what it has left. Invariants: an attempt is decided at
+most once; its locks are released from here only when it surely was not committed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from typing import Any
+
+from stator_core.clock import HybridClock
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ServiceUnavailable,
+    TransactionInProgressException,
+)
+from stator_core.formats.transaction_format import ANCHOR_BYTES, Attempt
+from stator_core.requests.transactions.actions import Action, Reason, Token, Written, cancelled
+from stator_core.tables.table import Table
+from stator_core.transactions import steps
+from stator_core.transactions.messages import (
+    ABORTED,
+    Finish,
+    Outcome,
+    Verdict,
+    Votes,
+    read_verdict,
+    step_body,
+)
+from stator_node.cluster.errand import TOTAL_SECONDS_MAX, Errands, Scattered
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.operations.engine import Found
+from stator_node.pending import Pending, Tasks, wait
+from stator_node.transactions import parts
+from stator_node.transactions.reading import read_together
+from stator_node.transactions.repeats import Repeatable
+
+ATTEMPTS_MAX = 5
+STEP_SECONDS_MIN = 1.0
+FINISH_SECONDS = 1.0  # then recovery takes over
+TWIN_TRIES_MAX = 25
+TWIN_SECONDS = 0.02
+TOO_SLOW = "The transaction's partitions did not answer in time. Nothing was written: try again."
+UPGRADING = "Transactions are served once all storage nodes run a version that has them."
+
+
+class Coordinator:
+    """The `engine.Engine` of a gateway."""
+
+    def __init__(self, errands: Errands) -> None:
+        self._errands = errands
+        self._stamps = HybridClock()
+        self._tasks = Tasks()
+
+    def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
+        self._check_versions()
+        return self._tasks.start(self._write(actions, token))
+
+    def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
+        self._check_versions()
+        return self._tasks.start(read_together(self._errands, [key for _, key in items]))
+
+    def write_once(self, write: Repeatable) -> Pending[bytes]:
+        code = OperationCode.WRITE_ONCE
+        return parts.send(self._errands, code, (write.key,), write.sent, TOTAL_SECONDS_MAX)
+
+    def _check_versions(self) -> None:
+        if not self._errands.view.all_know_transactions():
+            raise ServiceUnavailable(UPGRADING)
+
+    async def _write(self, actions: Sequence[Action], token: Token | None) -> Written:
+        errands, clock = self._errands, self._errands.clock
+        deadline = clock.monotonic() + TOTAL_SECONDS_MAX
+        home = min(each.key for each in actions)[:ANCHOR_BYTES]
+        for _ in range(ATTEMPTS_MAX):
+            began = self._stamps.next(int(clock.now() * 1000))
+            own_id = steps.attempt_id(began, int(errands.chance() * 2**53))
+            run = AttemptRun(errands, Attempt(own_id, home, *(token or ())), actions, deadline)
+            verdict = await run.to_verdict()
+            self._stamps.observe(verdict.stamp)  # An attempt is late by home's clock.
+            if verdict.outcome is Outcome.DONE:
+                if run.anchors:  # The client need not wait: whoever meets a lock asks home.
+                    self._tasks.start(run.finish(verdict.stamp))
+                return Written(verdict.answers)
+            await run.finish(ABORTED)
+            if verdict.outcome is Outcome.REPLAYED:
+                return Written(verdict.answers, replayed=True)
+            if verdict.outcome is Outcome.CANCELLED:
+                raise cancelled(run.reasons)
+            if clock.monotonic() >= deadline:
+                break
+        raise ServiceUnavailable(TOO_SLOW)
+
+
+class AttemptRun:
+    """One attempt. Actions go by their numbers; `anchors` are where it may have locks."""
+
+    def __init__(
+        self, errands: Errands, attempt: Attempt, actions: Sequence[Action], deadline: float
+    ) -> None:
+        self._errands = errands
+        self._attempt = attempt
+        self._actions = actions
+        self._deadline = deadline
+        self._answers: list[dict[str, Any] | None] = [None] * len(actions)
+        self._stamp = 0
+        self.reasons: list[Reason | None] = [None] * len(actions)
+        self.anchors: dict[bytes, None] = {}
+
+    async def to_verdict(self) -> Verdict:
+        """Raises DynamoDBError; InternalServerError where the attempt may be committed."""
+        by_key = sorted(range(len(self._actions)), key=self._key)
+        at_home, *others = parts.divide(self._errands.view, by_key, self._key)
+        away = [number for part in others for number in part]
+        try:
+            while await self._prepare(away):
+                verdict = await self._decide(sorted(at_home))
+                if verdict is not None:
+                    return verdict
+                away, at_home = at_home, []
+        except InternalServerError:
+            raise
+        except DynamoDBError:
+            await self.finish(ABORTED)
+            raise
+        return Verdict(Outcome.GIVEN_UP, self._stamp)
+
+    async def finish(self, fate: int) -> None:
+        finishes = [Finish(anchor, self._attempt.id, fate) for anchor in self.anchors]
+        await parts.finish(self._errands, finishes, FINISH_SECONDS)
+
+    async def _prepare(self, numbers: list[int]) -> bool:
+        """False: a vote was lost on its way, so this attempt cannot go on."""
+        for _ in range(TWIN_TRIES_MAX):
+            answers = await parts.send_parts(
+                self._errands,
+                OperationCode.PREPARE,
+                sorted(numbers),
+                self._key,
+                lambda part: step_body(self._attempt, self._sent(part)),
+                self._seconds(),
+            )
+            numbers = [each for part, answer in answers for each in self._note(part, answer)]
+            errors = [answer for _, answer in answers if not isinstance(answer, bytes)]
+            for error in errors:
+                if not isinstance(error, InternalServerError):
+                    raise error
+            if errors or not numbers:
+                return not errors
+            await asyncio.sleep(TWIN_SECONDS)
+        raise TransactionInProgressException(steps.IN_PROGRESS)
+
+    def _note(self, part: list[int], answer: bytes | DynamoDBError) -> list[int]:
+        """Take a partition's vote. Returns the actions that have to be sent again."""
+        if isinstance(answer, bytes):
+            verdict = read_verdict(answer)
+            self._stamp = max(self._stamp, verdict.stamp)
+            if verdict.outcome is Outcome.WAIT:
+                return part
+            if verdict.outcome is Outcome.CANCELLED:
+                self._note_reasons(part, verdict)
+                return []
+            for number, told in zip(part, verdict.answers, strict=True):
+                self._answers[number] = told
+        for number in part:
+            self.anchors[self._key(number)[:ANCHOR_BYTES]] = None
+        return []
+
+    async def _decide(self, numbers: list[int]) -> Verdict | None:
+        """None: these actions cannot go with the decision, and nothing was done.
+
+        Home is asked after a refusal too: it knows the token, and has reasons of its own.
+        """
+        votes = Votes(self._answers, list(self.anchors), self._stamp, not any(self.reasons))
+        body = step_body(self._attempt, self._sent(numbers), votes)
+        keys = [self._attempt.home, *map(self._key, numbers)]
+        answer = parts.send(self._errands, OperationCode.DECIDE, keys, body, self._seconds())
+        try:
+            verdict = read_verdict(await wait(answer))
+        except Scattered:
+            return None
+        if verdict.outcome is Outcome.CANCELLED:
+            self._note_reasons(numbers, verdict)
+        return None if verdict.outcome is Outcome.TOO_LARGE else verdict
+
+    def _note_reasons(self, part: list[int], verdict: Verdict) -> None:
+        for number, reason in zip(part, verdict.reasons, strict=True):
+            self.reasons[number] = reason
+
+    def _key(self, number: int) -> bytes:
+        return self._actions[number].key
+
+    def _sent(self, numbers: list[int]) -> list[Any]:
+        return [self._actions[number].sent for number in numbers]
+
+    def _seconds(self) -> float:
+        return max(STEP_SECONDS_MIN, self._deadline - self._errands.clock.monotonic())

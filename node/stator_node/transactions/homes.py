@@ -1,0 +1,91 @@
+"""How a storage node reaches the other partitions of a transaction: it asks home, and ends locks.
+
+Used for requests that meet a lock, and by `recovery.py`. A table that does not answer may be
+deleted, and only the supervisor can tell: the node names it in its report, and is told.
+Invariant: a lock ends only by the word of its home, or when the home's table is gone.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Iterable, Sequence
+
+from stator_core.errors import DynamoDBError
+from stator_core.formats.transaction_format import ANCHOR_BYTES, Attempt, Lock
+from stator_core.keys.key_format import identifier_of
+from stator_core.transactions.messages import ABORTED, UNDECIDED, Finish, step_body
+from stator_node.cluster.errand import Errands
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.cluster.view import POLL_SECONDS
+from stator_node.pending import Pending, Tasks, wait
+from stator_node.transactions import parts
+
+ANSWER_SECONDS = 0.5
+
+
+class Homes:
+    """One per storage node. `missed` and `gone` are identifiers of tables."""
+
+    def __init__(self, errands: Errands) -> None:
+        self._errands = errands
+        self._looked_at = -math.inf
+        self._gone: set[int] = set()
+        self.missed: set[int] = set()
+        self.tasks = Tasks()
+
+    def note_gone(self, identifiers: Iterable[int]) -> None:
+        """These tables are deleted, and none of their decisions was open."""
+        self._gone.update(identifiers)
+        self.missed -= self._gone
+
+    def settle(self, locks: Sequence[Lock], *, abort: bool = False) -> Pending[bool]:
+        """End those of the locks that are decided; with `abort`, decide the others first.
+
+        True: each is gone, or was undecided at some moment since this call.
+        """
+        anchors: dict[Attempt, list[bytes]] = {}
+        for lock in locks:
+            anchors.setdefault(lock.attempt, []).append(lock.item_key[:ANCHOR_BYTES])
+        code = OperationCode.ABORT if abort else OperationCode.FATE
+
+        async def settle_all() -> bool:
+            return all(await asyncio.gather(*(self._settle(code, *of) for of in anchors.items())))
+
+        return self.tasks.start(settle_all())
+
+    async def finish(self, finishes: Sequence[Finish]) -> list[Finish]:
+        """Returns those that were not confirmed."""
+        living = [each for each in finishes if identifier_of(each.anchor) not in self._gone]
+        tables = {identifier_of(each.anchor) for each in living}
+        self._seek(tables)
+        failed = await parts.finish(self._errands, living, ANSWER_SECONDS)
+        self.missed -= tables - {identifier_of(each.anchor) for each in failed}
+        return failed
+
+    async def _settle(self, code: OperationCode, attempt: Attempt, anchors: list[bytes]) -> bool:
+        try:
+            fate = await self._fate(code, attempt)
+        except DynamoDBError:
+            return False
+        if fate == UNDECIDED:
+            return True
+        return not await self.finish([Finish(anchor, attempt.id, fate) for anchor in anchors])
+
+    async def _fate(self, code: OperationCode, attempt: Attempt) -> int:
+        table = identifier_of(attempt.home)
+        if table in self._gone:
+            return ABORTED
+        self._seek({table})
+        asked = parts.send(self._errands, code, (attempt.home,), step_body(attempt), ANSWER_SECONDS)
+        fate = int(await wait(asked))
+        self.missed.discard(table)
+        return fate
+
+    def _seek(self, tables: set[int]) -> None:
+        """A node's view is kept fresh only while it is needed. Errands wait for what it finds."""
+        self.missed |= tables
+        now = self._errands.clock.monotonic()
+        if now >= self._looked_at + POLL_SECONDS:
+            self._looked_at = now
+            self.tasks.start(self._errands.view.poll(eagerly=True))

@@ -1,0 +1,66 @@
+"""Items of several partitions as they all were at one moment, without locking any.
+
+They are read, and read again. If no item was locked and none has another version, all of them held
+between the two rounds. One partition reads its items at one moment by itself.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+import orjson
+
+from stator_core.errors import TransactionConflictException
+from stator_core.requests.transactions.actions import cancelled, reason_of
+from stator_core.transactions.messages import keys_body
+from stator_core.transactions.trial import ONGOING
+from stator_node.cluster.errand import TOTAL_SECONDS_MAX, Errands
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.operations.engine import Found
+from stator_node.transactions import parts
+from stator_node.transactions.staging import check_read_size
+
+ROUNDS_MAX = 4
+
+
+class Seen(NamedTuple):
+    """What READ_TOGETHER answers for a key. `version` None: it is locked. `item` None: absent."""
+
+    version: object
+    item: Any = None
+    size: int = 0
+
+
+async def read_together(errands: Errands, keys: Sequence[bytes]) -> list[Found]:
+    """Raises DynamoDBError: a cancellation where items are held, or keep changing."""
+    before: dict[bytes, Seen] = {}
+    for _ in range(ROUNDS_MAX):
+        now, is_one_moment = await _round(errands, keys)
+        troubled = {key for key in keys if now[key].version is None}
+        if troubled:
+            break
+        troubled = {key for key in keys if has_moved(before.get(key), now[key])}
+        if is_one_moment or not troubled:
+            seen = [now[key] for key in keys]
+            return [None if item is None else (orjson.dumps(item), size) for _, item, size in seen]
+        before = now
+    conflict = reason_of(TransactionConflictException(ONGOING))
+    raise cancelled([conflict if key in troubled else None for key in keys])
+
+
+def has_moved(before: Seen | None, now: Seen) -> bool:
+    return before is None or before.version != now.version
+
+
+async def _round(errands: Errands, keys: Sequence[bytes]) -> tuple[dict[bytes, Seen], bool]:
+    answers = await parts.send_parts(
+        errands, OperationCode.READ_TOGETHER, keys, bytes, keys_body, TOTAL_SECONDS_MAX
+    )
+    seen: dict[bytes, Seen] = {}
+    for part, answer in answers:
+        if not isinstance(answer, bytes):
+            raise answer
+        seen.update(zip(part, map(Seen._make, orjson.loads(answer)), strict=True))
+    check_read_size(sum(each.size for each in seen.values()))
+    return seen, len(answers) == 1

@@ -1,0 +1,57 @@
+"""A step of a transaction on a replica: its writes become durable, and then it is answered.
+
+Used by both engines. Invariant: a refusal waits like a success. It tells of writes in flight, and
+in a cluster only the log proves that this replica still led.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+from stator_core.errors import DynamoDBError, ValidationException
+from stator_core.formats import item_format
+from stator_core.formats.item_format import StoredItem
+from stator_core.limits import TRANSACTION_BYTES_MAX
+from stator_core.requests.transactions.actions import RESPONSE_TOO_LARGE
+from stator_core.tables.table import Table
+from stator_core.transactions.trial import Ground
+from stator_node.commit.replica import Replica
+from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.doors import ItemStore
+from stator_node.pending import Pending
+
+
+def run_step(
+    replica: Replica, tables: Iterable[Table], step: Callable[[Ground], bytes]
+) -> Pending[bytes]:
+    """`step` stages its writes with the replica, and gives the answer or raises DynamoDBError."""
+    ground = replica.ground()
+    answer: bytes | DynamoDBError
+    try:
+        answer = step(ground)
+    except DynamoDBError as error:
+        answer = error
+    except STORAGE_ERRORS as error:
+        raise for_client(error, tables) from None
+    return replica.commit.answer_after(replica.commit.collecting, answer)
+
+
+def read_items(store: ItemStore, items: Sequence[tuple[Table, bytes]]) -> list[StoredItem | None]:
+    """What is stored under these keys now. Raises DynamoDBError."""
+    found: list[StoredItem | None] = []
+    size = 0
+    for table, key in items:
+        try:
+            stored = store.get(key)
+            item = None if stored is None else item_format.read(key, stored)
+        except STORAGE_ERRORS as error:
+            raise for_client(error, (table,)) from None
+        size += item.size if item else 0
+        check_read_size(size)
+        found.append(item)
+    return found
+
+
+def check_read_size(size: int) -> None:
+    if size > TRANSACTION_BYTES_MAX:
+        raise ValidationException(RESPONSE_TOO_LARGE)
