@@ -16,7 +16,7 @@ from botocore.exceptions import ClientError
 
 from conformance import transaction_faults as faults
 from support import blackbox
-from support.item_table import PARAMETER, invalid
+from support.item_table import PARAMETER, invalid, refusal_of
 from support.stream_reader import StreamReader
 from support.transaction_bodies import (
     ABSENT,
@@ -68,11 +68,14 @@ class Calls:
     def __init__(self, method, table, indexed):
         self.method, self.names = method, {"Music": table.name, "Indexed": indexed.name}
 
-    def send(self, request):
+    def named(self, request):
         text = json.dumps(request)
         for word, name in self.names.items():
             text = text.replace(f'"{word}"', f'"{name}"')
-        answer = self.method(**json.loads(text))
+        return json.loads(text)
+
+    def send(self, request):
+        answer = self.method(**self.named(request))
         del answer["ResponseMetadata"]
         return answer
 
@@ -209,18 +212,18 @@ def test_four_megabytes_are_written_and_read_but_no_more(write, read, table, ind
 
 
 @pytest.mark.parametrize("case", faults.REFUSED_WRITES)
-def test_a_write_is_refused_whole(case, write, table):
+def test_a_write_is_refused_whole(case, write, table, connection):
     request, refusal = faults.REFUSED_WRITES[case]
 
-    assert write.refusal(request) == refusal
+    assert refusal_of(connection.call("TransactWriteItems", write.named(request))) == refusal
     assert table.get(faults.KEY) is None
 
 
 @pytest.mark.parametrize("case", faults.REFUSED_GETS)
-def test_a_read_is_refused_whole(case, read):
+def test_a_read_is_refused_whole(case, read, connection):
     request, refusal = faults.REFUSED_GETS[case]
 
-    assert read.refusal(request) == refusal
+    assert refusal_of(connection.call("TransactGetItems", read.named(request))) == refusal
 
 
 @pytest.mark.parametrize("case", faults.WRONG_KEYS)

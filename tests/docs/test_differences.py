@@ -10,6 +10,7 @@ from __future__ import annotations
 import hashlib
 import importlib
 import pkgutil
+import re
 import time
 from pathlib import Path
 from typing import Any
@@ -20,9 +21,11 @@ import pytest
 from docs.pages import ROOT, table_rows
 from fuzz.world import World, run
 from stator_core import requests
+from stator_core.errors import IdempotentParameterMismatchException
 from stator_core.requests.members.shapes import Structure
 from support import blackbox
 from support.blackbox import Connection, Start
+from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 SERVICES = ("dynamodb", "dynamodbstreams")
@@ -131,7 +134,7 @@ def test_every_row_of_behaviour_names_a_test_of_this_file() -> None:
     named = [row[2].strip("`") for row in table_rows(PAGE, BEHAVIOUR)]
     source = Path(__file__).read_text(encoding="utf-8")
     below = source.rpartition("behaviour, row by row")[2]
-    written = [line[4:].partition("(")[0] for line in below.splitlines() if line[:9] == "def test_"]
+    written = re.findall(r"^(?:async )?def (test_\w+)", below, re.MULTILINE)
 
     assert sorted(named) == sorted(written)
 
@@ -215,6 +218,17 @@ def test_an_eventually_consistent_read_sees_the_last_write(client: Any, create_t
         client.put_item(TableName=table, Item=item)
         read = client.get_item(TableName=table, Key={"pk": {"S": "a"}}, ConsistentRead=False)
         assert read["Item"] == item
+
+
+@on_two_tables
+async def test_with_three_zones_a_token_is_known_by_its_least_key(cluster):
+    await cluster.write(*BOTH, ClientRequestToken="t")
+
+    with pytest.raises(IdempotentParameterMismatchException):
+        await cluster.write(add(HOME), ClientRequestToken="t")
+    await cluster.write(add(AWAY, "b"), ClientRequestToken="t")
+
+    assert await cluster.count(AWAY, "b") == 1
 
 
 def test_a_table_is_active_within_a_second(create_table: Any) -> None:
@@ -350,6 +364,9 @@ def test_ties_on_an_index_come_in_the_order_of_the_tables_keys(client: Any, lett
 
 def test_a_scan_gives_a_number_set_sorted(client: Any, letters: str) -> None:
     assert client.scan(TableName=letters)["Items"][0]["numbers"] == {"NS": ["1", "2", "3"]}
+    get = {"Get": {"TableName": letters, "Key": {"pk": {"S": LETTERS[0]}}}}
+    (response,) = client.transact_get_items(TransactItems=[get])["Responses"]
+    assert response["Item"]["numbers"] == {"NS": ["1", "2", "3"]}
 
 
 def test_a_scan_of_a_tiny_table_costs_one_unit(client: Any, letters: str) -> None:

@@ -199,6 +199,50 @@ BODIES: dict[str, list[dict[str, Any]]] = {
             **MEASURED,
         },
     ],
+    "TransactWriteItems": [
+        {
+            "TransactItems": [
+                {"Put": {"TableName": "Music", "Item": RICH}},
+                {
+                    "Update": {
+                        "TableName": "Music",
+                        "Key": {**KEY, "sk": {"N": "2"}},
+                        "UpdateExpression": "SET #n = :v REMOVE a",
+                        "ExpressionAttributeNames": NAMES,
+                        "ExpressionAttributeValues": VALUE,
+                    }
+                },
+                {"Delete": {"TableName": "Feed", "Key": {"pk": {"S": "k"}}}},
+                {
+                    "ConditionCheck": {
+                        "TableName": "Music",
+                        "Key": {"pk": {"S": "q"}, "sk": {"N": "0"}},
+                        "ConditionExpression": "attribute_exists(pk)",
+                        "ReturnValuesOnConditionCheckFailure": "ALL_OLD",
+                    }
+                },
+            ],
+            "ClientRequestToken": "a",
+            **MEASURED,
+        },
+        {"TransactItems": [{"Delete": {"TableName": ARN, "Key": KEY}}]},
+    ],
+    "TransactGetItems": [
+        {
+            "TransactItems": [
+                {
+                    "Get": {
+                        "TableName": "Music",
+                        "Key": KEY,
+                        "ProjectionExpression": "#n, a",
+                        "ExpressionAttributeNames": NAMES,
+                    }
+                },
+                {"Get": {"TableName": "Simple", "Key": {"pk": {"S": "k"}}}},
+            ],
+            **WANTED,
+        },
+    ],
     "CreateTable": [
         table_body(
             "Fresh",
@@ -281,6 +325,7 @@ SEQUENCES: list[list[list[Any]]] = [
 ] + [
     [["PutItem", BODIES["PutItem"][0]], ["UpdateItem", BODIES["UpdateItem"][0]]],
     [["UpdateTable", BODIES["UpdateTable"][0]], ["PutItem", BODIES["PutItem"][3]]],
+    [["TransactWriteItems", BODIES["TransactWriteItems"][0]]] * 2,
     [["DeleteTable", {"TableName": "Music"}], ["GetItem", BODIES["GetItem"][0]]],
 ]
 

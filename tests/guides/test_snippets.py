@@ -2,8 +2,8 @@
 
 Each test is one snippet, its calls unchanged; around it stands what the guide describes in words
 (the table, the items), and after it what the guide says comes out. A stream's handler is called
-with the records of the stream, as Lambda would call it. Snippets of transactions and DAX wait for
-those features.
+with the records of the stream, as Lambda would call it. Transactions are in
+`test_transactions.py`; snippets of DAX wait for that feature.
 """
 
 from __future__ import annotations

@@ -52,8 +52,8 @@ _well_formed: dict[str, Recent[None]] = {NAMES: Recent(), VALUES: Recent()}
 class Layer(Enum):
     """The validation layer of DynamoDB that reads a request (captured 2026-10)."""
 
-    OLD = auto()  # batch writes, transactions, and requests with oddly written values
-    NEW = auto()  # the reads
+    OLD = auto()  # batch writes, and requests with oddly written values
+    NEW = auto()  # the reads, and transactions
     NEW_ENVELOPED = auto()  # PutItem, UpdateItem, DeleteItem
 
     def refused(self, text: str) -> ValidationException:

@@ -102,8 +102,7 @@ def accept_item(item: Any) -> int | None:
 def validate_value(value: Any, depth: int = 0) -> int:
     """The same for one AttributeValue at nesting level `depth`. Returns its size in bytes.
 
-    Where DynamoDB allows one level more (PartiQL parameters, ScanFilter values, values of
-    transactions), `depth` is -1.
+    Where DynamoDB allows one level more (PartiQL parameters, ScanFilter values), `depth` is -1.
     """
     try:
         return _accept(value, depth)

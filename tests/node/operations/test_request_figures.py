@@ -8,6 +8,7 @@ import pytest
 
 from stator_core.errors import ResourceNotFoundException
 from stator_core.exposition import text
+from stator_core.keys.rules import EmptyKey
 from stator_node.doors import Caller
 from stator_node.memory import ManualClock
 from stator_node.operations.request_figures import CountedExecutor
@@ -94,6 +95,17 @@ def test_errors_are_counted_by_what_clients_hear_and_go_on_to_them(clock: Manual
         answer.result()
     assert str(requests(counted, "GetItem", "ResourceNotFoundException")).endswith(" 2")
     assert str(requests(counted, "GetItem", "InternalServerError")).endswith(" 1")
+
+
+def test_a_kind_of_validation_error_is_counted_by_the_name_that_clients_hear(clock):
+    executor = Answering()
+    counted = CountedExecutor(executor, clock)
+    executor.answer = EmptyKey("empty")
+
+    with pytest.raises(EmptyKey):
+        counted.execute("GetItem", {}, CALLER)
+
+    assert str(requests(counted, "GetItem", "ValidationException")).endswith(" 1")
 
 
 def test_a_name_that_a_client_made_up_makes_no_figure_of_its_own(clock: ManualClock) -> None:
