@@ -15,7 +15,9 @@ from __future__ import annotations
 
 import asyncio
 import random
+import re
 import time
+import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass
 from types import TracebackType
@@ -47,6 +49,14 @@ THROTTLES = (
     errors.ThrottlingException,
     errors.RequestLimitExceeded,
 )
+# These get a client token unless they have one. Under it the server does a repeat only once.
+WITH_TOKEN = ("TransactWriteItems", "ExecuteTransaction")
+OUTCOME_UNKNOWN = (
+    errors.ServiceUnavailable,
+    errors.InternalServerError,
+    errors.TransactionInProgressException,
+)
+SELECT = re.compile(r"\s*select\b", re.IGNORECASE)
 
 Members = dict[str, Any]
 
@@ -170,6 +180,39 @@ class Client:
         """Every page of a scan. The time is per page."""
         return self._pages("Scan", members, timeout_seconds)
 
+    # ------------------------------------------------------------------- transactions and PartiQL
+
+    async def transact_write_items(
+        self, *, timeout_seconds: float | None = None, **members: Any
+    ) -> Members:
+        return await self.call("TransactWriteItems", members, timeout_seconds)
+
+    async def transact_get_items(
+        self, *, timeout_seconds: float | None = None, **members: Any
+    ) -> Members:
+        return await self.call("TransactGetItems", members, timeout_seconds)
+
+    async def execute_statement(
+        self, *, timeout_seconds: float | None = None, **members: Any
+    ) -> Members:
+        return await self.call("ExecuteStatement", members, timeout_seconds)
+
+    async def batch_execute_statement(
+        self, *, timeout_seconds: float | None = None, **members: Any
+    ) -> Members:
+        return await self.call("BatchExecuteStatement", members, timeout_seconds)
+
+    async def execute_transaction(
+        self, *, timeout_seconds: float | None = None, **members: Any
+    ) -> Members:
+        return await self.call("ExecuteTransaction", members, timeout_seconds)
+
+    def execute_statement_pages(
+        self, *, timeout_seconds: float | None = None, **members: Any
+    ) -> AsyncIterator[Members]:
+        """Every page of a SELECT. The time is per page."""
+        return self._pages("ExecuteStatement", members, timeout_seconds, "NextToken", "NextToken")
+
     # ------------------------------------------------------------------------------------- tables
 
     async def create_table(
@@ -253,6 +296,8 @@ class Client:
     ) -> Members:
         """One operation by DynamoDB's name, repeated within its time where that is harmless."""
         operation = OPERATIONS[name]
+        if name in WITH_TOKEN and members.get("ClientRequestToken") is None:
+            members = {**members, "ClientRequestToken": str(uuid.uuid4())}
         request = _serialize(operation, members)
         if timeout_seconds is None:
             timeout_seconds = self._timeout_seconds
@@ -291,15 +336,20 @@ class Client:
             raise _exception_of(error) from error
 
     async def _pages(
-        self, name: str, members: Members, timeout_seconds: float | None
+        self,
+        name: str,
+        members: Members,
+        timeout_seconds: float | None,
+        end: str = "LastEvaluatedKey",
+        start: str = "ExclusiveStartKey",
     ) -> AsyncIterator[Members]:
         while True:
             page = await self.call(name, members, timeout_seconds)
             yield page
-            last = page.get("LastEvaluatedKey")
+            last = page.get(end)
             if last is None:
                 return
-            members = {**members, "ExclusiveStartKey": last}
+            members = {**members, start: last}
 
 
 def _channel(target: str, tls: bool | grpc.ChannelCredentials) -> grpc.aio.Channel:
@@ -344,6 +394,8 @@ def _deserialize(operation: Operation, answer: bytes, members: Members) -> Membe
 def _may_repeat(error: DynamoDBError, operation: Operation, members: Members) -> bool:
     if isinstance(error, THROTTLES):
         return True
+    if operation.name in WITH_TOKEN:
+        return isinstance(error, OUTCOME_UNKNOWN)
     # The connection broke, and nobody can tell whether before or after the work was done.
     return isinstance(error, errors.ServiceUnavailable) and _is_repeatable(operation, members)
 
@@ -354,7 +406,17 @@ def _is_repeatable(operation: Operation, members: Members) -> bool:
         # A condition could be true the first time only, and the old item be gone the second time.
         old_item_wanted = members.get("ReturnValues", "NONE") != "NONE"
         return members.get("ConditionExpression") is None and not old_item_wanted
+    if operation.name == "ExecuteStatement":
+        return _is_select(members)
+    if operation.name == "BatchExecuteStatement":
+        # Not a generator: that has been used up, and would seem to hold no write.
+        statements = members.get("Statements")
+        return isinstance(statements, list | tuple) and all(map(_is_select, statements))
     return operation.repeatable
+
+
+def _is_select(statement: Members) -> bool:
+    return SELECT.match(str(statement.get("Statement"))) is not None
 
 
 def _exception_of(error: grpc.aio.AioRpcError) -> Exception:

@@ -164,6 +164,23 @@ def test_the_largest_item_of_a_failed_condition_arrives(old: dict[str, Any]) -> 
     serve(table, scenario)
 
 
+@pytest.mark.parametrize("count, arrived", [(10, 10), (100, 20)])
+def test_the_items_of_a_cancellation_arrive_up_to_eight_megabytes(count, arrived) -> None:
+    table = SmallTable()
+    bare = {"Code": "ConditionalCheckFailed"}
+    whole = bare | {"Item": {"pk": {"S": "x" * 409_598}}}
+    table.errors.append(errors.TransactionCanceledException(CancellationReasons=[whole] * count))
+
+    async def scenario(client: Client) -> None:
+        with pytest.raises(errors.TransactionCanceledException) as failed:
+            await client.transact_write_items()
+        members = failed.value.members
+        assert members["CancellationReasons"] == [whole] * arrived + [bare] * (count - arrived)
+        assert ("ItemsOmitted" in members) == (arrived < count)
+
+    serve(table, scenario)
+
+
 def test_what_the_contract_cannot_say_is_refused_before_it_is_sent() -> None:
     table = SmallTable()
 
@@ -238,12 +255,18 @@ REPEATABLE: list[Callable[[Client], Awaitable[Any]]] = [
     lambda client: client.query(TableName=TABLE),
     lambda client: client.batch_write_item(),
     lambda client: client.list_tables(),
+    lambda client: client.transact_get_items(),
+    lambda client: client.execute_statement(Statement="\n Select * FROM t"),
+    lambda client: client.batch_execute_statement(Statements=[{"Statement": "SELECT a FROM t"}]),
 ]
 ONCE_ONLY: list[Callable[[Client], Awaitable[Any]]] = [
     lambda client: put(client, "a", ConditionExpression="attribute_not_exists(pk)"),
     lambda client: put(client, "a", ReturnValues="ALL_OLD"),
     lambda client: client.delete_item(TableName=TABLE, Key={}, ConditionExpression="a = :a"),
     lambda client: client.update_item(TableName=TABLE, Key={}),
+    lambda client: client.execute_statement(Statement="-- select\nUPDATE t SET a = a + 1"),
+    lambda client: client.batch_execute_statement(Statements=[{"Statement": "DELETE FROM t"}]),
+    lambda client: client.batch_execute_statement(Statements=iter([{"Statement": "DELETE"}])),
     lambda client: client.create_table(TableName=TABLE),
     lambda client: client.delete_table(TableName=TABLE),
 ]
@@ -287,6 +310,26 @@ def test_an_error_that_would_come_again_is_not_repeated(cls: type[DynamoDBError]
 
     serve(table, scenario)
     assert len(table.asked) == 1
+
+
+@pytest.mark.parametrize("operation", ["TransactWriteItems", "ExecuteTransaction"])
+def test_a_transaction_is_repeated_under_one_token_until_its_outcome_is_known(operation) -> None:
+    table = SmallTable()
+    table.errors += [errors.ServiceUnavailable(), errors.InternalServerError()]
+    table.errors += [errors.TransactionInProgressException(), errors.TransactionCanceledException()]
+
+    async def scenario(client: Client) -> None:
+        members: dict[str, Any] = {}
+        with pytest.raises(errors.TransactionCanceledException):
+            await client.call(operation, members)
+        await client.call(operation, members)
+        await client.call(operation, {"ClientRequestToken": "mine"})
+
+    serve(table, scenario)
+    *first, second, third = (body["ClientRequestToken"] for _, body, _ in table.asked)
+    assert first == [first[0]] * 4
+    assert second != first[0] and len(second) == 36
+    assert third == "mine"
 
 
 def test_a_full_server_does_not_count_as_a_throttle() -> None:

@@ -28,6 +28,8 @@ ALWAYS_PRESENT: dict[str, dict[str, type]] = {
     "ScanResponse": {"Items": list},
     "BatchGetItemResponse": {"Responses": dict, "UnprocessedKeys": dict},
     "BatchWriteItemResponse": {"UnprocessedItems": dict},
+    "ExecuteStatementResponse": {"Items": list},
+    "ExecuteTransactionResponse": {"Responses": list},
     "ListTablesResponse": {"TableNames": list},
     "ListTagsOfResourceResponse": {"Tags": list},
     "DescribeEndpointsResponse": {"Endpoints": list},

@@ -103,6 +103,7 @@ class Converter:
         """The same as `from_message`. Raises TooManyValues beyond so many attribute values.
 
         A message of 16 MB may hold millions, and each costs far more time here than bytes there.
+        So do the members of its other lists and maps, such as actions, which count as values.
         """
         self._values.values_left = values_max
         try:
@@ -169,6 +170,17 @@ class Converter:
 
     def _take(self, member: FieldDescriptor) -> Take:
         """How to read what this member of a message holds; called only for members that are set."""
+        take = self._take_uncounted(member)
+        if not member.is_repeated or _holds_values(member):
+            return take
+
+        def counted(members: Any) -> Any:
+            self._values.count(len(members))
+            return take(members)
+
+        return counted
+
+    def _take_uncounted(self, member: FieldDescriptor) -> Take:
         if _is_map(member):
             value_field = member.message_type.fields_by_name["value"]
             if value_field.message_type is None:
@@ -220,6 +232,12 @@ class Converter:
 def _is_map(member: FieldDescriptor) -> bool:
     kind = member.message_type
     return kind is not None and bool(kind.GetOptions().map_entry)
+
+
+def _holds_values(member: FieldDescriptor) -> bool:
+    """Whether it is a list or map of attribute values, which count themselves."""
+    held = member.message_type.fields_by_name["value"] if _is_map(member) else member
+    return held.message_type is not None and held.message_type.name == "AttributeValue"
 
 
 def _fill_one(message: Message, value: Any, fill: Put) -> None:

@@ -65,7 +65,8 @@ class GrpcLimits:
 
     request_bytes_max: int = REQUEST_BYTES_MAX
     # As the HTTP door's `body_tokens_max`: a legal item of the smallest values has half of that.
-    values_max: int = 425_000
+    # Actions and names count too, and have the last thousands.
+    values_max: int = 430_000
     metadata_bytes_max: int = 16_384  # as the HTTP door's header block
     requests_max: int = 1_024  # under way at once; more are answered RESOURCE_EXHAUSTED by gRPC
     streams_per_connection_max: int = 1_024

@@ -26,9 +26,10 @@ ERROR_BYTES_MAX = "x-stator-error-bytes-max"  # request metadata: how large a de
 # second time beside the details, with every non-ASCII byte spelled as three.
 TEXT_BYTES_MAX = 512
 DETAIL_BYTES_DEFAULT = 4_096
-# What a client may ask for: the largest item, 400 KB, which as a message is at most 4.5 times as
-# large (a map of small values; see client.py).
-DETAIL_BYTES_CEILING = 2_097_152
+# What a client may ask for: twice the 4 MB of a transaction's items. As a message an item is
+# larger, at most 4.5 times (a map of small values; see client.py). gRPC's headers end at 16 MB.
+DETAIL_BYTES_CEILING = 8_388_608
+ITEM_FRAME_BYTES = 8  # at most: an item's tag and length, and what its holder's length grows by
 
 Code = grpc.StatusCode
 
@@ -51,6 +52,12 @@ STATUS_OF: dict[type[DynamoDBError], grpc.StatusCode] = {
     errors.ResourceInUseException: Code.FAILED_PRECONDITION,
     errors.LimitExceededException: Code.RESOURCE_EXHAUSTED,
     errors.ConditionalCheckFailedException: Code.FAILED_PRECONDITION,
+    errors.DuplicateItemException: Code.ALREADY_EXISTS,
+    # Only its reasons tell whether repeating can help.
+    errors.TransactionCanceledException: Code.FAILED_PRECONDITION,
+    errors.TransactionConflictException: Code.ABORTED,
+    errors.TransactionInProgressException: Code.ABORTED,
+    errors.IdempotentParameterMismatchException: Code.INVALID_ARGUMENT,
     errors.ProvisionedThroughputExceededException: Code.RESOURCE_EXHAUSTED,
     errors.ThrottlingException: Code.RESOURCE_EXHAUSTED,
     errors.RequestLimitExceeded: Code.RESOURCE_EXHAUSTED,
@@ -107,26 +114,47 @@ def pack(
 
 
 def _detail(error: DynamoDBError, bytes_max: int) -> Any:
+    """Every reason's code; then texts, and then items in their order, as far as there is room."""
     detail = data_pb2.DynamoDBErrorDetail(type=error.prefix + error.name())
     if error.message is not None:
         detail.message = error.message
     members = error.members
+    reasons = members.get("CancellationReasons", ())
     JSON.into_message(
         detail,
         {
-            "item": members.get("Item"),
-            "cancellationReasons": members.get("CancellationReasons"),
+            "cancellationReasons": [reason | {"Item": None} for reason in reasons],
             # ThrottlingException alone spells it with a small letter.
             "throttlingReasons": members.get("ThrottlingReasons", members.get("throttlingReasons")),
         },
     )
-    if detail.ByteSize() > bytes_max:
-        for holder in (detail, *detail.cancellation_reasons):
-            if holder.HasField("item"):
-                holder.ClearField("item")
-                detail.items_omitted = True
-        detail.message = _cut(detail.message, bytes_max // 2)
+    _cut_texts(detail, bytes_max)
+    room = bytes_max - detail.ByteSize()
+    holders: tuple[Any, ...] = (detail, *detail.cancellation_reasons)
+    for holder, told in zip(holders, (members, *reasons), strict=True):
+        if told.get("Item") is None:
+            continue
+        JSON.into_message(holder.item, {"attributes": told["Item"]})
+        room -= holder.item.ByteSize() + ITEM_FRAME_BYTES
+        if room < 0:
+            holder.ClearField("item")
+            detail.items_omitted = True
+            break
     return detail
+
+
+def _cut_texts(detail: Any, bytes_max: int) -> None:
+    if detail.ByteSize() <= bytes_max:
+        return
+    reasons = detail.cancellation_reasons
+    # A cancellation's own text only lists the codes again.
+    detail.message = _cut(detail.message, TEXT_BYTES_MAX if reasons else bytes_max // 2)
+    for reason in reasons:
+        if reason.message:
+            reason.message = _cut(reason.message, TEXT_BYTES_MAX)
+    for reason in reversed(reasons):
+        if detail.ByteSize() > bytes_max:
+            reason.ClearField("message")
 
 
 def unpack(code: grpc.StatusCode, text: str, status_bytes: bytes | None) -> DynamoDBError:
@@ -151,6 +179,7 @@ def _members_of(detail: Any) -> dict[str, Any]:
         "item": "Item",
         "cancellationReasons": "CancellationReasons",
         "throttlingReasons": "ThrottlingReasons",
+        "itemsOmitted": "ItemsOmitted",
     }
     return {spellings[name]: value for name, value in told.items() if name in spellings}
 

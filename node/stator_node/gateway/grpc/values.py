@@ -33,6 +33,12 @@ class AttributeValues:
         self._strict = strict
         self.values_left = VALUES_UNBOUNDED  # that may be read before TooManyValues is raised
 
+    def count(self, values: int) -> None:
+        """So many are about to be read. Raises TooManyValues."""
+        self.values_left -= values
+        if self.values_left < 0:
+            raise TooManyValues
+
     def into_value(self, message: Any, value: dict[str, Any]) -> None:
         """Fill an AttributeValue from `{"S": "a"}` and its like."""
         if not isinstance(value, dict):

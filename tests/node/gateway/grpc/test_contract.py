@@ -37,7 +37,14 @@ ITEM_OPERATIONS = [
     "Scan",
     "BatchGetItem",
     "BatchWriteItem",
+    "TransactWriteItems",
+    "TransactGetItems",
+    "ExecuteStatement",
+    "BatchExecuteStatement",
+    "ExecuteTransaction",
 ]
+# The codes of a CancellationReason, which is text in DynamoDB's model too: one spelling for both.
+CODE_AS_TEXT = "stator.v1.BatchStatementError.code"
 
 
 def test_every_name_of_the_contract_is_dynamodbs() -> None:
@@ -91,7 +98,8 @@ def compare_member(shape: Any, field: FieldDescriptor, complete: bool) -> None:
             "double": FieldDescriptor.TYPE_DOUBLE,
         }
         assert types[shape.type_name] == field.type, field.full_name
-        assert not getattr(shape, "enum", []), f"{field.full_name} should be an enum"
+        is_choice = getattr(shape, "enum", []) and field.full_name != CODE_AS_TEXT
+        assert not is_choice, f"{field.full_name} should be an enum"
 
 
 def test_the_generated_code_is_what_the_contract_generates(tmp_path: Path) -> None:

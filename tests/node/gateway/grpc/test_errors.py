@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 
 from stator_core import errors
 from stator_core.errors import DynamoDBError
+from stator_core.requests.transactions.actions import cancelled
 from stator_node.gateway.generated.stator.v1 import data_pb2
 from stator_node.gateway.grpc.errors import (
     CLASS_OF_BARE_STATUS,
@@ -115,6 +116,34 @@ def test_items_of_cancelled_transactions_are_left_out_too() -> None:
     ]
     assert not detail.cancellation_reasons[0].HasField("item")
     assert detail.items_omitted
+
+
+def test_items_are_kept_in_their_order_as_far_as_they_fit() -> None:
+    failed = {"Code": "ConditionalCheckFailed", "Message": "The conditional request failed"}
+    whole = failed | {"Item": {"pk": {"S": "x" * 1_500}}}
+    error = cancelled([whole, None, whole, whole])
+
+    returned = unpack(*pack(error, "TransactWriteItems", DETAIL_BYTES_DEFAULT))
+
+    assert returned.message == error.message
+    assert returned.members == {
+        "CancellationReasons": [whole, {"Code": "None"}, whole, failed],
+        "ItemsOmitted": True,
+    }
+
+
+@pytest.mark.parametrize("code", ["ValidationError", "ItemCollectionSizeLimitExceeded"])
+@pytest.mark.parametrize("text", ["The conditional request failed", "é" * 5_000], ids=len)
+def test_a_hundred_reasons_fit_the_usual_headers_with_all_their_codes(code, text) -> None:
+    error = cancelled([{"Code": code, "Message": text, "Item": {"pk": {"S": "a"}}}] * 100)
+
+    _, short, details = pack(error, "TransactWriteItems", DETAIL_BYTES_DEFAULT)
+
+    assert len(short.encode()) * 3 + len(details) * 4 // 3 < HEADERS_BYTES_MAX
+    reasons = detail_of(details).cancellation_reasons
+    assert [reason.code for reason in reasons] == [code] * 100
+    if code == "ValidationError":
+        assert reasons[0].message[:30] == text[:30]
 
 
 @given(

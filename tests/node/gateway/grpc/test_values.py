@@ -13,6 +13,7 @@ from stator_node.gateway.generated.stator.v1 import data_pb2
 from stator_node.gateway.grpc.contract import OPERATIONS, NotInContract
 from stator_node.gateway.grpc.convert import JSON, PYTHON
 from stator_node.gateway.grpc.door import GrpcLimits
+from stator_node.gateway.grpc.values import TooManyValues
 from support.small_table import TABLE, SmallTable, running_door
 
 VALUES_MAX = 100
@@ -51,6 +52,27 @@ def test_a_request_of_too_many_values_is_refused_and_the_next_one_is_not() -> No
 
     asyncio.run(run())
     assert len(table.asked) == 2
+
+
+@pytest.mark.parametrize(
+    "operation, members_of",
+    [
+        ("TransactWriteItems", lambda count: {"TransactItems": [{}] * count}),
+        ("ExecuteTransaction", lambda count: {"TransactStatements": [{}] * count}),
+        ("ExecuteStatement", lambda count: {"Parameters": [{"S": ""}] * count}),
+        ("BatchWriteItem", lambda count: {"RequestItems": {"t": [{}] * (count - 1)}}),
+        ("Scan", lambda count: {"ExpressionAttributeNames": {f"#{n}": "" for n in range(count)}}),
+    ],
+)
+def test_the_members_of_every_list_and_map_count_once(operation, members_of) -> None:
+    def converted(count):
+        request = OPERATIONS[operation].request()
+        JSON.into_message(request, members_of(count))
+        return JSON.from_request(request, VALUES_MAX)
+
+    assert converted(VALUES_MAX) == members_of(VALUES_MAX)
+    with pytest.raises(TooManyValues):
+        converted(VALUES_MAX + 1)
 
 
 def test_a_dict_that_holds_itself_is_refused() -> None:

@@ -795,6 +795,320 @@ class BatchWriteItemResponse(_message.Message):
     consumed_capacity: _containers.RepeatedCompositeFieldContainer[ConsumedCapacity]
     def __init__(self, unprocessed_items: _Optional[_Mapping[str, WriteRequestList]] = ..., item_collection_metrics: _Optional[_Mapping[str, ItemCollectionMetricsList]] = ..., consumed_capacity: _Optional[_Iterable[_Union[ConsumedCapacity, _Mapping]]] = ...) -> None: ...
 
+class ConditionCheck(_message.Message):
+    __slots__ = ("table_name", "key", "condition_expression", "expression_attribute_names", "expression_attribute_values", "return_values_on_condition_check_failure")
+    class ExpressionAttributeNamesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class ExpressionAttributeValuesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: AttributeValue
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[AttributeValue, _Mapping]] = ...) -> None: ...
+    TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    CONDITION_EXPRESSION_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_NAMES_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_VALUES_FIELD_NUMBER: _ClassVar[int]
+    RETURN_VALUES_ON_CONDITION_CHECK_FAILURE_FIELD_NUMBER: _ClassVar[int]
+    table_name: str
+    key: AttributeMap
+    condition_expression: str
+    expression_attribute_names: _containers.ScalarMap[str, str]
+    expression_attribute_values: _containers.MessageMap[str, AttributeValue]
+    return_values_on_condition_check_failure: ReturnValuesOnConditionCheckFailure
+    def __init__(self, table_name: _Optional[str] = ..., key: _Optional[_Union[AttributeMap, _Mapping]] = ..., condition_expression: _Optional[str] = ..., expression_attribute_names: _Optional[_Mapping[str, str]] = ..., expression_attribute_values: _Optional[_Mapping[str, AttributeValue]] = ..., return_values_on_condition_check_failure: _Optional[_Union[ReturnValuesOnConditionCheckFailure, str]] = ...) -> None: ...
+
+class Put(_message.Message):
+    __slots__ = ("table_name", "item", "condition_expression", "expression_attribute_names", "expression_attribute_values", "return_values_on_condition_check_failure")
+    class ExpressionAttributeNamesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class ExpressionAttributeValuesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: AttributeValue
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[AttributeValue, _Mapping]] = ...) -> None: ...
+    TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
+    ITEM_FIELD_NUMBER: _ClassVar[int]
+    CONDITION_EXPRESSION_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_NAMES_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_VALUES_FIELD_NUMBER: _ClassVar[int]
+    RETURN_VALUES_ON_CONDITION_CHECK_FAILURE_FIELD_NUMBER: _ClassVar[int]
+    table_name: str
+    item: AttributeMap
+    condition_expression: str
+    expression_attribute_names: _containers.ScalarMap[str, str]
+    expression_attribute_values: _containers.MessageMap[str, AttributeValue]
+    return_values_on_condition_check_failure: ReturnValuesOnConditionCheckFailure
+    def __init__(self, table_name: _Optional[str] = ..., item: _Optional[_Union[AttributeMap, _Mapping]] = ..., condition_expression: _Optional[str] = ..., expression_attribute_names: _Optional[_Mapping[str, str]] = ..., expression_attribute_values: _Optional[_Mapping[str, AttributeValue]] = ..., return_values_on_condition_check_failure: _Optional[_Union[ReturnValuesOnConditionCheckFailure, str]] = ...) -> None: ...
+
+class Delete(_message.Message):
+    __slots__ = ("table_name", "key", "condition_expression", "expression_attribute_names", "expression_attribute_values", "return_values_on_condition_check_failure")
+    class ExpressionAttributeNamesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class ExpressionAttributeValuesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: AttributeValue
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[AttributeValue, _Mapping]] = ...) -> None: ...
+    TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    CONDITION_EXPRESSION_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_NAMES_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_VALUES_FIELD_NUMBER: _ClassVar[int]
+    RETURN_VALUES_ON_CONDITION_CHECK_FAILURE_FIELD_NUMBER: _ClassVar[int]
+    table_name: str
+    key: AttributeMap
+    condition_expression: str
+    expression_attribute_names: _containers.ScalarMap[str, str]
+    expression_attribute_values: _containers.MessageMap[str, AttributeValue]
+    return_values_on_condition_check_failure: ReturnValuesOnConditionCheckFailure
+    def __init__(self, table_name: _Optional[str] = ..., key: _Optional[_Union[AttributeMap, _Mapping]] = ..., condition_expression: _Optional[str] = ..., expression_attribute_names: _Optional[_Mapping[str, str]] = ..., expression_attribute_values: _Optional[_Mapping[str, AttributeValue]] = ..., return_values_on_condition_check_failure: _Optional[_Union[ReturnValuesOnConditionCheckFailure, str]] = ...) -> None: ...
+
+class Update(_message.Message):
+    __slots__ = ("table_name", "key", "update_expression", "condition_expression", "expression_attribute_names", "expression_attribute_values", "return_values_on_condition_check_failure")
+    class ExpressionAttributeNamesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class ExpressionAttributeValuesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: AttributeValue
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[AttributeValue, _Mapping]] = ...) -> None: ...
+    TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    UPDATE_EXPRESSION_FIELD_NUMBER: _ClassVar[int]
+    CONDITION_EXPRESSION_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_NAMES_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_VALUES_FIELD_NUMBER: _ClassVar[int]
+    RETURN_VALUES_ON_CONDITION_CHECK_FAILURE_FIELD_NUMBER: _ClassVar[int]
+    table_name: str
+    key: AttributeMap
+    update_expression: str
+    condition_expression: str
+    expression_attribute_names: _containers.ScalarMap[str, str]
+    expression_attribute_values: _containers.MessageMap[str, AttributeValue]
+    return_values_on_condition_check_failure: ReturnValuesOnConditionCheckFailure
+    def __init__(self, table_name: _Optional[str] = ..., key: _Optional[_Union[AttributeMap, _Mapping]] = ..., update_expression: _Optional[str] = ..., condition_expression: _Optional[str] = ..., expression_attribute_names: _Optional[_Mapping[str, str]] = ..., expression_attribute_values: _Optional[_Mapping[str, AttributeValue]] = ..., return_values_on_condition_check_failure: _Optional[_Union[ReturnValuesOnConditionCheckFailure, str]] = ...) -> None: ...
+
+class TransactWriteItem(_message.Message):
+    __slots__ = ("condition_check", "put", "delete", "update")
+    CONDITION_CHECK_FIELD_NUMBER: _ClassVar[int]
+    PUT_FIELD_NUMBER: _ClassVar[int]
+    DELETE_FIELD_NUMBER: _ClassVar[int]
+    UPDATE_FIELD_NUMBER: _ClassVar[int]
+    condition_check: ConditionCheck
+    put: Put
+    delete: Delete
+    update: Update
+    def __init__(self, condition_check: _Optional[_Union[ConditionCheck, _Mapping]] = ..., put: _Optional[_Union[Put, _Mapping]] = ..., delete: _Optional[_Union[Delete, _Mapping]] = ..., update: _Optional[_Union[Update, _Mapping]] = ...) -> None: ...
+
+class TransactWriteItemsRequest(_message.Message):
+    __slots__ = ("transact_items", "client_request_token", "return_consumed_capacity", "return_item_collection_metrics")
+    TRANSACT_ITEMS_FIELD_NUMBER: _ClassVar[int]
+    CLIENT_REQUEST_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    RETURN_CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    RETURN_ITEM_COLLECTION_METRICS_FIELD_NUMBER: _ClassVar[int]
+    transact_items: _containers.RepeatedCompositeFieldContainer[TransactWriteItem]
+    client_request_token: str
+    return_consumed_capacity: ReturnConsumedCapacity
+    return_item_collection_metrics: ReturnItemCollectionMetrics
+    def __init__(self, transact_items: _Optional[_Iterable[_Union[TransactWriteItem, _Mapping]]] = ..., client_request_token: _Optional[str] = ..., return_consumed_capacity: _Optional[_Union[ReturnConsumedCapacity, str]] = ..., return_item_collection_metrics: _Optional[_Union[ReturnItemCollectionMetrics, str]] = ...) -> None: ...
+
+class TransactWriteItemsResponse(_message.Message):
+    __slots__ = ("consumed_capacity", "item_collection_metrics")
+    class ItemCollectionMetricsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: ItemCollectionMetricsList
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[ItemCollectionMetricsList, _Mapping]] = ...) -> None: ...
+    CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    ITEM_COLLECTION_METRICS_FIELD_NUMBER: _ClassVar[int]
+    consumed_capacity: _containers.RepeatedCompositeFieldContainer[ConsumedCapacity]
+    item_collection_metrics: _containers.MessageMap[str, ItemCollectionMetricsList]
+    def __init__(self, consumed_capacity: _Optional[_Iterable[_Union[ConsumedCapacity, _Mapping]]] = ..., item_collection_metrics: _Optional[_Mapping[str, ItemCollectionMetricsList]] = ...) -> None: ...
+
+class Get(_message.Message):
+    __slots__ = ("table_name", "key", "projection_expression", "expression_attribute_names")
+    class ExpressionAttributeNamesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    PROJECTION_EXPRESSION_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_NAMES_FIELD_NUMBER: _ClassVar[int]
+    table_name: str
+    key: AttributeMap
+    projection_expression: str
+    expression_attribute_names: _containers.ScalarMap[str, str]
+    def __init__(self, table_name: _Optional[str] = ..., key: _Optional[_Union[AttributeMap, _Mapping]] = ..., projection_expression: _Optional[str] = ..., expression_attribute_names: _Optional[_Mapping[str, str]] = ...) -> None: ...
+
+class TransactGetItem(_message.Message):
+    __slots__ = ("get",)
+    GET_FIELD_NUMBER: _ClassVar[int]
+    get: Get
+    def __init__(self, get: _Optional[_Union[Get, _Mapping]] = ...) -> None: ...
+
+class TransactGetItemsRequest(_message.Message):
+    __slots__ = ("transact_items", "return_consumed_capacity")
+    TRANSACT_ITEMS_FIELD_NUMBER: _ClassVar[int]
+    RETURN_CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    transact_items: _containers.RepeatedCompositeFieldContainer[TransactGetItem]
+    return_consumed_capacity: ReturnConsumedCapacity
+    def __init__(self, transact_items: _Optional[_Iterable[_Union[TransactGetItem, _Mapping]]] = ..., return_consumed_capacity: _Optional[_Union[ReturnConsumedCapacity, str]] = ...) -> None: ...
+
+class ItemResponse(_message.Message):
+    __slots__ = ("item",)
+    ITEM_FIELD_NUMBER: _ClassVar[int]
+    item: AttributeMap
+    def __init__(self, item: _Optional[_Union[AttributeMap, _Mapping]] = ...) -> None: ...
+
+class TransactGetItemsResponse(_message.Message):
+    __slots__ = ("responses", "consumed_capacity")
+    RESPONSES_FIELD_NUMBER: _ClassVar[int]
+    CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    responses: _containers.RepeatedCompositeFieldContainer[ItemResponse]
+    consumed_capacity: _containers.RepeatedCompositeFieldContainer[ConsumedCapacity]
+    def __init__(self, responses: _Optional[_Iterable[_Union[ItemResponse, _Mapping]]] = ..., consumed_capacity: _Optional[_Iterable[_Union[ConsumedCapacity, _Mapping]]] = ...) -> None: ...
+
+class ExecuteStatementRequest(_message.Message):
+    __slots__ = ("statement", "parameters", "consistent_read", "limit", "next_token", "return_consumed_capacity", "return_values_on_condition_check_failure")
+    STATEMENT_FIELD_NUMBER: _ClassVar[int]
+    PARAMETERS_FIELD_NUMBER: _ClassVar[int]
+    CONSISTENT_READ_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    NEXT_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    RETURN_CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    RETURN_VALUES_ON_CONDITION_CHECK_FAILURE_FIELD_NUMBER: _ClassVar[int]
+    statement: str
+    parameters: _containers.RepeatedCompositeFieldContainer[AttributeValue]
+    consistent_read: bool
+    limit: int
+    next_token: str
+    return_consumed_capacity: ReturnConsumedCapacity
+    return_values_on_condition_check_failure: ReturnValuesOnConditionCheckFailure
+    def __init__(self, statement: _Optional[str] = ..., parameters: _Optional[_Iterable[_Union[AttributeValue, _Mapping]]] = ..., consistent_read: _Optional[bool] = ..., limit: _Optional[int] = ..., next_token: _Optional[str] = ..., return_consumed_capacity: _Optional[_Union[ReturnConsumedCapacity, str]] = ..., return_values_on_condition_check_failure: _Optional[_Union[ReturnValuesOnConditionCheckFailure, str]] = ...) -> None: ...
+
+class ExecuteStatementResponse(_message.Message):
+    __slots__ = ("items", "next_token", "last_evaluated_key", "consumed_capacity")
+    ITEMS_FIELD_NUMBER: _ClassVar[int]
+    NEXT_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    LAST_EVALUATED_KEY_FIELD_NUMBER: _ClassVar[int]
+    CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    items: _containers.RepeatedCompositeFieldContainer[AttributeMap]
+    next_token: str
+    last_evaluated_key: AttributeMap
+    consumed_capacity: ConsumedCapacity
+    def __init__(self, items: _Optional[_Iterable[_Union[AttributeMap, _Mapping]]] = ..., next_token: _Optional[str] = ..., last_evaluated_key: _Optional[_Union[AttributeMap, _Mapping]] = ..., consumed_capacity: _Optional[_Union[ConsumedCapacity, _Mapping]] = ...) -> None: ...
+
+class BatchStatementRequest(_message.Message):
+    __slots__ = ("statement", "parameters", "consistent_read", "return_values_on_condition_check_failure")
+    STATEMENT_FIELD_NUMBER: _ClassVar[int]
+    PARAMETERS_FIELD_NUMBER: _ClassVar[int]
+    CONSISTENT_READ_FIELD_NUMBER: _ClassVar[int]
+    RETURN_VALUES_ON_CONDITION_CHECK_FAILURE_FIELD_NUMBER: _ClassVar[int]
+    statement: str
+    parameters: _containers.RepeatedCompositeFieldContainer[AttributeValue]
+    consistent_read: bool
+    return_values_on_condition_check_failure: ReturnValuesOnConditionCheckFailure
+    def __init__(self, statement: _Optional[str] = ..., parameters: _Optional[_Iterable[_Union[AttributeValue, _Mapping]]] = ..., consistent_read: _Optional[bool] = ..., return_values_on_condition_check_failure: _Optional[_Union[ReturnValuesOnConditionCheckFailure, str]] = ...) -> None: ...
+
+class BatchExecuteStatementRequest(_message.Message):
+    __slots__ = ("statements", "return_consumed_capacity")
+    STATEMENTS_FIELD_NUMBER: _ClassVar[int]
+    RETURN_CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    statements: _containers.RepeatedCompositeFieldContainer[BatchStatementRequest]
+    return_consumed_capacity: ReturnConsumedCapacity
+    def __init__(self, statements: _Optional[_Iterable[_Union[BatchStatementRequest, _Mapping]]] = ..., return_consumed_capacity: _Optional[_Union[ReturnConsumedCapacity, str]] = ...) -> None: ...
+
+class BatchStatementError(_message.Message):
+    __slots__ = ("code", "message", "item")
+    CODE_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    ITEM_FIELD_NUMBER: _ClassVar[int]
+    code: str
+    message: str
+    item: AttributeMap
+    def __init__(self, code: _Optional[str] = ..., message: _Optional[str] = ..., item: _Optional[_Union[AttributeMap, _Mapping]] = ...) -> None: ...
+
+class BatchStatementResponse(_message.Message):
+    __slots__ = ("table_name", "item", "error")
+    TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
+    ITEM_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    table_name: str
+    item: AttributeMap
+    error: BatchStatementError
+    def __init__(self, table_name: _Optional[str] = ..., item: _Optional[_Union[AttributeMap, _Mapping]] = ..., error: _Optional[_Union[BatchStatementError, _Mapping]] = ...) -> None: ...
+
+class BatchExecuteStatementResponse(_message.Message):
+    __slots__ = ("responses", "consumed_capacity")
+    RESPONSES_FIELD_NUMBER: _ClassVar[int]
+    CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    responses: _containers.RepeatedCompositeFieldContainer[BatchStatementResponse]
+    consumed_capacity: _containers.RepeatedCompositeFieldContainer[ConsumedCapacity]
+    def __init__(self, responses: _Optional[_Iterable[_Union[BatchStatementResponse, _Mapping]]] = ..., consumed_capacity: _Optional[_Iterable[_Union[ConsumedCapacity, _Mapping]]] = ...) -> None: ...
+
+class ParameterizedStatement(_message.Message):
+    __slots__ = ("statement", "parameters", "return_values_on_condition_check_failure")
+    STATEMENT_FIELD_NUMBER: _ClassVar[int]
+    PARAMETERS_FIELD_NUMBER: _ClassVar[int]
+    RETURN_VALUES_ON_CONDITION_CHECK_FAILURE_FIELD_NUMBER: _ClassVar[int]
+    statement: str
+    parameters: _containers.RepeatedCompositeFieldContainer[AttributeValue]
+    return_values_on_condition_check_failure: ReturnValuesOnConditionCheckFailure
+    def __init__(self, statement: _Optional[str] = ..., parameters: _Optional[_Iterable[_Union[AttributeValue, _Mapping]]] = ..., return_values_on_condition_check_failure: _Optional[_Union[ReturnValuesOnConditionCheckFailure, str]] = ...) -> None: ...
+
+class ExecuteTransactionRequest(_message.Message):
+    __slots__ = ("transact_statements", "client_request_token", "return_consumed_capacity")
+    TRANSACT_STATEMENTS_FIELD_NUMBER: _ClassVar[int]
+    CLIENT_REQUEST_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    RETURN_CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    transact_statements: _containers.RepeatedCompositeFieldContainer[ParameterizedStatement]
+    client_request_token: str
+    return_consumed_capacity: ReturnConsumedCapacity
+    def __init__(self, transact_statements: _Optional[_Iterable[_Union[ParameterizedStatement, _Mapping]]] = ..., client_request_token: _Optional[str] = ..., return_consumed_capacity: _Optional[_Union[ReturnConsumedCapacity, str]] = ...) -> None: ...
+
+class ExecuteTransactionResponse(_message.Message):
+    __slots__ = ("responses", "consumed_capacity")
+    RESPONSES_FIELD_NUMBER: _ClassVar[int]
+    CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    responses: _containers.RepeatedCompositeFieldContainer[ItemResponse]
+    consumed_capacity: _containers.RepeatedCompositeFieldContainer[ConsumedCapacity]
+    def __init__(self, responses: _Optional[_Iterable[_Union[ItemResponse, _Mapping]]] = ..., consumed_capacity: _Optional[_Iterable[_Union[ConsumedCapacity, _Mapping]]] = ...) -> None: ...
+
 class AttributeDefinition(_message.Message):
     __slots__ = ("attribute_name", "attribute_type")
     ATTRIBUTE_NAME_FIELD_NUMBER: _ClassVar[int]
