@@ -54,6 +54,7 @@ ENTRANCES: dict[str, str] = {
 # Modules that need no test file of their own name, and why; a folder stands for all in it.
 TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
+    "core/stator_core/partiql/": "stages of one translation: tests/core/partiql, test_partiql",
     "node/stator_node/commands/settings.py": "dataclasses alone; test_arguments makes them",
     "node/stator_node/commands/local.py": "wiring; every black-box test starts it",
     "node/stator_node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",

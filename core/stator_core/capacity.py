@@ -84,3 +84,21 @@ def consumed(
 
 def _by_index(units: Mapping[str, float]) -> dict[str, dict[str, float]]:
     return {name: {"CapacityUnits": float(charge)} for name, charge in units.items()}
+
+
+def merge_consumed(parts: Iterable[dict[str, Any]]) -> dict[str, Any]:
+    """One ConsumedCapacity out of several of one table: every figure is added up."""
+    total: dict[str, Any] = {}
+    for part in parts:
+        _add(total, part)
+    return total
+
+
+def _add(total: dict[str, Any], part: dict[str, Any]) -> None:
+    for name, value in part.items():
+        if isinstance(value, dict):
+            _add(total.setdefault(name, {}), value)
+        elif isinstance(value, float):
+            total[name] = total.get(name, 0.0) + value
+        else:
+            total[name] = value

@@ -45,6 +45,14 @@ SUBSTITUTIONS_TOTAL_BYTES_MAX: Final = 2 * 1_048_576
 PATH_ELEMENTS_MAX: Final = 32
 CONSTRAINT_VIOLATIONS_SHOWN_MAX: Final = 10
 
+# AWS: API reference, ExecuteStatement, BatchExecuteStatement; the last three as DynamoDB answers.
+STATEMENT_CHARACTERS_MAX: Final = 8_192
+NEXT_TOKEN_CHARACTERS_MAX: Final = 32_768
+BATCH_STATEMENTS_MAX: Final = 25
+STATEMENT_BRANCHES_MAX: Final = 50
+STATEMENT_PAGE_BRANCHES_MAX: Final = 10
+STATEMENT_NESTING_LEVELS_MAX: Final = 2_000
+
 # AWS: Service, account, and table quotas, "Tables", "Secondary indexes", "Naming rules".
 TABLE_NAME_CHARACTERS_MIN: Final = 3
 TABLE_NAME_CHARACTERS_MAX: Final = 255

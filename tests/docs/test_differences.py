@@ -421,6 +421,21 @@ def test_a_batch_reads_more_than_a_megabyte_of_one_partition_key(
     assert len(client.batch_get_item(RequestItems={table: {"Keys": keys}})["Responses"][table]) == 4
 
 
+def test_a_delete_of_nothing_is_no_reason_for_a_cancellation(connection, letters):
+    deletes = [f"DELETE FROM \"{letters}\" WHERE pk = '{pk}' AND n = 1" for pk in ("absent", "a")]
+    body = {"TransactStatements": [{"Statement": each} for each in deletes]}
+
+    assert "[None, ConditionalCheckFailed]" in connection.call("ExecuteTransaction", body).message
+
+
+def test_a_select_of_many_keys_keeps_their_order(client, letters):
+    text = f'SELECT * FROM "{letters}" WHERE pk IN {LETTERS[::-1]}'
+    first = client.execute_statement(Statement=text)
+    second = client.execute_statement(Statement=text, NextToken=first["NextToken"])
+
+    assert keys_of(first) + keys_of(second) == LETTERS
+
+
 def test_a_few_refusals_differ_in_order_or_detail(connection: Connection) -> None:
     query = {"TableName": "things", "KeyConditionExpression": "pk <> sk", "FilterExpression": ""}
     batch = {"RequestItems": {"!": [{"PutRequest": {"Item": {"pk": {"S": "x" * 70_000}}}}]}}

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from fuzz import statements
 from fuzz.world import ACCOUNT, FEED, ITEMS, REGION, SIMPLE_TABLE, key_schema, table_body
 
 ARN = f"arn:aws:dynamodb:{REGION}:{ACCOUNT}:table/Music"
@@ -28,6 +29,7 @@ RICH = {
 }
 
 BODIES: dict[str, list[dict[str, Any]]] = {
+    **statements.BODIES,
     "PutItem": [
         {"TableName": "Music", "Item": RICH, "ReturnValues": "ALL_OLD", **MEASURED},
         {

@@ -16,7 +16,7 @@ from typing import Any
 import orjson
 from google.protobuf.message import DecodeError
 
-from fuzz import seeds
+from fuzz import seeds, statements
 from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, ITEMS, World, run
 from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
@@ -357,6 +357,7 @@ TARGETS: dict[str, Target] = {
         key_condition,
         update,
         projection,
+        statements.statement,
         requests,
         message,
         members,
@@ -421,6 +422,7 @@ SEEDS: dict[str, list[bytes]] = {
     "key_condition": [text.encode() for text in seeds.KEY_CONDITIONS],
     "update": [text.encode() for text in seeds.UPDATES],
     "projection": [text.encode() for text in seeds.PROJECTIONS],
+    "statement": statements.SEEDS,
     "requests": [orjson.dumps(sequence) for sequence in seeds.SEQUENCES],
     "message": [_message(operation, body) for operation, body in _ALL],
     "members": [_choice(operation) + orjson.dumps(body) for operation, body in _ALL],

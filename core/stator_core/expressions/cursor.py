@@ -54,11 +54,13 @@ class Cursor:
         "wide_index",
     )
 
-    def __init__(self, parameter: str, text: str, keywords: frozenset[str]) -> None:
+    def __init__(
+        self, parameter: str, text: str, keywords: frozenset[str], translated: bool = False
+    ) -> None:
         self.parameter = parameter
         self.text = text
         self.keywords = keywords
-        self.tokens = tokenize(parameter, text)
+        self.tokens = tokenize(parameter, text, translated)
         self.position = 0
         self.token = self.tokens[0]
         self.reserved: str | None = None

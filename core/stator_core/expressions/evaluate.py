@@ -109,11 +109,12 @@ def compile_condition(text: str, parameter: str, substitutions: Substitutions) -
     template = _templates.entries.get(key)
     values = substitutions.values
     if template is None or not _accepts(template, values):
-        parsed = _parsed.entries.get((parameter, text))
+        source = (parameter, text, substitutions.translated)
+        parsed = _parsed.entries.get(source)
         if parsed is None:
-            tree = parse_condition(parameter, text)
+            tree = parse_condition(*source)
             made = _Parsed(tree, frozenset(tree.names), frozenset(tree.values))
-            parsed = _parsed.put((parameter, text), made, len(text))
+            parsed = _parsed.put(source, made, len(text))
         _explain(parsed, parameter, substitutions)
         assert template is None  # a template's checks fail only where `_explain` finds why
         template = _template(parsed, substitutions.names)
@@ -225,9 +226,12 @@ def _reads(operand: Operand) -> Reads:
             return lambda item, _values: item.get(name)
         case Path(elements):
             return lambda item, _values: lookup(item, elements)
-        case Call(_, (argument,)):
+        case Call("size", (argument,)):
             inner = _reads(argument)
             return lambda item, values: size(inner(item, values))
+        case Call():  # Only PartiQL may compare a test.
+            holds = _call(operand)
+            return lambda item, values: {"BOOL": holds(item, values)}
     raise AssertionError(f"no operand of a condition: {operand}")
 
 

@@ -65,8 +65,8 @@ class _Frame:
 
 
 class _ConditionParser:
-    def __init__(self, parameter: str, text: str) -> None:
-        self.cursor = Cursor(parameter, text, CONDITION_KEYWORDS)
+    def __init__(self, parameter: str, text: str, translated: bool) -> None:
+        self.cursor = Cursor(parameter, text, CONDITION_KEYWORDS, translated)
         self.frames = [_Frame("expression", operand_only=False)]
         self.leaves: list[Leaf] = []
         self.operators = 0
@@ -265,19 +265,19 @@ def _joined(conjuncts: list[ConditionTree]) -> ConditionTree:
     return conjuncts[0] if len(conjuncts) == 1 else And(tuple(conjuncts))
 
 
-def parse_condition(parameter: str, text: str) -> ParsedCondition:
+def parse_condition(parameter: str, text: str, translated: bool = False) -> ParsedCondition:
     """The tree of `text`. Raises ValidationException in the order of the module's docstring.
 
     Source: AWS Developer Guide, "Condition and filter expressions, operators, and functions".
     """
-    parser = _ConditionParser(parameter, text)
+    parser = _ConditionParser(parameter, text, translated)
     root = parser.parse()
     if parser.redundant_parentheses:
         raise redundant_parentheses(parameter)
     check_operator_count(parameter, parser.operators)
     if parser.unknown_function is not None:
         raise unknown_function(parameter, parser.unknown_function)
-    if parser.misused_function is not None:
+    if parser.misused_function is not None and not translated:
         raise misused_function(parameter, parser.misused_function)
     parser.cursor.raise_reserved()
     parser.cursor.raise_deep_path()

@@ -116,11 +116,12 @@ def compile_projection(text: str, substitutions: Substitutions) -> Projection:
     key = (text, substitutions.names_key)
     template = _templates.entries.get(key)
     if template is None:
-        parsed = _parsed.entries.get((text,))
+        source = (text, substitutions.translated)
+        parsed = _parsed.entries.get(source)
         if parsed is None:
-            tree = parse_projection(text)
+            tree = parse_projection(*source)
             made = _Parsed(tree, tree.names, frozenset(tree.names))
-            parsed = _parsed.put((text,), made, len(text))
+            parsed = _parsed.put(source, made, len(text))
         for name in parsed.names:
             if name not in substitutions.names:
                 raise undefined_name(PARAMETER, name)
@@ -133,9 +134,9 @@ def compile_projection(text: str, substitutions: Substitutions) -> Projection:
     return template.projection
 
 
-def parse_projection(text: str) -> ParsedProjection:
+def parse_projection(text: str, translated: bool = False) -> ParsedProjection:
     """The paths of `text`, names unresolved. Raises ValidationException."""
-    cursor = Cursor(PARAMETER, text, _NO_KEYWORDS)
+    cursor = Cursor(PARAMETER, text, _NO_KEYWORDS, translated)
     paths = [cursor.path()]
     while cursor.token.kind != END:
         cursor.expect(",")

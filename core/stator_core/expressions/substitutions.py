@@ -17,6 +17,7 @@ from typing import Any
 
 from stator_core.errors import SerializationException, ValidationException
 from stator_core.expressions.recent import Recent
+from stator_core.expressions.translated import Translated
 from stator_core.limits import (
     ATTRIBUTE_NAME_BYTES_MAX,
     SUBSTITUTION_BYTES_MAX,
@@ -41,6 +42,7 @@ _VALUE_PLACEHOLDER = re.compile(r":[A-Za-z0-9_]+", re.ASCII)
 _SURELY_SHORT = ATTRIBUTE_NAME_BYTES_MAX // 4  # characters: no name this short is too long
 _SURELY_FEW = SUBSTITUTIONS_TOTAL_BYTES_MAX // ATTRIBUTE_NAME_BYTES_MAX  # names, of any length
 _NOTHING_USED: frozenset[str] = frozenset()
+_TRANSLATED = (("", ""),)  # no client's names, so none finds what was compiled by wider rules
 _NO_NAMES: dict[str, str] = {}
 _NO_VALUES: dict[str, AttributeValue] = {}
 
@@ -64,7 +66,7 @@ class Layer(Enum):
 class Substitutions:
     """Checked placeholders, and which of them the expressions compiled so far have used."""
 
-    __slots__ = ("names", "names_key", "used_names", "used_values", "values")
+    __slots__ = ("names", "names_key", "translated", "used_names", "used_values", "values")
 
     def __init__(self, names: dict[str, str], values: dict[str, AttributeValue]) -> None:
         """From maps that are checked already; values must be canonical."""
@@ -72,6 +74,7 @@ class Substitutions:
         self.values = values
         # What the caches of compiled expressions tell the names apart by.
         self.names_key = tuple(names.items())
+        self.translated = False  # see `translated.py`
         self.used_names = _NOTHING_USED
         self.used_values = _NOTHING_USED
 
@@ -84,6 +87,11 @@ class Substitutions:
         """
         names = body.get(NAMES)
         values = body.get(VALUES)
+        if type(body) is Translated:
+            checked = Substitutions(names or _NO_NAMES, values or _NO_VALUES)
+            checked.translated = True
+            checked.names_key += _TRANSLATED
+            return checked
         if names is None:
             names = _NO_NAMES
         else:

@@ -58,7 +58,7 @@ def invalid(parameter: str, reason: str) -> ValidationException:
     return ValidationException(f"Invalid {parameter}: {reason}")
 
 
-def tokenize(parameter: str, text: str) -> list[Token]:
+def tokenize(parameter: str, text: str, translated: bool = False) -> list[Token]:
     """The tokens of `text`, the last one of kind END.
 
     Raises ValidationException if the text is empty or longer than 4096 bytes (AWS: quotas of
@@ -66,7 +66,7 @@ def tokenize(parameter: str, text: str) -> list[Token]:
     """
     if not text:
         raise invalid(parameter, "The expression can not be empty;")
-    if len(text.encode()) > EXPRESSION_BYTES_MAX:
+    if len(text.encode()) > EXPRESSION_BYTES_MAX and not translated:
         raise invalid(parameter, "Expression size has exceeded the maximum allowed size;")
     tokens = []
     for match in _TOKEN.finditer(text):

@@ -11,7 +11,7 @@ list index means what it meant before. `apply` changes nothing it is given and m
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from stator_core.errors import ValidationException
@@ -32,7 +32,7 @@ from stator_core.expressions.syntax import (
     Value,
     walk,
 )
-from stator_core.expressions.update_charge import Charge, charge_of
+from stator_core.expressions.update_charge import NO_CHARGE, Charge, charge_of
 from stator_core.expressions.update_parser import parse_update
 from stator_core.expressions.update_rules import check_update, update_checks
 from stator_core.expressions.update_values import (
@@ -204,11 +204,12 @@ def compile_update(text: str, substitutions: Substitutions) -> Update:
     template = _templates.entries.get(key)
     values = substitutions.values
     if template is None or not _accepts(template, values):
-        parsed = _parsed.entries.get((text,))
+        source = (text, substitutions.translated)
+        parsed = _parsed.entries.get(source)
         if parsed is None:
-            tree = parse_update(text)
+            tree = parse_update(*source)
             made = _Parsed(tree, frozenset(tree.names), frozenset(tree.values))
-            parsed = _parsed.put((text,), made, len(text))
+            parsed = _parsed.put(source, made, len(text))
         check_update(parsed.tree, substitutions.names, values)
         assert template is None  # a template's checks fail only where `check_update` finds why
         resolved_actions = tuple(
@@ -217,6 +218,8 @@ def compile_update(text: str, substitutions: Substitutions) -> Update:
         made_template = template_of(
             resolved_actions, INCORRECT_TYPE, parsed.used_names, parsed.used_values
         )
+        if substitutions.translated:  # Of a statement only the finished item is measured.
+            made_template = replace(made_template, charge=NO_CHARGE)
         characters = len(text) + substitutions.names_characters()
         template = _templates.put(key, made_template, characters)
     substitutions.note_use(template.used_names, template.used_values)

@@ -49,8 +49,8 @@ class _Frame:
 
 
 class _UpdateParser:
-    def __init__(self, text: str) -> None:
-        self.cursor = Cursor(PARAMETER, text, SECTIONS)
+    def __init__(self, text: str, translated: bool) -> None:
+        self.cursor = Cursor(PARAMETER, text, SECTIONS, translated)
         self.actions: list[Action] = []
         self.operators = 0
         self.redundant_parentheses = False
@@ -157,16 +157,17 @@ def _take(frame: _Frame, operand: Operand, *, grouped: bool = False) -> None:
     frame.operator = None
 
 
-def parse_update(text: str) -> ParsedUpdate:
+def parse_update(text: str, translated: bool = False) -> ParsedUpdate:
     """The actions of `text`. Raises ValidationException in the order of the module's docstring.
 
     Source: AWS Developer Guide, "Using update expressions in DynamoDB".
     """
-    parser = _UpdateParser(text)
+    parser = _UpdateParser(text, translated)
     parser.parse()
     if parser.redundant_parentheses:
         raise redundant_parentheses(PARAMETER)
-    check_operator_count(PARAMETER, parser.operators)
+    if not translated:
+        check_operator_count(PARAMETER, parser.operators)
     parser.cursor.raise_reserved()
     if parser.unknown_function is not None:
         raise unknown_function(PARAMETER, parser.unknown_function)

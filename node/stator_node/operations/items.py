@@ -13,6 +13,8 @@ from typing import Any
 
 import orjson
 
+from stator_core.capacity import merge_consumed
+from stator_core.expressions.translated import PAGE_BYTES, Translated
 from stator_core.formats import item_format
 from stator_core.keys import keys
 from stator_core.keys.key_format import PREFIX_BYTES
@@ -32,7 +34,7 @@ from stator_core.requests.ranges import query, scan
 from stator_core.tables.table import Table
 from stator_node.commit.replica import Replica
 from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
-from stator_node.operations.batch_totals import merge_consumed, merge_metrics
+from stator_node.operations.batch_totals import merge_metrics
 from stator_node.operations.fence import Fence
 from stator_node.pending import Pending
 
@@ -40,10 +42,9 @@ Answer = bytes | Pending[bytes]
 ItemOperation = Callable[[dict[str, Any]], Answer]
 
 
-# Members that a gateway adds to a Scan over several partitions: how much of the page is left, and
+# Members that a gateway adds to a Scan over several partitions: beside PAGE_BYTES,
 # the hashes, in hexadecimal, from which and up to which this partition is asked. By now it may hold
 # more, on either side.
-PAGE_BYTES = "StatorPageBytes"
 START_PLACE = "StatorStartPlace"
 END_PLACE = "StatorEndPlace"
 
@@ -104,6 +105,8 @@ class ItemOperations:
         read = request.bind(self._serving(request.table_name))
         if self._fence is not None:
             self._fence.check_query(read)
+        if type(body) is Translated and type(left := body.get(PAGE_BYTES)) is int:
+            read.page_bytes_max = min(read.page_bytes_max, left)
         return self._replica.read_page(read)
 
     def _scan(self, body: dict[str, Any]) -> Answer:

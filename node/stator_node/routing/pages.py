@@ -13,9 +13,10 @@ from typing import Any
 
 import orjson
 
+from stator_core.capacity import merge_consumed
+from stator_core.expressions.translated import PAGE_BYTES
 from stator_core.limits import PAGE_BYTES_MAX
-from stator_node.operations.batch_totals import merge_consumed
-from stator_node.operations.items import END_PLACE, PAGE_BYTES, START_PLACE
+from stator_node.operations.items import END_PLACE, START_PLACE
 
 
 class ScanOverPartitions:

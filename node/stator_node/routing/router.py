@@ -15,6 +15,7 @@ from typing import Any
 
 import orjson
 
+from stator_core.capacity import merge_consumed
 from stator_core.errors import (
     ProvisionedThroughputExceededException,
     ServiceUnavailable,
@@ -41,8 +42,8 @@ from stator_node.cluster.errand import NO_LEADER, Errands, Scattered
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
 from stator_node.doors import Caller
-from stator_node.operations.batch_totals import merge_consumed
 from stator_node.operations.plain import is_plain_get, is_plain_put, put_body
+from stator_node.operations.statements import StatementOperations
 from stator_node.operations.streams import StreamOperation
 from stator_node.operations.transactions import TransactionOperations
 from stator_node.pending import Pending, Tasks, wait
@@ -85,6 +86,7 @@ class ClusterRouter:
         self._others = {
             **others,
             **TransactionOperations(view.serving, self._engine).operations(),
+            **StatementOperations(view.serving, self.execute, self._engine).operations(),
         }
         self._items: dict[str, Callable[[Body], bytes | Pending[bytes]]] = {
             "PutItem": self._put_item,

@@ -15,6 +15,7 @@ from stator_node.commit.replica import Replica
 from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.doors import Caller
 from stator_node.operations.items import Answer, ItemOperations
+from stator_node.operations.statements import StatementOperations
 from stator_node.operations.streams import StreamOperations
 from stator_node.operations.transactions import TransactionOperations
 from stator_node.tables.catalog import Catalog
@@ -37,6 +38,7 @@ class Router:
             **tables.operations(),
             **streams.operations(),
             **TransactionOperations(catalog.serving, engine).operations(),
+            **StatementOperations(catalog.serving, self.execute, engine).operations(),
         }
         self.operations = frozenset(self._items) | frozenset(self._others)
 

@@ -14,6 +14,7 @@ import orjson
 from stator_core.errors import (
     ResourceNotFoundException,
 )
+from stator_core.expressions.translated import from_gateway
 from stator_core.formats.change_format import ChangeDamaged
 from stator_core.tables.table import Table
 from stator_node.cluster.operation_codes import NAMES, OperationCode
@@ -108,7 +109,7 @@ class ItemRequests:
 
 def _of_json(operation: ItemOperation) -> OfBytes:
     """An operation of the body's bytes."""
-    return lambda body: operation(orjson.loads(body))
+    return lambda body: operation(from_gateway(orjson.loads(body)))
 
 
 def served_table(hosted: HostedPartition) -> Callable[[], Table]:

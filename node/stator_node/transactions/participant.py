@@ -11,12 +11,13 @@ from collections.abc import Callable
 from typing import Any
 
 import orjson
-from stator_core.requests.transactions.action_parsing import parse_action
 
 from stator_core.clock import HybridClock
 from stator_core.errors import DynamoDBError
+from stator_core.expressions.translated import from_gateway
 from stator_core.formats.transaction_format import ANCHOR_BYTES, LOCK
 from stator_core.keys import keys
+from stator_core.requests.transactions.action_parsing import parse_action
 from stator_core.requests.transactions.actions import Action
 from stator_core.tables.table import Table
 from stator_core.transactions import messages, steps
@@ -115,7 +116,7 @@ class Participant:
 
     def write_once(self, body: bytes) -> Pending[bytes]:
         operation, members, call = orjson.loads(body)
-        write = Repeatable(operation, members, call, lambda _: self._serving())
+        write = Repeatable(operation, from_gateway(members), call, lambda _: self._serving())
         self._fence.check_held(write.key)
         return write.write(self._replica, self._fence)
 

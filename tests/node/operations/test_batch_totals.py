@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from stator_node.operations.batch_totals import merge_consumed, merge_metrics
+from stator_core.capacity import merge_consumed
+from stator_node.operations.batch_totals import merge_metrics
 
 
 def test_every_figure_is_added_up_table_by_table_and_index_by_index() -> None:

@@ -25,6 +25,7 @@ from stator_core.expressions.key_condition import (
 from stator_core.expressions.legacy import compile_key_conditions
 from stator_core.expressions.projection import Projection, compile_projection
 from stator_core.expressions.substitutions import Layer, Substitutions
+from stator_core.expressions.translated import PAGE_BYTES
 from stator_core.keys import keys
 from stator_core.limits import HASH_KEY_BYTES_MAX
 from stator_core.requests.members.constraints import is_table_name, table_name_of
@@ -75,7 +76,7 @@ NO_KEY_CONDITION: Final = (
 )
 NO_RESTART: Final = "The query can return at most one row and cannot be restarted"
 _LEGACY = frozenset(("AttributesToGet", "KeyConditions", "QueryFilter", "ConditionalOperator"))
-_USUAL = SHAPE.members.keys() - _LEGACY
+_USUAL = (SHAPE.members.keys() - _LEGACY) | {PAGE_BYTES}
 
 
 @dataclass(slots=True)

@@ -63,7 +63,8 @@ class RangeReading:
         """
         oddities = check(body, shape)
         self.operation = operation
-        self.body = {name: member for name, member in body.items() if name in shape.members}
+        known = {name: member for name, member in body.items() if name in shape.members}
+        self.body = type(body)(known)  # A `Translated` stays one.
         old_layer = is_read_by_old_layer(operation, self.body, oddities)
         self.layer = Layer.OLD if old_layer else Layer.NEW
         check_members(operation, self.body, old_layer)

@@ -84,9 +84,15 @@ def check_filter(table: Table, index: Index | None, filter_: Condition | None) -
 
     Not for a Scan, whose filter just does not match them, nor for a read that fetches items.
     """
-    if index is None or filter_ is None or index.projection.type == "ALL":
+    if filter_ is not None:
+        check_filtered_names(table, index, filter_.top_level_names)
+
+
+def check_filtered_names(table: Table, index: Index | None, names: frozenset[str]) -> None:
+    """The same, given the attributes that the filter names."""
+    if index is None or index.projection.type == "ALL":
         return
-    missing = sorted(filter_.top_level_names - projected_names(table, index))
+    missing = sorted(names - projected_names(table, index))
     if missing:
         raise ValidationException(
             f"{INVALID}Secondary index {index.name} does not project one or more filter attributes:"

@@ -15,6 +15,7 @@ from stator_core.expressions import substitutions as placeholders
 from stator_core.expressions.evaluate import compile_condition
 from stator_core.expressions.projection import compile_projection
 from stator_core.expressions.substitutions import VALUES, Layer, Substitutions
+from stator_core.expressions.translated import from_gateway
 from stator_core.expressions.update import compile_update
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
 from stator_core.requests.items.delete_item import DeleteItem
@@ -41,7 +42,8 @@ _BARE = Layer.NEW
 
 def parse_action(sent: Sequence[Any]) -> Write:
     """The request of an `Action.sent`, also after a JSON round trip."""
-    return read_write(*sent)[0]
+    kind, members, capacity, metrics = sent
+    return read_write(kind, from_gateway(members), capacity, metrics)[0]
 
 
 def read_write(kind: str, members: Members, capacity: str, metrics: str) -> tuple[Write, int]:

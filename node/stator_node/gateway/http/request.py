@@ -42,7 +42,10 @@ STREAMS_TARGET_PREFIX = "DynamoDBStreams_20120810."
 # The one operation that answers by which name the client found this server.
 DESCRIBE_ENDPOINTS = "DescribeEndpoints"
 # Whose bodies may hold many values; all others hold keys, conditions and names.
-CARRY_ITEMS = frozenset({"BatchWriteItem", "PutItem", "TransactWriteItems", "UpdateItem"})
+CARRY_ITEMS = frozenset({
+    "BatchWriteItem", "PutItem", "TransactWriteItems", "UpdateItem",
+    "BatchExecuteStatement", "ExecuteStatement", "ExecuteTransaction",
+})  # fmt: skip
 STREAMS_OPERATIONS = frozenset({"DescribeStream", "GetRecords", "GetShardIterator", "ListStreams"})
 
 NOT_FOUND = Answer(404, b"<UnknownOperationException/>\n", content_type=b"")

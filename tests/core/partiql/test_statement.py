@@ -1,0 +1,78 @@
+"""What a statement is refused for before its table is looked up, and what its literals are."""
+
+from __future__ import annotations
+
+import pytest
+
+from support.statements import refusal, request
+from support.transaction_bodies import item
+
+WHERE, SET, VALUE = "DELETE FROM t WHERE\n", "UPDATE t SET\n", "INSERT INTO t VALUE\n"
+TYPE = "Incorrect operand type for operator or function; operator or function: "
+REFUSED = {
+    "a": "Unsupported operation: Id",
+    "CASE WHEN a THEN 1 END": "Unsupported operation: SearchedCase",
+    "DROP TABLE t": "Unsupported operation: DropTable",
+    "EXISTS(SELECT * FROM t)": "EXISTS can only be used in ExecuteTransaction write requests.",
+    "REMOVE a": "Only select from a single table or index is supported.",
+    "SELECT * FROM t u WHERE f(a)": "Aliasing is not supported",
+    "SELECT * FROM a.b.c": "A path may contain at most 2 components in the FROM clause",
+    'SELECT * FROM ""': "Path component cannot be an empty string",
+    "SELECT COUNT(*) FROM t u": "Unexpected path component at 1:8:5",
+    "SELECT a.y, y FROM t": "Duplicate identifiers in select clause: y",
+    "SELECT * FROM t ORDER BY a.b": "Argument to ORDER BY must be of type VariableReference. "
+    "Type: PATH at 1:26:1",
+    WHERE + "a = a AND b = ? AND foo(a)": "Unrecognized function: foo at 2:21:3",
+    WHERE + "a = a AND b = ?": "Number of parameters in request and statement don't match.",
+    WHERE + "a < true AND b = b": TYPE + "<, operand type: BOOL",
+    WHERE + "b = b AND a < true": "The first operand must be distinct from the remaining operands "
+    "for this operator or function; operator: =, first operand: [b]",
+    WHERE + "EXISTS(SELECT * FROM t)": "Unsupported token in expression: SELECT at 2:8:6",
+    WHERE + "a = MISSING": "MISSING must be compared using IS operator",
+    WHERE + "a + 1 = 2": "Unsupported operator in Condition Expression. Operator: +",
+    WHERE + "size(a)": "WHERE clause must contain an expression that resolves to a boolean",
+    WHERE + "NOT size(a)": TYPE + "NOT, operand type: N",
+    WHERE + "a[-12] = 1": "List index is not within the allowable range; index: [-12] at 2:4:2",
+    WHERE + "a = 1 RETURNING ALL NEW *": "Invalid returning clause: RETURNING ALL NEW *. "
+    "Only RETURNING ALL OLD * is allowed in DELETE statements.",
+    SET + "a = a * 2": "Unsupported operator in Update Expression. Operator: *",
+    SET + "a = list_append(a, 1)": TYPE + "list_append, operand type: N",
+    SET + "a = set_add(a)": "SET_ADD must have exactly two arguments at 2:5:7",
+    SET + "a = set_delete(b, <<1>>)": "The first argument to SET_DELETE must equal the assignment "
+    "value at 2:5:10",
+    SET + "a = set_add(a, 1)": "The second argument to SET_ADD must be a value with type SET "
+    "at 2:13:1",
+    VALUE + "{'a': word}": "Unsupported data type: word under key root at 2:7:4",
+    VALUE + "{'a': <<>>}": "Empty bags are not supported",
+    VALUE + "{'a': <<1, 'b'>>}": "Unsupported data type in Bag. DynamoDB only supports either "
+    "numbers or strings in bags",
+    VALUE + "{'a': {'b': [0, 1e126]}}": "Number overflow. Attempting to store a number with "
+    "magnitude larger than supported range under root.b[1]",
+    VALUE + "{} RETURNING ALL OLD *": "RETURNING is not supported in INSERT",
+}
+
+
+@pytest.mark.parametrize("text", REFUSED)
+def test_the_first_fault_is_told_without_a_table(text):
+    assert refusal(text) == REFUSED[text]
+
+
+def test_too_many_operators_are_always_301():
+    assert refusal(WHERE + "NOT " * 400 + "a = 1").endswith("operator count: 301")
+
+
+@pytest.mark.parametrize("surplus", [(), ("unused",)])
+def test_literals_become_canonical_values(surplus):
+    text = "{'pk': '''', 'n': -.50e1, 's': <<2.0, 1>>, 'l': [TRUE, null, {'?': 007}]}"
+    elements = [{"BOOL": True}, {"NULL": True}, {"M": {"?": {"N": "7"}}}]
+
+    _, body = request("INSERT INTO Music VALUE " + text, *surplus)
+
+    assert body["Item"] == item(pk="'", n=-5, s={"NS": ["1", "2"]}, l={"L": elements})
+
+
+def test_parameters_go_by_the_order_of_the_text():
+    _, first = request("UPDATE Music SET a = ? WHERE pk = ?", "one", "two")
+    _, second = request("FROM Music WHERE pk = ? SET a = ?", "one", "two")
+
+    assert (first["Key"], second["Key"]) == (item(pk="two"), item(pk="one"))
