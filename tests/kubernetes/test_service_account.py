@@ -80,6 +80,15 @@ async def first_told(namespace):
         await asyncio.gather(watching, return_exceptions=True)
 
 
+async def connections_closed():
+    """TLS ends with an exchange, and a loop that ends before it leaves the socket open."""
+    listened_to = asyncio.get_running_loop()._selector.get_map()
+    for _ in range(200):
+        await asyncio.sleep(0.05)
+        if len(listened_to) == 1:  # the loop's own
+            return
+
+
 @pytest.mark.parametrize("host", ["127.0.0.1", "::1"])
 def test_a_pod_writes_lists_and_watches_with_its_newest_token(
     host, api_server, namespace, tmp_path, monkeypatch
@@ -108,6 +117,7 @@ def test_a_pod_writes_lists_and_watches_with_its_newest_token(
         finally:
             await api.close()
         assert await asyncio.wait_for(first_told(namespace), WAIT_SECONDS) in names
+        await connections_closed()
 
     with service(host, api_server) as port, monkeypatch.context() as patch:
         patch.setenv("KUBERNETES_SERVICE_HOST", host)
