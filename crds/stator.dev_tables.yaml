@@ -335,6 +335,10 @@ spec:
                           its ca.crt verifies.
                         minLength: 1
                         maxLength: 253
+                      deduplicateRetries:
+                        type: boolean
+                        description: Whether a write is done once however often an SDK retries it. Makes
+                          writes slower.
                     default: {}
                   tls:
                     type: object

@@ -14,6 +14,7 @@ something is never repeated unless changing it twice is the same.
 from __future__ import annotations
 
 import asyncio
+import os
 import random
 import re
 import time
@@ -34,6 +35,7 @@ from stator_node.gateway.grpc import errors as grpc_errors
 from stator_node.gateway.grpc import signature as grpc_signature
 from stator_node.gateway.grpc.contract import OPERATIONS, NotInContract, Operation
 from stator_node.gateway.grpc.convert import PYTHON
+from stator_node.gateway.invocations import INVOCATION_ID
 
 __all__ = ["Client", "NotInContract", "RetryPolicy"]
 
@@ -59,6 +61,7 @@ OUTCOME_UNKNOWN = (
 SELECT = re.compile(r"\s*select\b", re.IGNORECASE)
 
 Members = dict[str, Any]
+Metadata = tuple[tuple[str, str], ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -302,10 +305,13 @@ class Client:
         if timeout_seconds is None:
             timeout_seconds = self._timeout_seconds
         deadline = time.monotonic() + timeout_seconds
+        metadata = _metadata(operation, members)
         failures = 0
         while True:
             try:
-                answer = await self._attempt(operation, request, deadline - time.monotonic())
+                answer = await self._attempt(
+                    operation, request, metadata, deadline - time.monotonic()
+                )
                 return _deserialize(operation, answer, members)
             except DynamoDBError as error:
                 failures += 1
@@ -318,12 +324,11 @@ class Client:
                     raise  # The error says more than a TimeoutError would.
             await self._pause(seconds)
 
-    async def _attempt(self, operation: Operation, request: bytes, seconds: float) -> bytes:
+    async def _attempt(
+        self, operation: Operation, request: bytes, metadata: Metadata, seconds: float
+    ) -> bytes:
         if seconds <= 0:
             raise TimeoutError("no time left to ask")  # gRPC would ask all the same.
-        metadata: tuple[tuple[str, str], ...] = (
-            (grpc_errors.ERROR_BYTES_MAX, str(grpc_errors.DETAIL_BYTES_CEILING)),
-        )
         if self._key is not None:
             # Signed anew each time: a signature has a date.
             metadata += grpc_signature.sign(self._key, operation.method, request, time.time())
@@ -371,6 +376,14 @@ def _channel(target: str, tls: bool | grpc.ChannelCredentials) -> grpc.aio.Chann
         return grpc.aio.insecure_channel(target, options=options)
     credentials = grpc.ssl_channel_credentials() if tls is True else tls
     return grpc.aio.secure_channel(target, credentials, options=options)
+
+
+def _metadata(operation: Operation, members: Members) -> Metadata:
+    """What all attempts of one call carry."""
+    room = (grpc_errors.ERROR_BYTES_MAX, str(grpc_errors.DETAIL_BYTES_CEILING))
+    if operation.name in ("PutItem", "DeleteItem") and _is_repeatable(operation, members):
+        return room, (INVOCATION_ID, os.urandom(16).hex())
+    return (room,)
 
 
 def _serialize(operation: Operation, members: Members) -> bytes:

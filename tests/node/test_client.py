@@ -46,7 +46,10 @@ def serve(
     pauses = Pauses()
 
     async def run() -> None:
-        async with running_door(table, access_keys, limits) as (_, address):
+        async with running_door(table, access_keys, limits, deduplicate_retries=True) as (
+            _,
+            address,
+        ):
             made = {"tls": False, "chance": lambda: 1.0, "pause": pauses} | options
             async with Client(address, **made) as client:
                 await scenario(client)
@@ -330,6 +333,19 @@ def test_a_transaction_is_repeated_under_one_token_until_its_outcome_is_known(op
     assert first == [first[0]] * 4
     assert second != first[0] and len(second) == 36
     assert third == "mine"
+
+
+def test_the_attempts_of_one_put_have_one_invocation_id() -> None:
+    table = SmallTable()
+    table.errors.append(errors.ServiceUnavailable("gone"))
+
+    async def scenario(client: Client) -> None:
+        await put(client, "a")
+        await put(client, "a")
+
+    serve(table, scenario)
+    first, again, other = (caller.invocation for _, _, caller in table.asked)
+    assert first == again != other
 
 
 def test_a_full_server_does_not_count_as_a_throttle() -> None:

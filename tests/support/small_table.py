@@ -97,6 +97,7 @@ async def running_door(
     access_keys: AccessKeys | None = None,
     limits: GrpcLimits | None = None,
     port: int = 0,
+    **options: Any,
 ) -> AsyncIterator[tuple[GrpcDoor, str]]:
     """A door on this port of this machine, or on a free one, and its address."""
     door = GrpcDoor(
@@ -106,6 +107,7 @@ async def running_door(
         account="000000000000",
         region="us-east-1",
         limits=limits,
+        **options,
     )
     port = await door.start("127.0.0.1", port)
     try:

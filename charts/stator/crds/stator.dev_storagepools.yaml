@@ -314,6 +314,10 @@ spec:
                       verifies.
                     minLength: 1
                     maxLength: 253
+                  deduplicateRetries:
+                    type: boolean
+                    description: Whether a write is done once however often an SDK retries it. Makes writes
+                      slower.
                 default: {}
               tls:
                 type: object

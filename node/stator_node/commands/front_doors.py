@@ -40,6 +40,8 @@ class DoorSettings(Protocol):
     def region(self) -> str: ...
     @property
     def https(self) -> DoorFiles | None: ...
+    @property
+    def deduplicate_retries(self) -> bool: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,10 +69,23 @@ class FrontDoors:
         certificate = _certificate(settings.https)
         account, region = settings.account, settings.region
         verifier = SignatureVerifier(access_keys, clock, account=account)
-        http = HttpDoor(executor, verifier, clock, region=region, side_doors=side_doors)
+        http = HttpDoor(
+            executor,
+            verifier,
+            clock,
+            region=region,
+            side_doors=side_doors,
+            deduplicate_retries=settings.deduplicate_retries,
+        )
         credentials = None if certificate is None else certificate.credentials
         grpc = GrpcDoor(
-            executor, access_keys, clock, account=account, region=region, credentials=credentials
+            executor,
+            access_keys,
+            clock,
+            account=account,
+            region=region,
+            credentials=credentials,
+            deduplicate_retries=settings.deduplicate_retries,
         )
         tls = None if certificate is None else certificate.context
         try:

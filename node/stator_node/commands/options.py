@@ -43,6 +43,11 @@ def add_doors(parser: argparse.ArgumentParser) -> None:
         "--region", default="us-east-1", help="Region in ARNs where a request names none"
     )
     add_account(parser)
+    parser.add_argument(
+        "--deduplicate-retries",
+        action="store_true",
+        help="do a write once however often an SDK retries it; makes every write slower",
+    )
 
 
 def https_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> DoorFiles | None:

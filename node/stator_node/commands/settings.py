@@ -33,6 +33,7 @@ class LocalSettings:
     tls: TlsFiles | None = None
     https: DoorFiles | None = None
     memory: int | None = None  # bytes; None: by the container's limit
+    deduplicate_retries: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +79,7 @@ class GatewaySettings:
     health_port: int | None
     tls: TlsFiles | None
     https: DoorFiles | None
+    deduplicate_retries: bool
 
 
 @dataclass(frozen=True, slots=True)

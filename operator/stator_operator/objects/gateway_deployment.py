@@ -51,6 +51,8 @@ def gateway_deployment(pool: Pool) -> Object:
     if pool.gateway_tls_secret is not None:
         arguments.append(f"--https-certificate={HTTPS_PATH}/tls.crt")
         arguments.append(f"--https-key={HTTPS_PATH}/tls.key")
+    if pool.deduplicates_retries:
+        arguments.append("--deduplicate-retries")
     gateway = container(pool, "gateway", arguments, {"http": HTTP_PORT, "grpc": GRPC_PORT})
     gateway["resources"] = pool.gateway_resources
     # The zone's label comes to the pod with its place, from Kubernetes 1.35 on; before, and under

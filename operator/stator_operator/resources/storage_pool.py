@@ -80,6 +80,7 @@ class Pool:
     gateways: int
     gateway_resources: dict[str, Any]
     gateway_tls_secret: str | None
+    deduplicates_retries: bool
     image: str
     tls: Tls
     annotations: dict[str, str]
@@ -127,6 +128,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         gateways=gateway["replicas"],
         gateway_resources=gateway["resources"],
         gateway_tls_secret=gateway.get("tlsSecretName"),
+        deduplicates_retries=gateway.get("deduplicateRetries", False),
         image=spec.get("image") or settings.image,
         tls=_tls(spec["tls"]),
         annotations=metadata.get("annotations", {}),

@@ -126,6 +126,9 @@ GATEWAY = Structure(
             253,
             1,
         ),
+        "deduplicateRetries": Truth(
+            "Whether a write is done once however often an SDK retries it. Makes writes slower."
+        ),
     },
     default={},
 )

@@ -262,6 +262,19 @@ def test_gateways_alone_have_the_access_keys() -> None:
     assert str(settings.access_keys) == "/etc/stator/access-keys/access-keys"
 
 
+def test_deduplicating_retries_is_one_argument_of_the_gateways_and_nothing_else() -> None:
+    def made(**more):
+        return children(a_pool(gateway={"replicas": 1, "resources": {}, **more}))
+
+    switched_on = made(deduplicateRetries=True)
+    (gateways,) = [each for each in switched_on if each["kind"] == "Deployment"]
+    arguments = gateways["spec"]["template"]["spec"]["containers"][0]["args"]
+
+    assert parse(arguments).deduplicate_retries
+    arguments.remove("--deduplicate-retries")
+    assert switched_on == made() == made(deduplicateRetries=False)
+
+
 def test_clients_are_shown_the_certificate_of_a_secret_that_is_named() -> None:
     spec = {"replicas": 1, "resources": {}, "tlsSecretName": "public"}
     template = gateway_deployment(a_pool(gateway=spec))["spec"]["template"]["spec"]

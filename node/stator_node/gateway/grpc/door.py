@@ -45,6 +45,7 @@ from stator_node.gateway.grpc import signature as grpc_signature
 from stator_node.gateway.grpc.contract import OPERATIONS, SERVICE, Operation
 from stator_node.gateway.grpc.convert import JSON
 from stator_node.gateway.grpc.values import TooManyValues
+from stator_node.gateway.invocations import INVOCATION_ID, with_invocation
 from stator_node.pending import Pending, wait
 from stator_node.printing import host_and_port
 
@@ -119,6 +120,7 @@ class GrpcDoor:
         region: str,
         limits: GrpcLimits | None = None,
         credentials: grpc.ServerCredentials | None = None,
+        deduplicate_retries: bool = False,
     ) -> None:
         self.requests_under_way = 0
         self._executor = executor
@@ -129,6 +131,7 @@ class GrpcDoor:
         self._address = ""  # that is listened on, once started: gRPC hides what the client dialled
         self._limits = limits or GrpcLimits()
         self._credentials = credentials
+        self._deduplicate_retries = deduplicate_retries
         self._reload_at = 0.0  # monotonic seconds
         self._stopping = False
         self._idle = asyncio.Event()
@@ -239,6 +242,8 @@ class GrpcDoor:
         if self._stopping:
             raise ServiceUnavailable("This server is stopping; nothing was done")
         caller = self._authenticate(operation, request, metadata)
+        if self._deduplicate_retries:
+            caller = with_invocation(caller, metadata.get(INVOCATION_ID, ""))
         if operation.name not in self._executor.operations:
             raise UnknownOperationException(f"{operation.name} is not served here")
         try:

@@ -17,7 +17,7 @@ from stator_node.doors import Clock, Executor
 from stator_node.gateway.http.answer import Answers
 from stator_node.gateway.http.connection import HttpConnection
 from stator_node.gateway.http.limits import HttpLimits
-from stator_node.gateway.http.request import RequestReader, SideDoor
+from stator_node.gateway.http.request import RequestReader, SideDoor, noting_invocations
 from stator_node.gateway.request_ids import RequestIds
 from stator_node.gateway.sigv4 import SignatureVerifier
 
@@ -37,13 +37,13 @@ class HttpDoor:
         limits: HttpLimits | None = None,
         side_doors: Mapping[bytes, SideDoor] | None = None,
         random_bytes: Callable[[int], bytes] = os.urandom,
+        deduplicate_retries: bool = False,
     ) -> None:
         self.limits = limits or HttpLimits()
         self.executor = executor
         self.answers = Answers(RequestIds(random_bytes).next)
-        self.reader = RequestReader(
-            executor.operations, verifier.verify, region, self.limits, side_doors
-        )
+        verify = noting_invocations(verifier.verify) if deduplicate_retries else verifier.verify
+        self.reader = RequestReader(executor.operations, verify, region, self.limits, side_doors)
         self.held_bytes = 0
         self.tick = clock.monotonic()
         self.port = 0  # that is listened on, once started

@@ -30,6 +30,7 @@ from stator_node.gateway.http.answer import (
 )
 from stator_node.gateway.http.codings import InflatedTooLarge, inflate
 from stator_node.gateway.http.limits import VERIFY_FIRST_BODY_BYTES, HttpLimits
+from stator_node.gateway.invocations import INVOCATION_ID, with_invocation
 from stator_node.gateway.sigv4_claim import Headers, split_target
 
 Body = bytes | bytearray
@@ -146,6 +147,16 @@ class RequestReader:
         if method in (b"GET", b"HEAD") and path == b"/":
             return Answer(200, self._health, TEXT_TYPE, send_body=method == b"GET")
         return NOT_FOUND
+
+
+def noting_invocations(verify: Verify) -> Verify:
+    """The same check, whose caller has the SDK's id of the call."""
+    header = INVOCATION_ID.encode()
+
+    def noting(method: bytes, url: bytes, headers: Headers, body: Body) -> Caller:
+        return with_invocation(verify(method, url, headers, body), headers.get(header, b""))
+
+    return noting
 
 
 def _check_content_type(content_type: bytes) -> None:
