@@ -104,7 +104,7 @@ class Etcd:
         self._drive("put", 16, 0.1, "-fill")
 
     def measure(self, operation: str, clients: int, seconds: float) -> Outcome:
-        """One cell: `put` or `get`. Raises RuntimeError."""
+        """One cell: `put`, `get` or `txn`. Raises RuntimeError."""
         found = self._drive(operation, clients, seconds)
         latencies = sorted(found["latencies"])
         self.generator_seconds = found["processor_seconds"] / max(1, len(latencies))

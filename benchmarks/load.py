@@ -4,7 +4,7 @@
 took. One thread, one epoll, no HTTP library: an answer is complete when as many bytes have come as
 its Content-Length says. Every connection has one request under way at any time, so N connections
 mean N requests in flight, and a slower server is asked less. Nothing is dropped silently: an answer
-other than 200 is counted as an error, and a lost connection ends the run.
+other than 200 is counted as an error or a cancellation, and a lost connection ends the run.
 """
 
 from __future__ import annotations
@@ -40,6 +40,7 @@ class Outcome:
     latencies: Sequence[int]
     errors: int
     first_error: bytes | None
+    cancelled: int = 0  # transactions; they are no errors and have no latency
 
     @property
     def operations_per_second(self) -> float:
@@ -142,7 +143,7 @@ class Connections:
         partial: dict[int, bytes] = {}
         latencies: list[int] = []
         errors, first_error, cursor, total = 0, None, 0, len(requests)
-        length_header = b""
+        length_header, cancelled = b"", 0
         clock = time.perf_counter_ns
         started = clock()
         deadline = started + int(seconds * NANOSECONDS)
@@ -166,8 +167,12 @@ class Connections:
                 now = clock()
                 latencies.append(now - sent_at[descriptor])
                 if data[9:12] != b"200":
-                    errors += 1
-                    first_error = first_error or data
+                    if b"#TransactionCanceledException" in data:
+                        cancelled += 1
+                        latencies.pop()
+                    else:
+                        errors += 1
+                        first_error = first_error or data
                 if now >= deadline or (limit is not None and cursor >= limit):
                     del sent_at[descriptor]
                     continue
@@ -175,7 +180,7 @@ class Connections:
                 self._send(descriptor, requests[cursor % total])
                 cursor += 1
         latencies.sort()
-        return Outcome((now - started) / NANOSECONDS, latencies, errors, first_error)
+        return Outcome((now - started) / NANOSECONDS, latencies, errors, first_error, cancelled)
 
     def _poll(self) -> list[tuple[int, int]]:
         for _ in range(30):

@@ -114,6 +114,8 @@ CITED_ELSEWHERE = {
     "benchmarks/results.md",
     "results-cluster.md",
     "benchmarks/results-cluster.md",
+    "benchmarks/results-transactions.md",
+    "benchmarks/results-transactions-cluster.md",
     "SKILL.md",
 }
 CLOCK_CALLS = re.compile(r"\bdatetime\.(?:now|utcnow|today)\(|\bdate\.today\(")

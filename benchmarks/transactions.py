@@ -1,0 +1,224 @@
+"""`make bench-transactions`: transactions, statements and deduplicated retries, beside their peers.
+
+    python benchmarks/transactions.py [--zones 3] [--quick]
+
+One process stands beside Dynoxide, three zones beside etcd. The rows of a table take turns, in
+three rounds of which the middle one counts. Prints as it goes and, unless --quick, writes
+benchmarks/results-transactions.md or benchmarks/results-transactions-cluster.md.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import os
+import platform
+import tempfile
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import NamedTuple
+
+import transaction_workloads as asked
+from cluster_events import TABLE, Zones
+from clusters import ZONES, Etcd, load_average, stator_zones
+from load import Connections, Outcome, ask
+from processor_time import given_nanoseconds
+from report import QUIET, processor
+from run import CONNECTIONS, ROUNDS
+from servers import GENERATOR_CORE, ROOT, SIGNER, Server, servers
+from workloads import ITEMS, create_table, fill, get_item, item, put_item, update_item
+
+WARM_UP_REQUESTS = 256
+AIMS = {
+    1: "transactions ahead of Dynoxide on disk everywhere and of Dynoxide in memory at 16 and 64\n"
+    "clients; a statement at most 1.3 of its GetItem's time",
+    ZONES: "a transaction over three partitions at most three times a single write at p50",
+}
+
+
+class Turn(NamedTuple):
+    outcome: Outcome
+    microseconds: float | None = None  # of the server's processor, for each success
+
+
+Row = Callable[[int, float], Turn]  # measures with so many clients for so many seconds
+Tables = dict[str, dict[str, Row]]  # by title and name; rows are compared with their table's first
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="Transactions and statements beside their peers")
+    parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
+    parser.add_argument("--quick", action="store_true", help="16 clients alone, printed only")
+    parser.add_argument("--seconds", type=float, default=0.7, help="length of one turn, at most")
+    parser.add_argument("--folder", type=Path, help="where data folders are made")
+    options = parser.parse_args()
+    lines = foreword(options.zones)
+    with contextlib.ExitStack() as stack:
+        folder = tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder)
+        parent = Path(stack.enter_context(folder))
+        tables = (one_process if options.zones == 1 else three_zones)(parent, stack)
+        with contextlib.suppress(OSError):  # Only now: a server started later would inherit it.
+            os.sched_setaffinity(0, {GENERATOR_CORE})
+        for title, rows in tables.items():
+            table = measure(title, rows, (16,) if options.quick else CONNECTIONS, options.seconds)
+            print("\n".join(table), flush=True)
+            lines += table
+    if not options.quick:
+        page = "results-transactions" + ("" if options.zones == 1 else "-cluster")
+        (ROOT / "benchmarks" / page).with_suffix(".md").write_text("\n".join(lines) + "\n")
+
+
+def one_process(parent: Path, stack: contextlib.ExitStack) -> Tables:
+    stator, *others = servers()
+    compared = [stator]
+    for peer in (each for each in others if each.name.startswith("Dynoxide")):
+        if peer.needs.exists():
+            compared.append(peer)
+        else:
+            print(f"{peer.name} is left out: `make peers` builds it")
+    once = deduplicating(stator)
+    for server in (*compared, once):
+        start(server, parent, stack)
+        fill_and_check(server)
+    # First, while the two have the same past.
+    tables = cost_of_deduplicating(stator, once)
+    for server in compared:
+        tables[f"SELECT by key, 1 KB: {server.name}"] = {
+            "GetItem": row(server, asked.singles(get_item)),
+            "ExecuteStatement": row(server, asked.singles(asked.select)),
+        }
+    for size in (2, 10):
+        requests = asked.transactions([range(first, ITEMS, size) for first in range(size)])
+        rows = {server.name: row(server, requests) for server in compared}
+        tables[f"TransactWriteItems of {size} puts, 1 KB each"] = rows
+    return tables
+
+
+def three_zones(parent: Path, stack: contextlib.ExitStack) -> Tables:
+    stator = stator_zones()
+    once = deduplicating(stator)
+    for server in (once, stator):
+        start(server, parent, stack)
+        groups = asked.split_in_three(Zones(server))
+        fill_and_check(server)
+        asked.check_spread(Zones(server), groups)
+    rows = {
+        "Stator, PutItem": row(stator, asked.singles(put_item)),
+        "Stator, three puts in three partitions": row(stator, asked.transactions(groups)),
+    }
+    if why := Etcd.missing():
+        print(f"etcd is left out: {why}")
+    else:
+        etcd = Etcd()
+        stack.callback(etcd.stop)
+        etcd.start(parent)
+        rows["etcd, put"] = lambda *cell: Turn(etcd.measure("put", *cell))
+        rows["etcd, three puts in its one log"] = lambda *cell: Turn(etcd.measure("txn", *cell))
+    return cost_of_deduplicating(stator, once) | {"A transaction beside a write, 1 KB items": rows}
+
+
+def deduplicating(stator: Server) -> Server:
+    return replace(stator, name="deduplicating", words=[*stator.words, "--deduplicate-retries"])
+
+
+def cost_of_deduplicating(plain: Server, once: Server) -> Tables:
+    return {
+        f"`--deduplicate-retries`: {name}": {
+            "off": row(plain, asked.singles(workload)),
+            "on": row(once, asked.singles(workload)),
+        }
+        for name, workload in (("PutItem 1 KB", put_item), ("UpdateItem counter", update_item))
+    }
+
+
+def start(server: Server, parent: Path, stack: contextlib.ExitStack) -> None:
+    stack.callback(server.stop)
+    server.start(parent)
+    create_table(server.port, SIGNER, TABLE)
+    create_table(server.port, SIGNER, "counters")
+
+
+def fill_and_check(server: Server) -> None:
+    """Raise AssertionError unless a statement finds what a transaction has written."""
+    items = [item(number, payload_bytes=1) for number in range(2)]
+    ask(server.port, SIGNER, *asked.transaction(items))
+    for number, each in enumerate(items):
+        operation, body = asked.select(number)
+        found = ask(server.port, SIGNER, operation, body | {"ConsistentRead": True})
+        assert found["Items"] == [each], found
+    fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
+
+
+def row(server: Server, requests: asked.Round) -> Row:
+    def turn(clients: int, seconds: float) -> Turn:
+        signed = requests()
+        warming, counted = signed[:WARM_UP_REQUESTS], signed[WARM_UP_REQUESTS:]
+        with contextlib.closing(Connections(server.port, clients)) as opened:
+            opened.run(warming, seconds / 10, limit=len(warming))
+            before = sum(given_nanoseconds(server))
+            outcome = opened.run(counted, seconds, limit=len(counted))
+            used = sum(given_nanoseconds(server)) - before
+        return Turn(outcome, used / max(1, len(outcome.latencies)) / 1000)
+
+    return turn
+
+
+def measure(title: str, rows: dict[str, Row], counts: tuple[int, ...], seconds: float) -> list[str]:
+    """One table of the page. Ends the run at an error other than a cancellation."""
+    head = "| clients | | per second | p50 ms | p99 ms | processor µs | cancelled |"
+    lines = ["", f"## {title}", "", head, "| --- " * 7 + "|"]
+    for clients in counts:
+        rounds = [[each(clients, seconds) for each in rows.values()] for _ in range(ROUNDS)]
+        first = None
+        for name, turns in zip(rows, zip(*rounds, strict=True), strict=True):
+            for outcome, _ in turns:
+                if outcome.errors or not outcome.latencies:
+                    raise SystemExit(f"{title}, {name}: {outcome.first_error or 'no success'!r}")
+            turn = sorted(turns, key=lambda each: each.outcome.operations_per_second)[ROUNDS // 2]
+            cancelled = sum(each.outcome.cancelled for each in turns)
+            lines.append(f"| {clients} | {name} | {figures(turn, first)} | {cancelled} |")
+            first = first or turn
+    return lines
+
+
+def figures(turn: Turn, first: Turn | None) -> str:
+    def cell(form: str, of: Callable[[Turn], float | None]) -> str:
+        own, other = of(turn), of(first) if first else None
+        if own is None:
+            return ""
+        return format(own, form) + (f" (x {own / other:.2f})" if other else "")
+
+    cells = (
+        cell(",.0f", lambda each: each.outcome.operations_per_second),
+        cell(".2f", lambda each: each.outcome.percentile_ms(50)),
+        cell(".2f", lambda each: each.outcome.percentile_ms(99)),
+        cell(",.0f", lambda each: each.microseconds),
+    )
+    return " | ".join(cells)
+
+
+def foreword(zones: int) -> list[str]:
+    load = load_average()
+    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
+    return [
+        f"# Benchmarks of transactions: {'one process' if zones == 1 else 'three zones'}",
+        "",
+        f"Written by `python benchmarks/transactions.py --zones {zones}` on",
+        f"{datetime.now(UTC):%Y-%m-%d}: {processor()}, {os.cpu_count()} cores,",
+        f"Python {platform.python_version()}.",
+        "Servers and load share the machine. Stator syncs writes and verifies signatures.",
+        f"The load average before the run was {load:.2f}{busy}.",
+        "",
+        "Each client has one request in flight, and each request a new client token or invocation",
+        "id. The run ends before these expire, so deleting them is not measured. Figures are of",
+        "successes, in the middle of three rounds; cancellations are counted over all three.",
+        "`x` is a figure divided by that of the first row with as many clients.",
+        "",
+        f"Aims: {AIMS[zones]}.",
+    ]
+
+
+if __name__ == "__main__":
+    main()
