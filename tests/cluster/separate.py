@@ -117,12 +117,12 @@ class Pods:
         """Whether every partition has all its replicas, and they have everything."""
         return bool(self.pool()["partitions"]["lacking"] == 0)
 
-    def start_gateway(self, zone: str = "") -> Process:
+    def start_gateway(self, zone: str = "", *options: str) -> Process:
         """A gateway on free ports; `.port` is its HTTP port."""
         port = free_port()
         words = ("gateway", f"--port={port}", "--grpc-port=0", self._seeds)
         supervisor = f"--supervisor=localhost:{self._supervisor_port}"
-        more = (supervisor, f"--cluster-id={CLUSTER_ID}", f"--zone={zone}")
+        more = (supervisor, f"--cluster-id={CLUSTER_ID}", f"--zone={zone}", *options)
         gateway = self._process(f"gateway-{next(self._numbers)}", *words, *more)
         gateway.port = port
         return gateway

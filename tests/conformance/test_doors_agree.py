@@ -8,6 +8,7 @@ it, so these tests start a server of their own.
 from __future__ import annotations
 
 import asyncio
+import functools
 from collections.abc import Callable, Coroutine, Iterator
 from typing import Any
 
@@ -47,9 +48,7 @@ class Doors:
         except ClientError as refused:
             error = refused.response["Error"]
             found = {"error": error["Code"], "message": error["Message"]}
-            return found | (
-                {"Item": refused.response["Item"]} if "Item" in refused.response else {}
-            )
+            return found | further(refused.response)
         del answer["ResponseMetadata"]
         return dict(answer)
 
@@ -59,14 +58,20 @@ class Doors:
             return dict(self.run(getattr(self._grpc, method)(**members)))
         except DynamoDBError as refused:
             found: Members = {"error": refused.name(), "message": refused.message}
-            body = refused.body()
-            return found | ({"Item": body["Item"]} if "Item" in body else {})
+            return found | further(refused.body())
+
+    async def statement_pages(self, **members: Any) -> list[Members]:
+        return [page async for page in self._grpc.execute_statement_pages(**members)]
 
     def close(self) -> None:
         self.run(self._grpc.close())
         self.loop.close()
         self.client.close()
         self.streams.close()
+
+
+def further(error: Members) -> Members:
+    return {name: error[name] for name in ("Item", "CancellationReasons") if name in error}
 
 
 @pytest.fixture(scope="module")
@@ -397,3 +402,109 @@ def test_streams(doors: Doors) -> None:
     same("describe_stream", StreamArn="fake-stream" * 4)
     same("get_shard_iterator", ShardIteratorType="AT_SEQUENCE_NUMBER", **wanted)
     doors.http("delete_table", TableName=name)
+
+
+OLD_ITEM = {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
+UNITS = {"ReturnConsumedCapacity": "INDEXES"}
+DEEPEST = functools.reduce(lambda value, _: {"M": {"a": value}}, range(31), {"SS": ["x"]})
+
+
+def errors_of(answers: list[Members]) -> list[str]:
+    return [each["error"].removesuffix("Exception") for each in answers if "error" in each]
+
+
+def transacted(ask: Callable[..., Members], token: str) -> list[Members]:
+    """The answers to a series of transactions that ends as it began."""
+    one, two = ({"pk": {"S": "together"}, "sk": {"N": number}} for number in "12")
+    absent = {"ConditionExpression": "attribute_not_exists(pk)"} | OLD_ITEM
+    adding = {"UpdateExpression": "ADD n :n", "ExpressionAttributeValues": {":n": {"N": "1"}}}
+    actions = [
+        {"Put": {"TableName": NAME, "Item": item(3) | one | {"deepest": DEEPEST}} | absent},
+        {"Update": {"TableName": NAME, "Key": two} | adding},
+        {"ConditionCheck": {"TableName": NAME, "Key": MISSING} | absent},
+    ]
+    gets = [{"Get": {"TableName": NAME, "Key": key}} for key in (one, two, MISSING)]
+    write = functools.partial(ask, "transact_write_items", ReturnItemCollectionMetrics="SIZE")
+    return [
+        write(TransactItems=actions, ClientRequestToken=token, **UNITS),
+        write(TransactItems=actions, ClientRequestToken=token, **UNITS),
+        ask("transact_get_items", TransactItems=gets, **UNITS),
+        write(TransactItems=actions),
+        write(TransactItems=actions[1:], ClientRequestToken=token),
+        write(TransactItems=actions * 2),
+        write(TransactItems=[{}]),
+        write(TransactItems=[{"Delete": {"TableName": NAME, "Key": key}} for key in (one, two)]),
+    ]
+
+
+def test_transactions_are_answered_alike(doors):
+    answers = transacted(doors.grpc, "by gRPC")
+
+    assert answers == transacted(doors.http, "by HTTP")
+    assert errors_of(answers) == [
+        "TransactionCanceled",
+        "IdempotentParameterMismatch",
+        *["Validation"] * 2,
+    ]
+    put, counted, missing = answers[2]["Responses"]
+    assert (put["Item"]["deepest"], counted["Item"]["n"], missing) == (DEEPEST, {"N": "1"}, {})
+    assert answers[3]["CancellationReasons"][0]["Item"] == put["Item"]
+
+
+def test_a_token_of_one_door_holds_at_the_other(doors):
+    key = {"pk": {"S": "token"}, "sk": {"N": "1"}}
+    put = {"TableName": NAME, "Item": item(3) | key}
+    members = {"TransactItems": [{"Put": put}], "ClientRequestToken": "both"}
+
+    assert doors.http("transact_write_items", **members) == {}
+    doors.http("delete_item", TableName=NAME, Key=key)
+    assert doors.grpc("transact_write_items", **members) == {}
+    assert doors.http("get_item", TableName=NAME, Key=key) == {}
+
+
+def stated(ask: Callable[..., Members]) -> list[Members]:
+    """The answers to a series of statements that ends as it began."""
+    where = "WHERE pk = 'stated' AND sk = 1"
+    insert = {
+        "Statement": f"INSERT INTO {NAME} VALUE {{'pk': 'stated', 'sk': 1, 'b': ?, 'deepest': ?}}",
+        "Parameters": [{"B": b"\xff"}, DEEPEST],
+    }
+    update = {"Statement": f"UPDATE {NAME} SET n = 1 {where} AND n IS MISSING"} | OLD_ITEM
+    reads = [{"Statement": f"SELECT * FROM {NAME} {where}{digit}"} for digit in ("", "0")]
+    return [
+        ask("execute_statement", **insert, **UNITS),
+        ask("execute_statement", **insert),
+        ask("execute_transaction", TransactStatements=[update], **UNITS),
+        ask("execute_transaction", TransactStatements=[update]),
+        ask("execute_statement", **update),
+        ask("execute_statement", Statement="SELECT FROM"),
+        ask("execute_transaction", TransactStatements=reads),
+        ask("batch_execute_statement", Statements=reads, **UNITS),
+        ask("batch_execute_statement", Statements=[update]),
+        ask("execute_statement", Statement=f"DELETE FROM {NAME} {where} RETURNING ALL OLD *"),
+    ]
+
+
+def test_statements_are_answered_alike(doors):
+    answers = stated(doors.grpc)
+
+    assert answers == stated(doors.http)
+    assert errors_of(answers) == [
+        "DuplicateItem",
+        "TransactionCanceled",
+        "ConditionalCheckFailed",
+        "Validation",
+    ]
+    failed = answers[-2]["Responses"][0]["Error"]
+    assert (failed["Code"], [failed["Item"]]) == ("ConditionalCheckFailed", answers[-1]["Items"])
+
+
+def test_the_client_reads_every_page_of_a_statement(doors):
+    select = f"SELECT sk FROM {NAME} WHERE pk = 'p'"
+    pages = doors.run(doors.statement_pages(Statement=select, Limit=2))
+
+    assert ["".join(each["sk"]["N"] for each in page["Items"]) for page in pages] == [
+        "01",
+        "23",
+        "4",
+    ]

@@ -111,6 +111,7 @@ def test_tables_of_kubectl_and_of_boto3_are_the_same(
     with place.client() as client:
         put(client, "Films")
         assert has(client, "Films")
+        a_statement_reads_what_a_transaction_wrote(client)
         partitions_are_shown(place)
         a_clients_table_is_an_object(place, client)
         an_object_changes_its_table(place, client)
@@ -137,6 +138,14 @@ def the_page_is_true(place: Place, folder: Path) -> None:
             "AWS_DEFAULT_REGION": "us-east-1",
         }
         run_page(PAGE, folder, here, environment=environment)
+
+
+def a_statement_reads_what_a_transaction_wrote(client: Any) -> None:
+    items = [{"pk": {"S": key}} for key in ("x", "y")]  # without a year: in no index
+    puts = [{"Put": {"TableName": "Films", "Item": item}} for item in items]
+    client.transact_write_items(TransactItems=puts)
+    select = "SELECT * FROM Films WHERE pk IN ['x', 'y'] ORDER BY pk"
+    assert client.execute_statement(Statement=select, ConsistentRead=True)["Items"] == items
 
 
 def partitions_are_shown(place: Place) -> None:

@@ -2,11 +2,13 @@
 
 A gateway of each version serves the judged load throughout, from nodes that are all old at first
 and all new in the end. Twice on the way one node is of another version than the two others: it
-follows their log through a chapter of the story, and then gets their snapshots.
+follows their log through a chapter of the story, and then gets their snapshots. Transactions
+are refused until the last node is new, because an old one could not apply their entries.
 """
 
 from __future__ import annotations
 
+import contextlib
 import time
 
 import pytest
@@ -15,10 +17,17 @@ from cluster.zones import TABLE, ZONES
 from released import answers, stores, story
 from released.deployments import Pool
 from released.releases import RELEASES
+from support.blackbox import Connection
 from support.history_doors import HttpDoor
 from support.history_load import judged_load
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
+
+KEY = {"pk": {"S": "together"}}
+PLACES = [{"TableName": name, "Key": KEY} for name in (TABLE, "Mixed1")]
+ADD = {"UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}
+WRITES = {"TransactItems": [{"Update": each | ADD} for each in PLACES], "ClientRequestToken": "t"}
+READS = {"TransactItems": [{"Get": each} for each in PLACES]}
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -28,7 +37,7 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
         pool.start(release)
         make_table(pool, TABLE)
         pool.pods.environment = pool.environment(None)
-        gateways = old, new = pool.server, pool.pods.start_gateway()
+        gateways = old, new = pool.server, pool.pods.start_gateway("", "--deduplicate-retries")
         doors = [HttpDoor(lambda each=each: f"127.0.0.1:{each.port}") for each in gateways]
 
         with judged_load(doors, tmp_path, 1, table=TABLE, pause_seconds=0.05) as load:
@@ -38,6 +47,7 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
 
             upgrade(pool, pool.pods.nodes[first])
             make_table(pool, "Mixed1")  # The old supervisor makes a partition on a new node.
+            assert_no_transactions(pool, new)
 
             # Before tables change: that of e30f333 may never finish a change while leaders move.
             upgrade(pool, pool.pods.supervisor)
@@ -47,8 +57,10 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
             pool.server = old
             story.make_tables(pool, "2")
             follow(pool, "2", leader=first, follower=third)
+            assert_no_transactions(pool, new)
 
             upgrade(pool, pool.pods.nodes[third])
+            assert_transaction_commits(gateways)
             assert_both_serve(pool, gateways, "2", 50)
             load.wait_for_success()
 
@@ -106,3 +118,31 @@ def assert_both_serve(pool, gateways, chapter, number):
     story.wait_until_done(new, names)
     pool.settle(but=TABLE)
     answers.assert_answered_alike(new, answers.everything(old, names))
+
+
+def assert_no_transactions(pool, gateway):
+    """Nothing that an old replica cannot apply reaches a log, also not for a write with an id."""
+    single = {"TableName": "Mixed1", "Key": {"pk": {"S": "alone"}}} | ADD
+    with contextlib.closing(Connection(gateway.url)) as connection:
+
+        def is_written():
+            return not connection.call("UpdateItem", single, **{"amz-sdk-invocation-id": "i"}).error
+
+        story.wait_until(is_written, "a write with an invocation id")
+        for operation, body in (("TransactWriteItems", WRITES), ("TransactGetItems", READS)):
+            refused = connection.call(operation, body)
+            assert refused.error == "ServiceUnavailable", refused
+            assert "once all storage nodes" in refused.message
+    pool.settle(but=TABLE)
+    for node in pool.pods.nodes.values():
+        assert node.process.poll() is None and "Traceback" not in node.written, node.written
+    for place in PLACES:
+        assert answers.call(gateway, "GetItem", **place, ConsistentRead=True) == {}
+
+
+def assert_transaction_commits(gateways):
+    old, new = gateways
+    written = [{"Item": KEY | {"n": {"N": "1"}}}] * len(PLACES)
+    answers.call(new, "TransactWriteItems", **WRITES)
+    assert [answers.call(old, "GetItem", **each, ConsistentRead=True) for each in PLACES] == written
+    assert answers.call(new, "TransactGetItems", **READS) == {"Responses": written}
