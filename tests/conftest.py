@@ -38,6 +38,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--url", help="test the server at this address instead of one of our own")
 
 
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """The longest single tests are those of releases. Begun last, they would run alone."""
+    items.sort(key=lambda item: item.path.parent.name != "released")
+
+
 def pytest_collection_finish() -> None:
     """Nine thousand collected tests stay to the end: the collector need not walk them each time."""
     gc.freeze()

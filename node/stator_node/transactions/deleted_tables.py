@@ -37,7 +37,7 @@ async def until_settled(
     view, clock = errands.view, errands.clock
     heard_at = clock.monotonic()
     while True:
-        settled = await describe(table) or None
+        settled: bool | None = await describe(table) or None
         if view.all_know_transactions():
             settled = await is_settled(errands, table.identifier)
         if settled is not None:

@@ -12,13 +12,12 @@ from stator_core.keys.key_format import HASH_SPACE
 from stator_core.partitions.state import place_key
 from stator_core.requests.ranges import scan
 from stator_core.tables.table import Table
+from stator_node.operations.fence import Fence, OutsideRange
 from stator_node.operations.items import (
     END_PLACE,
     PAGE_BYTES,
     START_PLACE,
-    Fence,
     ItemOperations,
-    OutsideRange,
 )
 from stator_node.pending import Pending, wait
 from support.one_node import Node, item, table_body
