@@ -46,7 +46,7 @@ class SupervisorRecord:
                 "draining": sorted(self.draining),
                 "replaced": sorted(self.replaced),
                 "members": self.members,
-                "leaving": sorted(self.leaving),
+                **({"leaving": sorted(self.leaving)} if self.leaving else {}),
             }
         )
         return "meta", RECORD_KEY, log_format.seal(RECORD_KEY, content)

@@ -73,9 +73,9 @@ def test_a_split_gives_every_key_to_exactly_one_half(at_hash: int) -> None:
     halves = zip(changed.state.owned_ranges(), changed.child.owned_ranges(), strict=True)
 
     whole = [(left[0], left[1], right[2]) for left, right in halves if left[2] == right[1]]
-    assert whole == MUSIC.owned_ranges()[:2], "items and local entries"
-    assert [each[0] for each in MUSIC.owned_ranges()[2:]] == ["changes", "expiries"]
-    assert changed.state.owned_ranges()[2:] == MUSIC.owned_ranges()[2:], "no record moves"
+    assert whole == MUSIC.owned_ranges()[:2] + MUSIC.owned_ranges()[4:], "all that lies by hash"
+    assert [each[0] for each in MUSIC.owned_ranges()[2:4]] == ["changes", "expiries"]
+    assert changed.state.owned_ranges()[2:4] == MUSIC.owned_ranges()[2:4], "no record moves"
 
 
 def test_a_child_has_the_table_and_the_members_of_its_parent() -> None:

@@ -5,7 +5,19 @@ from __future__ import annotations
 from stator_node.cluster.operation_codes import NAMES, OperationCode
 from stator_node.operations.items import ItemOperations
 
+OF_TRANSACTIONS = {
+    "PREPARE": 9,
+    "DECIDE": 10,
+    "FINISH": 11,
+    "ABORT": 12,
+    "FATE": 13,
+    "READ_TOGETHER": 14,
+    "IS_SETTLED": 15,
+    "WRITE_ONCE": 16,
+}
 NUMBERS = {
+    **OF_TRANSACTIONS,
+    "TABLES_GONE": 51,
     "PUT_ITEM": 1,
     "GET_ITEM": 2,
     "UPDATE_ITEM": 3,
@@ -58,4 +70,5 @@ def test_the_item_operations_are_those_that_a_partition_executes() -> None:
     # These take no JSON.
     others = {OperationCode.PLAIN_PUT, OperationCode.PLAIN_GET}
     others |= {OperationCode.INDEX_WRITE, OperationCode.READ_CHANGES}
+    others |= set(OF_TRANSACTIONS.values())
     assert {code for code in OperationCode if code < 32} == set(NAMES) | others

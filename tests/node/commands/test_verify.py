@@ -344,3 +344,13 @@ def test_a_stream_record_that_is_damaged_or_in_no_shard_is_named(
     assert run(path, output) == 1
     named = "the checksum does not match" if damaged else f"under key {key.hex()} is in no shard"
     assert named in output.getvalue()
+
+
+def test_a_damaged_token_is_named(folder: Path) -> None:
+    store = RocksItemStore(folder / "rocksdb")
+    store.write([("transactions", b"memo/token", b"not what was written there")], sync=True)
+    store.close()
+
+    (damage,) = verify(folder / "rocksdb").damage
+
+    assert damage.startswith("the records of transactions: ")

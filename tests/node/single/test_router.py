@@ -25,7 +25,7 @@ def test_it_names_the_operations_that_it_answers() -> None:
     async def story() -> None:
         operations = Node().router.operations
         assert {"PutItem", "Query", "BatchWriteItem", "CreateTable", "ListTables"} <= operations
-        assert "TransactWriteItems" not in operations
+        assert {"TransactWriteItems", "ExecuteStatement"} <= operations
 
     run(story())
 

@@ -100,10 +100,9 @@ def test_a_walk_outlives_the_bytes_of_its_bounds(twin: ItemStore) -> None:
 
 
 def test_families_are_apart_and_a_batch_goes_over_all_of_them(twin: ItemStore) -> None:
-    twin.write([(family, b"key", family.encode()) for family in FAMILIES], sync=True)
-    assert [twin.get_from(family, b"key") for family in FAMILIES] == [
-        family.encode() for family in FAMILIES
-    ]
+    keys = dict.fromkeys(FAMILIES, b"key") | {"transactions": b"lock/key"}  # It lies in "meta".
+    twin.write([(family, key, family.encode()) for family, key in keys.items()], sync=True)
+    assert [twin.get_from(*each) for each in keys.items()] == [each.encode() for each in FAMILIES]
     twin.write([("indexes", b"key", None)], sync=True)
     assert twin.get(b"key") == b"items"
     assert twin.get_from("indexes", b"key") is None

@@ -26,6 +26,8 @@ def test_what_is_stored_is_read_again() -> None:
     store.write([RECORD.operation()], sync=True)
 
     assert supervisor_record.read(store) == RECORD
+    SupervisorRecord(leaving={3}).write(store)
+    assert supervisor_record.read(store).leaving == {3}
 
 
 def test_the_stored_form_is_json_with_a_checksum() -> None:
