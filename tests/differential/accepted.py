@@ -91,6 +91,11 @@ ACCEPTED: tuple[Accepted, ...] = (
         r"unsupported operator with a value on the left|expected struct",
     ),
     Accepted(
+        "AWS says that the token was used with other parameters; Dynoxide repeats the error's name",
+        ours="IdempotentParameterMismatchException: Specified idempotent token",
+        theirs="IdempotentParameterMismatchException: An error occurred",
+    ),
+    Accepted(
         "AWS echoes the requests in a form that varies by host; what follows is the same",
         ours=r"at 'requestItems' failed to satisfy constraint: Map",
         theirs=r"at 'requestItems' failed to satisfy constraint: Map",

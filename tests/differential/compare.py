@@ -184,7 +184,7 @@ def _wait(connection: Connection, status: str | None) -> None:
 
 def normal(operation: str, request: Json, answer: Answer) -> Json:
     """The answer without what two servers cannot share."""
-    body = answer.body
+    body = _sorted_sets(answer.body) if operation.startswith("Transact") else answer.body
     if answer.error is not None:
         text = {"status": answer.status, "type": body.get("__type"), "text": _message(body)}
         if operation in accepted.CONTROL_PLANE and text["text"]:
@@ -250,7 +250,7 @@ def _ordered(operation: str, request: Json, body: Json) -> Json:
 
 
 def _sorted_sets(value: Json) -> Json:
-    """Scan returns sets in an order of its own (a Java hash order at AWS)."""
+    """Scan and transactions return sets in an order of their own (a Java hash order at AWS)."""
     if isinstance(value, dict):
         return {
             key: sorted(inner) if key in ("SS", "NS", "BS") and isinstance(inner, list)
