@@ -31,8 +31,8 @@ from stator_core.values.item import (
     UPDATE_TOO_LARGE,
     ValueRefused,
     check_names,
+    item_size,
     validate_item,
-    value_size,
 )
 
 Write = PutItem | UpdateItem | DeleteItem
@@ -60,7 +60,7 @@ def read_write(kind: str, members: Members, capacity: str, metrics: str) -> tupl
     update = condition = None
     if substitutions is not None:
         if not is_put:
-            size += sum(map(value_size, substitutions.values.values()))
+            size += item_size(substitutions.values)
         if kind == "Update":
             update = compile_update(members["UpdateExpression"], substitutions)
             if (
