@@ -21,11 +21,12 @@ import pytest
 from docs.pages import ROOT, table_rows
 from fuzz.world import World, run
 from stator_core import requests
-from stator_core.errors import IdempotentParameterMismatchException
+from stator_core.errors import IdempotentParameterMismatchException, TransactionCanceledException
 from stator_core.requests.members.shapes import Structure
 from support import blackbox
 from support.blackbox import Connection, Start
-from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables
+from support.transaction_bodies import ABSENT, ALL_OLD
+from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 SERVICES = ("dynamodb", "dynamodbstreams")
@@ -229,6 +230,19 @@ async def test_with_three_zones_a_token_is_known_by_its_least_key(cluster):
     await cluster.write(add(AWAY, "b"), ClientRequestToken="t")
 
     assert await cluster.count(AWAY, "b") == 1
+
+
+@on_two_tables
+async def test_with_three_zones_reasons_carry_sixteen_megabytes_of_items(cluster):
+    names = "abcdefg"
+    for name in names:
+        await cluster.write(put(HOME, name, f={"S": "\1" * 400_000}))  # 2.4 MB as JSON
+
+    with pytest.raises(TransactionCanceledException) as raised:
+        await cluster.write(*(add(HOME, name, **ABSENT, **ALL_OLD) for name in names))
+
+    reasons = raised.value.members["CancellationReasons"]
+    assert ["Item" in reason for reason in reasons] == [True] * 6 + [False]
 
 
 def test_a_table_is_active_within_a_second(create_table: Any) -> None:

@@ -38,6 +38,7 @@ from stator_core.formats.transaction_format import (
     Memo,
 )
 from stator_core.keys import keys
+from stator_core.limits import CLIENT_REQUEST_TOKEN_SECONDS
 from stator_core.partitions.partition import Evaluation, View, WriteRequest, evaluate_write
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_core.requests.items.put_item import PutItem
@@ -46,7 +47,7 @@ from stator_core.tables.table import Table
 from stator_core.transactions.messages import ABORTED, UNDECIDED, Outcome, Verdict, Votes
 from stator_core.transactions.trial import Ground, try_actions
 
-TOKEN_SPAN: Final = stamp_at(10 * 60_000)  # AWS: TransactWriteItems, ClientRequestToken
+TOKEN_SPAN: Final = stamp_at(CLIENT_REQUEST_TOKEN_SECONDS * 1000)
 # An older attempt is refused, so its abort can be forgotten.
 ATTEMPT_SPAN: Final = stamp_at(60_000)
 IN_PROGRESS: Final = "Transaction from previous request is still in progress"
