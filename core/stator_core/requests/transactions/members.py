@@ -49,7 +49,7 @@ class Kind:
     """The shape of one kind of action. Reading it drops the members that it does not have."""
 
     def __init__(self, required: dict[str, Shape], optional: dict[str, Shape]) -> None:
-        members = {"TableName": STRING, NAMES: STRING_MAP, **required, **optional}
+        members: dict[str, Shape] = {"TableName": STRING, NAMES: STRING_MAP, **required, **optional}
         self._shape = shapes.Structure("", members)  # Its name is never told.
         self.required = frozenset(("TableName", *required))
         self.types = {name: str if shape is STRING else dict for name, shape in members.items()}
