@@ -28,6 +28,7 @@ logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 0.2
 LOCK_SECONDS_MAX = 1.0
+BYTES_PER_FURTHER_SECOND = 4 * 1024 * 1024  # Small updates of large items lock up to 40 MB.
 DECISIONS_AT_ONCE_MAX = 1_000
 
 
@@ -88,7 +89,9 @@ class Recovery:
             held.setdefault(lock.attempt.id, []).append(lock)
         watched.since = {each: watched.since.get(each, now) for each in held}
         for attempt, locks in held.items():
-            is_old = taken_up[locks[0].item_key] or now - watched.since[attempt] >= LOCK_SECONDS_MAX
+            further = sum(each.size for each in locks) // BYTES_PER_FURTHER_SECOND
+            age = now - watched.since[attempt] - further
+            is_old = taken_up[locks[0].item_key] or age >= LOCK_SECONDS_MAX
             if is_old and attempt not in watched.busy:
                 _occupy(watched, attempt, self._homes.settle(locks, abort=True))
 

@@ -105,7 +105,12 @@ async def test_small_updates_of_more_than_a_frame_holds(cluster):
     }
 
     refused = await codes_of(cluster.write(*(add(HOME, name, **old) for name in names)))
-    await cluster.write(*(add(HOME, name) for name in names))
+    call = cluster.write(*(add(HOME, name) for name in names))
+    await cluster.stop_before(OperationCode.DECIDE, call, skip=1)
+    await asyncio.sleep(2)
+    assert not cluster.is_at_rest(), "so much is given longer to replicate"
+    cluster.go_on()
+    await call
 
     assert refused == ["ConditionalCheckFailed"] * 50
     assert {await cluster.count(HOME, name) for name in names} == {1}
