@@ -116,7 +116,8 @@ def three_zones(parent: Path, stack: contextlib.ExitStack) -> Tables:
         etcd.start(parent)
         rows["etcd, put"] = lambda *cell: Turn(etcd.measure("put", *cell))
         rows["etcd, three puts in its one log"] = lambda *cell: Turn(etcd.measure("txn", *cell))
-    return cost_of_deduplicating(stator, once) | {"A transaction beside a write, 1 KB items": rows}
+    # The transactions first: after a minute the supervisor may split what is this busy.
+    return {"A transaction beside a write, 1 KB items": rows} | cost_of_deduplicating(stator, once)
 
 
 def deduplicating(stator: Server) -> Server:
