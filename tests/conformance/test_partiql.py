@@ -146,6 +146,13 @@ def test_pages_count_rows_read_and_charge_each_branch(ranged, rest, limit, expec
     assert list(zip(keys, units, strict=True)) == expected
 
 
+def test_an_eventual_read_of_a_partition_gives_all_its_rows(ranged):
+    expected = rows(ranged, SELECT, "a")
+
+    blackbox.wait_for(lambda: pages(ranged, SELECT, "a")[0]["Items"] == expected or None, "5 rows")
+    assert "empty string value" in told(pages, ranged, SELECT, "")
+
+
 def test_a_page_ends_at_a_megabyte_over_all_its_branches(ranged):
     for n in range(4):
         ranged.put(item(pk="large", sk=n, text="x" * 390_000))
@@ -297,6 +304,7 @@ def test_a_cancelled_transaction_tells_every_reason_and_writes_nothing(client, t
     [
         (ADD + " RETURNING ALL NEW *", "RETURNING clause is not supported in ExecuteTransaction."),
         (f"EXISTS({SELECT})", "EXISTS() must contain a single item read with additional condition"),
+        ("EXISTS(SELECT * FROM T.lean)", "Operations on indices are not supported in transactions"),
         ("SELECT * FROM T.lean", "Reads on indices are not supported within transactions."),
     ],
 )

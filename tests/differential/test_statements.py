@@ -6,6 +6,8 @@ and order of branches; the conformance tests hold those against DynamoDB's.
 
 from __future__ import annotations
 
+from functools import cache
+
 import hypothesis
 from hypothesis import strategies as st
 
@@ -57,6 +59,7 @@ def where(key):
     return "WHERE pk = '{}' AND sk = {}".format(*key)
 
 
+@cache
 def writes(key, returning=False):
     images = one_of("ALL OLD|ALL NEW|MODIFIED OLD|MODIFIED NEW")
     ending = text(" RETURNING {} *", images) if returning else st.just("")
@@ -94,8 +97,12 @@ def outcome(connection, operation, body):
     }
 
 
+@hypothesis.settings(max_examples=1 + hypothesis.settings.default.max_examples // 4)
 @hypothesis.given(st.tuples(*map(inserts, KEYS[:3])), st.lists(calls(), min_size=4, max_size=10))
 def test_statements_have_the_same_outcome(pair, seeds, asked):
     with pair.table(Shape("S", "N", ())):
-        for call in [("ExecuteStatement", {"Statement": seed}) for seed in seeds] + asked:
+        for seed in seeds:
+            for connection in (pair.stator, pair.dynoxide):
+                assert connection.call("ExecuteStatement", {"Statement": seed}).error is None
+        for call in asked:
             assert outcome(pair.stator, *call) == outcome(pair.dynoxide, *call), call

@@ -378,6 +378,8 @@ def test_ties_on_an_index_come_in_the_order_of_the_tables_keys(client: Any, lett
 
 def test_a_scan_gives_a_number_set_sorted(client: Any, letters: str) -> None:
     assert client.scan(TableName=letters)["Items"][0]["numbers"] == {"NS": ["1", "2", "3"]}
+    rows = client.execute_statement(Statement=f'SELECT numbers FROM "{letters}"')["Items"]
+    assert rows[0] == {"numbers": {"NS": ["1", "2", "3"]}}
     get = {"Get": {"TableName": letters, "Key": {"pk": {"S": LETTERS[0]}}}}
     (response,) = client.transact_get_items(TransactItems=[get])["Responses"]
     assert response["Item"]["numbers"] == {"NS": ["1", "2", "3"]}

@@ -69,11 +69,15 @@ class Asked:
 
     def checked_parameters(self) -> Sequence[AttributeValue]:
         """All of them, used or not, made canonical in place. Raises DynamoDBError."""
-        self.numbers = numbers = []
+        numbers: list[str] = []
+        self.numbers = numbers
         try:
             for value in self.parameters:
-                if type(value) is dict and (number := value.get("N")):
-                    numbers.append(number)
+                if type(value) is dict:
+                    if len(value) == 1 and type(value.get("S")) is str:
+                        continue  # The usual parameter, and any string is right.
+                    if number := value.get("N"):
+                        numbers.append(number)
                 validate_value(value, -1)
         except ValueRefused as refused:
             raise ValidationException(refused.message_old) from None

@@ -56,7 +56,7 @@ def decode(token: str, asked: Asked, table: Table) -> Position:
 
 def _owner(asked: Asked, table: Table) -> str:
     """Numbers count with their scale, as in DynamoDB: 1E2 is 1e+2, but 0 is not 0.0."""
-    numbers = [str(Decimal(text)) for text in asked.numbers]
+    numbers = [*map(str, map(Decimal, asked.numbers))]
     owner: list[Any] = [table.table_id, asked.text, asked.parameters, numbers]
     return _digest(orjson.dumps(owner)).hex()
 

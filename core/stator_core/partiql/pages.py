@@ -160,7 +160,8 @@ class _Page:
             blocks = consumed["CapacityUnits"] * (1 if self._asked.consistent else 2)
             self._bytes += int(blocks) * READ_UNIT_BYTES
         self._start = self._last = page.get("LastEvaluatedKey")
-        if self._last is None or not self._goes_on_behind(self._last):
+        is_bounded = len(self._reads[self._next].key_values) > 1
+        if self._last is None or (is_bounded and not self._goes_on_behind(self._last)):
             self._next, self._start = self._next + 1, None
         return self._last is not None
 

@@ -29,7 +29,7 @@ from stator_core.values.number import canonical
 
 # What stays (names, comments, keys of maps), and behind it a string, a plain number or the rest.
 _LITERAL = re.compile(
-    r"""((?:[A-Za-z_$][\w$]*+|[^-/"'`\w]++|"[^"]*+"|'[^']*+'\s*+:|--[^\r\n]*+|/\*.*?\*/
+    r"""((?:[^-/"'`0-9]++|(?<=[\w$])\d++|"[^"]*+"|'[^']*+'\s*+:|--[^\r\n]*+|/\*.*?\*/
         |-(?!\d)|(?<=\[)\d++\])*+)
     (?:('(?:[^']++|'')*+')|(?<!\.)(-?\d++(?:\.\d++)?+)(?![\w.$])|(.*))""",
     re.VERBOSE | re.DOTALL | re.ASCII,

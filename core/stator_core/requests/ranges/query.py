@@ -25,7 +25,7 @@ from stator_core.expressions.key_condition import (
 from stator_core.expressions.legacy import compile_key_conditions
 from stator_core.expressions.projection import Projection, compile_projection
 from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.expressions.translated import PAGE_BYTES
+from stator_core.expressions.translated import PAGE_BYTES, Translated
 from stator_core.keys import keys
 from stator_core.limits import HASH_KEY_BYTES_MAX
 from stator_core.requests.members.constraints import is_table_name, table_name_of
@@ -218,6 +218,8 @@ def parse(body: dict[str, Any]) -> Query | PartitionQuery:
         partition = _parse_partition(body)
         if partition is not None:
             return partition
+    elif type(body) is Translated and (partition := _parse_translated_partition(body)):
+        return partition
     try:
         request = _parse_usual(body)
     except DynamoDBError:
@@ -243,6 +245,17 @@ def _parse_partition(body: dict[str, Any]) -> PartitionQuery | None:
     ):
         return None
     return PartitionQuery(table_name, attribute, value)
+
+
+def _parse_translated_partition(body: Translated) -> PartitionQuery | None:
+    """The same lane for a statement, whose attribute is behind a placeholder too."""
+    names, values = body.get("ExpressionAttributeNames"), body.get("ExpressionAttributeValues")
+    if len(body) != 4 or not names or not values or not is_table_name(body["TableName"]):
+        return None
+    name, _, placeholder = body.get("KeyConditionExpression", "").partition("=")
+    if name not in names or placeholder not in values:
+        return None
+    return PartitionQuery(body["TableName"], names[name], values[placeholder])
 
 
 def _parse_usual(body: dict[str, Any]) -> Query | None:
