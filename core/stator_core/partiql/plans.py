@@ -60,7 +60,9 @@ class Plans:
             return known, known.statement.operands.bind(parameters)
         if not parameters:
             try:
-                return self._read(*without_literals(text))
+                shared, literals = without_literals(text)
+                if literals:
+                    return self._read(shared, literals)
             except ValidationException:
                 pass
         try:

@@ -58,7 +58,6 @@ _TOKEN = re.compile(
     |(?P<end>\Z))""",
     re.VERBOSE | re.DOTALL | re.ASCII,
 )
-_LINE_END = re.compile(r"\r\n?|\n")
 _INTEGERS: Final = range(-(2**31), 2**31)
 
 
@@ -73,8 +72,10 @@ class Token(NamedTuple):
 
     def place(self) -> str:
         """As errors end: ` at line:column:length`, the first two counted from 1."""
-        lines = _LINE_END.split(self.source[: self.start])
-        return f" at {len(lines)}:{len(lines[-1]) + 1}:{self.end - self.start}"
+        before = self.source[: self.start]
+        line = 1 + before.count("\n") + before.count("\r") - before.count("\r\n")
+        column = self.start - max(before.rfind("\n"), before.rfind("\r"))
+        return f" at {line}:{column}:{self.end - self.start}"
 
 
 def malformed(reason: str = "") -> ValidationException:
