@@ -1,0 +1,50 @@
+"""What backups, restores and exports ask of the archive: a Protocol. Times are stamps."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Protocol
+
+from stator_core.archive.lines import Moment, Pin, Window
+from stator_core.tables.table import Table
+
+
+class Keeping(Protocol):
+    """Runs where the catalog is. What it has answered outlives the process.
+
+    Only `until_whole` and `before_deletion` wait for the store. The others raise DynamoDBError
+    within a few seconds where partitions do not answer.
+    """
+
+    @property
+    def pins(self) -> Mapping[str, Pin]:
+        """This cluster's, by name. The store has a copy of each that is whole."""
+
+    def window(self, table: Table) -> Window | None:
+        """None: recovery is off."""
+
+    async def set_recovery(self, table: Table, days: int) -> None:
+        """0 switches it off. On return `window` says so."""
+
+    async def pin_now(self, name: str, table: Table, note: dict[str, Any]) -> Pin:
+        """Keep the table with all that was answered before this call, and nothing begun after it.
+
+        Recovery may be off, and the table DELETING. A name that is pinned already gives that pin.
+        """
+
+    def pin(
+        self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0
+    ) -> Pin:
+        """Keep a moment from the window's beginning up to now; with `since`, all back to that."""
+
+    async def until_whole(self, name: str) -> Pin:
+        """Wait until the store alone can give a pin. Raises NotRestorable where it never will."""
+
+    def unpin(self, name: str) -> None:
+        """Safe to do twice."""
+
+    async def before_deletion(self, table: Table) -> None:
+        """Wait until no pin needs the table's partitions, and end its line."""
+
+    def status(self) -> dict[str, Any]:
+        """JSON: {"trouble": null or {"reason", "message"}, "tables": {NAME: {"lag_seconds"}}}."""

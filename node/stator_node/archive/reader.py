@@ -1,0 +1,235 @@
+"""Any moment of any line, from the object store alone.
+
+A base is taken while writes go on. So an item is what its last change up to the moment made of it;
+else what its first later change found; else what the base has. A transaction's changes all count at
+its commit time. Invariant: no item is given before the segments are known to leave no gap.
+
+Everything here raises NotRestorable, StoreFailed, and OSError for the scratch folder.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+import itertools
+import tempfile
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from contextlib import ExitStack, asynccontextmanager, closing, contextmanager
+from pathlib import Path
+from typing import TypeVar
+
+from stator_core.archive import needs, objects
+from stator_core.archive.coverage import Cover, reach
+from stator_core.archive.lines import Line, Moment, NotRestorable, Pin, Window
+from stator_core.archive.objects import Entry, Slice
+from stator_core.formats import change_format, item_format
+from stator_core.formats.change_format import Change, ChangeDamaged
+from stator_core.keys.key_format import identifier_of, segment_bounds
+from stator_core.partitions.state import place_key
+from stator_node.archive.changed_items import Changed, ChangedItems
+from stator_node.buckets.bucket import KeyMissing, NoSuchObject, ObjectDamaged, Objects
+
+T = TypeVar("T")
+BATCH_ITEMS = 200  # then the event loop serves others
+BATCH_BYTES = 1 << 20
+GETS_AT_ONCE = 4
+
+
+class Reader:
+    """`scratch` is a folder for sorting changes; None: memory."""
+
+    def __init__(self, store: Objects, scratch: Path | None = None) -> None:
+        self._store = store
+        self._scratch = scratch
+
+    async def lines(self) -> tuple[list[Line], list[str]]:
+        """The lines of all owners, and why others cannot be read."""
+        return await self._all(objects.LINES, objects.read_line)
+
+    async def pins(self) -> tuple[list[Pin], list[str]]:
+        """The same of pins."""
+        return await self._all(objects.PINS, objects.read_pin)
+
+    async def window(self, line: Line) -> Window | None:
+        """How far a line has come in the store. None: no moment of it is whole."""
+        for began, ended in reversed(await self._numbers(objects.bases_of(line.name))):
+            until, vouched = reach(await self._walk(line.name, began, needs.FOREVER), began)
+            if until >= ended and vouched >= max(began, line.earliest):
+                return Window(line.name, line.earliest, vouched, line.days)
+        return None
+
+    async def whole_at(self, moment: Moment) -> int:
+        """The last stamp that a moment needs, if the store has all of it."""
+        began, ended = await self._base_for(moment)
+        return max(each.until for each in await self._whole(moment, began, ended))
+
+    @asynccontextmanager
+    async def state(self, moment: Moment) -> AsyncIterator[State]:
+        """The table at a moment."""
+        began, ended = await self._base_for(moment)
+        name = objects.base_name(moment.line, began, ended)
+        slices = objects.read_base(name, await _get(self._store, name))
+        with self._changed_items() as done, self._changed_items() as undone:
+
+            def take(changes: list[Change]) -> None:
+                done.note(c._replace(before=b"") for c in changes if _time(c) <= moment.stamp)
+                undone.note(c for c in changes if _time(c) > moment.stamp and c.stamp <= ended)
+
+            await self._whole(moment, began, ended, take)
+            yield State(self._store, slices, done, undone)
+
+    @asynccontextmanager
+    async def changes(self, since: int, moment: Moment) -> AsyncIterator[Iterator[Changed]]:
+        """Each item that was written after one stamp, up to a moment; maybe to what it was."""
+        with self._changed_items() as changed:
+
+            def take(changes: list[Change]) -> None:
+                changed.note(each for each in changes if since < _time(each) <= moment.stamp)
+
+            await self._whole(moment, since, since, take)
+            yield changed.between(b"", b"\xff" * 5)
+
+    async def _base_for(self, moment: Moment) -> needs.Base:
+        base = needs.base_for(await self._numbers(objects.bases_of(moment.line)), moment.stamp)
+        if base is None:
+            raise NotRestorable(f"{objects.bases_of(moment.line)} has no base for that time")
+        return base
+
+    async def _whole(
+        self,
+        moment: Moment,
+        after: int,
+        until: int,
+        take: Callable[[list[Change]], None] | None = None,
+    ) -> list[Cover]:
+        covers = await self._walk(moment.line, after, moment.stamp, until, take)
+        reached = reach(covers, after)
+        if reached.until < until or reached.vouched < moment.stamp:
+            where = objects.segments_of(moment.line)
+            raise NotRestorable(f"{where} lacks the segment after {reached.until:016x}")
+        return covers
+
+    async def _walk(
+        self,
+        line: str,
+        after: int,
+        vouched: int,
+        until: int = 0,
+        take: Callable[[list[Change]], None] | None = None,
+    ) -> list[Cover]:
+        """Read segments in the order of time, until they reach both stamps or are at their end."""
+        listed = await self._numbers(objects.segments_of(line))
+        segments = sorted(needs.segments_between(listed, after, needs.FOREVER), key=lambda s: s[1])
+        covers: list[Cover] = []
+        position, enough = 0, max(vouched, until)
+        while position < len(segments):
+            some = [
+                each for each in segments[position : position + GETS_AT_ONCE] if each[1] < enough
+            ]
+            if not some:  # Later ones are needed only for locks that were open, or after a merge.
+                reached = reach(covers, after)
+                if reached.until >= until and reached.vouched >= vouched:
+                    break
+                some = [segments[position]]
+            position += len(some)
+            names = [objects.segment_name(line, *each) for each in some]
+            contents = await asyncio.gather(*(_get(self._store, name) for name in names))
+            for name, content in zip(names, contents, strict=True):
+                covered, records = objects.read_segment(name, content)
+                covers += covered
+                if take is not None:
+                    for batch in _batches(records):
+                        take([each for each in _changes(name, batch) if each.stamp > after])
+                        await asyncio.sleep(0)
+        return covers
+
+    async def _numbers(self, prefix: str) -> list[tuple[int, int]]:
+        return objects.numbers_in(each.name for each in await self._store.listed(prefix))
+
+    async def _all(self, prefix: str, read: Callable[[str, bytes], T]) -> tuple[list[T], list[str]]:
+        found, unreadable = [], []
+        for name, _ in await self._store.listed(prefix):
+            try:
+                found.append(read(name, await _get(self._store, name)))
+            except NotRestorable as error:
+                unreadable.append(str(error))
+        return found, unreadable
+
+    @contextmanager
+    def _changed_items(self) -> Iterator[ChangedItems]:
+        with ExitStack() as stack:
+            file = None
+            if self._scratch is not None:
+                self._scratch.mkdir(parents=True, exist_ok=True)
+                folder = stack.enter_context(tempfile.TemporaryDirectory(dir=self._scratch))
+                file = Path(folder, "changes")
+            yield stack.enter_context(closing(ChangedItems(file)))
+
+
+class State:
+    """A table at one moment. It has no more than `items_at_most`."""
+
+    def __init__(
+        self, store: Objects, slices: list[Slice], done: ChangedItems, undone: ChangedItems
+    ) -> None:
+        self._store = store
+        self._slices = slices
+        self._done = done
+        self._undone = undone
+        self.items_at_most = sum(each.items for each in slices) + done.count() + undone.count()
+
+    async def items(self, share: int = 0, shares: int = 1) -> AsyncIterator[list[Entry]]:
+        """The source's stored key and the JSON of each item in a share of the hashes, in order."""
+        identifier = identifier_of(self._slices[0].start)
+        low, high = (place_key(identifier, each) for each in segment_bounds(share, shares))
+        for part in self._slices:
+            start, end = max(low, part.start), min(high, part.end)
+            if start < end:
+                stored = objects.read_slice(part.name, await _get(self._store, part.name))
+                try:
+                    for batch in _batches(self._merged(stored, start, end)):
+                        yield batch
+                        await asyncio.sleep(0)
+                except item_format.Damaged as error:
+                    raise NotRestorable(f"{part.name} is damaged: {error}") from None
+
+    def _merged(self, stored: Iterable[Entry], start: bytes, end: bytes) -> Iterator[Entry]:
+        ranked = heapq.merge(
+            ((each.key, 0, each.new) for each in self._done.between(start, end)),
+            ((each.key, 1, each.old) for each in self._undone.between(start, end)),
+            ((k, 2, item_format.payload_of(k, value)) for k, value in stored if start <= k < end),
+        )
+        for key, candidates in itertools.groupby(ranked, lambda each: each[0]):
+            if item := next(candidates)[2]:
+                yield key, item
+
+
+async def _get(store: Objects, name: str) -> bytes:
+    try:
+        return await store.get(name)
+    except (NoSuchObject, ObjectDamaged, KeyMissing) as error:
+        raise NotRestorable(str(error)) from error
+
+
+def _time(change: Change) -> int:
+    return change.commit_time or change.stamp
+
+
+def _changes(name: str, records: list[Entry]) -> list[Change]:
+    try:
+        return [change_format.decode(key, value) for key, value in records]
+    except ChangeDamaged as error:
+        raise NotRestorable(f"{name} is damaged: {error}") from None
+
+
+def _batches(entries: Iterable[Entry]) -> Iterator[list[Entry]]:
+    batch: list[Entry] = []
+    size = 0
+    for entry in entries:
+        batch.append(entry)
+        size += len(entry[1])
+        if len(batch) == BATCH_ITEMS or size >= BATCH_BYTES:
+            yield batch
+            batch, size = [], 0
+    if batch:
+        yield batch

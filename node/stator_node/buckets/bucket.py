@@ -1,0 +1,76 @@
+"""What the rest of Stator knows of an object store: Protocols, and how they fail."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterable, AsyncIterator, Sequence
+from typing import NamedTuple, Protocol
+
+
+class StoreFailed(Exception):
+    """The text says what to change, and holds no secret. This class itself: it may pass."""
+
+    reason = "StoreAway"  # for conditions and metrics
+
+
+class NoSuchObject(StoreFailed):
+    reason = "NoSuchObject"
+
+
+class NoSuchBucket(StoreFailed):
+    reason = "NoSuchBucket"
+
+
+class AccessRefused(StoreFailed):
+    reason = "AccessRefused"
+
+
+class KeyMissing(StoreFailed):
+    """An object is sealed with a key that this process does not have."""
+
+    reason = "KeyMissing"
+
+
+class ObjectDamaged(StoreFailed):
+    reason = "ObjectDamaged"
+
+
+class Listed(NamedTuple):
+    name: str
+    size: int
+
+
+class Objects(Protocol):
+    """Whole objects by name. Every call ends in bounded time, or raises StoreFailed."""
+
+    async def get(self, name: str) -> bytes: ...
+
+    async def put(self, name: str, content: bytes) -> None:
+        """Durable on return, and never seen in part."""
+
+    async def create(self, name: str, content: bytes) -> bool:
+        """The same, unless the name is taken: then False."""
+
+    async def listed(self, prefix: str) -> list[Listed]:
+        """All whose names begin so, in order."""
+
+    async def delete(self, names: Sequence[str]) -> None:
+        """One that is not there is no error."""
+
+
+class Bucket(Objects, Protocol):
+    """Also objects that are larger than memory."""
+
+    def read(self, name: str) -> AsyncIterator[bytes]: ...
+
+    async def write(self, name: str, content: AsyncIterable[bytes]) -> None: ...
+
+
+class Store(Protocol):
+    """A process's object store."""
+
+    @property
+    def archive(self) -> Objects:
+        """The archive's objects. They are compressed and sealed on their way."""
+
+    def bucket(self, name: str) -> Bucket:
+        """A bucket that a client names. The archive cannot be reached through it."""

@@ -1,0 +1,74 @@
+"""An object store in memory, for tests in virtual time. Real ones: tests/node/buckets.
+
+`before` and `after` are awaited around each request with its verb and name: a test delays it there,
+or raises StoreFailed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+from stator_node.buckets.bucket import Listed, NoSuchBucket, NoSuchObject
+
+
+async def at_once(_verb, _name):
+    await asyncio.sleep(0)
+
+
+class MemoryBucket:
+    def __init__(self):
+        self.objects = {}
+        self.before = self.after = at_once
+
+    @contextlib.asynccontextmanager
+    async def _request(self, verb, name):
+        await self.before(verb, name)
+        yield
+        await self.after(verb, name)
+
+    async def get(self, name):
+        async with self._request("get", name):
+            if name not in self.objects:
+                raise NoSuchObject(f"{name} is not in the store")
+            return self.objects[name]
+
+    async def put(self, name, content):
+        async with self._request("put", name):
+            self.objects[name] = content
+
+    async def create(self, name, content):
+        async with self._request("create", name):
+            is_free = name not in self.objects
+            self.objects.setdefault(name, content)
+            return is_free
+
+    async def listed(self, prefix):
+        async with self._request("list", prefix):
+            names = sorted(name for name in self.objects if name.startswith(prefix))
+            return [Listed(name, len(self.objects[name])) for name in names]
+
+    async def delete(self, names):
+        for name in names:
+            async with self._request("delete", name):
+                self.objects.pop(name, None)
+
+    async def read(self, name):
+        yield await self.get(name)
+
+    async def write(self, name, content):
+        await self.put(name, b"".join([part async for part in content]))
+
+
+class MemoryStore:
+    def __init__(self, *buckets):
+        self.archive = MemoryBucket()
+        self.buckets = {name: MemoryBucket() for name in buckets}
+
+    def bucket(self, name):
+        async def missing(*_):
+            raise NoSuchBucket(f"there is no bucket {name}")
+
+        absent = MemoryBucket()
+        absent.before = missing
+        return self.buckets.get(name, absent)
