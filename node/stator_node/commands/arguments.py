@@ -11,6 +11,7 @@ import os
 from pathlib import Path
 from typing import Any
 
+from stator_node.buckets.settings import beside
 from stator_node.commands import options
 from stator_node.commands.settings import (
     ClusterSettings,
@@ -27,6 +28,7 @@ NODE_NAMES = "a node's id, the beginning of it, or its zone"
 NO_MEMBERS = (
     *("command", "tls_certificate", "tls_key", "tls_authority", "tls_peer_name"),
     *("https_certificate", "https_key"),
+    *("archive", "archive_keys", "store_endpoint", "store_region", "store_credentials"),
 )
 
 
@@ -63,6 +65,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     )
     options.add_memory(parser)
     options.add_tls(parser, "with --zones 3: ")
+    options.add_store(parser, "FOLDER/archive")
 
 
 def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
@@ -74,7 +77,10 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
             "--no-sync is for one process: with --zones 3 a write is answered when two of three "
             "have it on their disks, and elections lean on that"
         )
-    return LocalSettings(**_members(parsed), tls=tls, https=options.https_of(parser, parsed))
+    store = options.store_of(parser, parsed, beside(parsed.folder))
+    return LocalSettings(
+        **_members(parsed), store=store, tls=tls, https=options.https_of(parser, parsed)
+    )
 
 
 def add_verify(parser: argparse.ArgumentParser) -> None:
@@ -108,10 +114,15 @@ def add_node(parser: argparse.ArgumentParser) -> None:
     )
     options.add_health_port(parser, required=False)
     options.add_tls(parser, "")
+    options.add_store(parser)
 
 
 def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
-    return NodeSettings(**_members(parsed), tls=options.tls_of(parser, parsed))
+    return NodeSettings(
+        **_members(parsed),
+        store=options.store_of(parser, parsed),
+        tls=options.tls_of(parser, parsed),
+    )
 
 
 def add_gateway(parser: argparse.ArgumentParser) -> None:
@@ -159,6 +170,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_table_delay_seconds(parser)
     options.add_health_port(parser, required=False)
     options.add_tls(parser, "")
+    options.add_store(parser)
 
 
 def supervisor_settings(
@@ -167,7 +179,7 @@ def supervisor_settings(
     tls = options.tls_of(parser, parsed)
     if parsed.tables_by_operator and parsed.operator_port is None:
         parser.error("--tables-by-operator needs --operator-port, where the operator asks")
-    return SupervisorSettings(**_members(parsed), tls=tls)
+    return SupervisorSettings(**_members(parsed), store=options.store_of(parser, parsed), tls=tls)
 
 
 def add_drain(parser: argparse.ArgumentParser) -> None:

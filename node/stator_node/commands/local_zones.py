@@ -19,6 +19,7 @@ from collections.abc import Callable
 from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
 from stator_core.placement.types import Configuration
+from stator_node.buckets.keyring import make_keys
 from stator_node.clock import SystemClock
 from stator_node.cluster.clock import following
 from stator_node.cluster.errand import Errands
@@ -27,6 +28,7 @@ from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.node_processes import HOST, NodeProcesses, folder_of
+from stator_node.commands.options import store_flags
 from stator_node.commands.process import CannotStart
 from stator_node.commands.settings import LocalSettings
 from stator_node.doors import Clock, StorageFailed
@@ -142,10 +144,17 @@ def _router(
 
 
 def _node_options(settings: LocalSettings) -> tuple[str, ...]:
-    """The words of a storage process' command line that are as in ours."""
+    """The words of a storage process' command line that are as in ours. Raises CannotStart."""
     memory = allowance(settings.memory, processes=settings.zones + 1)
-    words = "--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)
-    return (*words, "--test-clock") if settings.test_clock else words
+    words = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
+    if settings.store is not None:
+        words += store_flags(settings.store)
+        try:
+            if settings.store.makes_keys:  # They are told of a file, and make none.
+                make_keys(settings.store.keys)
+        except OSError as error:
+            raise CannotStart(f"the archive's key cannot be made: {error}") from error
+    return (*words, "--test-clock") if settings.test_clock else tuple(words)
 
 
 def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:

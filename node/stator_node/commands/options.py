@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import argparse
 import re
+from dataclasses import replace
 from pathlib import Path
 
+from stator_node.buckets.settings import StoreSettings, beside, place_of
 from stator_node.commands.settings import (
     Seed,
 )
@@ -89,6 +91,66 @@ def tls_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TlsFi
         return None
     certificate, key, authority = (path.absolute() for path in paths)
     return TlsFiles(certificate, key, authority, parsed.tls_peer_name)
+
+
+def add_store(parser: argparse.ArgumentParser, default: str = "nowhere") -> None:
+    store = parser.add_argument_group("object store", "for backups, exports and imports")
+    store.add_argument(
+        "--archive",
+        metavar="URL",
+        help=f"where backups go: s3://BUCKET/PREFIX, gs://…, az://… or file:///FOLDER ({default})",
+    )
+    store.add_argument(
+        "--archive-keys",
+        type=Path,
+        metavar="FILE",
+        help="keys of 32 bytes, one a line; the first encrypts. Nothing is restored without them",
+    )
+    store.add_argument("--store-endpoint", metavar="URL", help="of a server other than the cloud's")
+    store.add_argument("--store-region", metavar="NAME", help="the Region of S3's buckets")
+    store.add_argument(
+        "--store-credentials",
+        type=Path,
+        metavar="FOLDER",
+        help="has files such as AWS_ACCESS_KEY_ID (else the environment is asked)",
+    )
+
+
+def store_of(
+    parser: argparse.ArgumentParser,
+    parsed: argparse.Namespace,
+    default: StoreSettings | None = None,
+) -> StoreSettings | None:
+    """An archive that is named needs keys that are named: made ones would be lost with the disk."""
+    keys, reach = (
+        parsed.archive_keys,
+        (parsed.store_endpoint, parsed.store_region, parsed.store_credentials),
+    )
+    if parsed.archive is None:
+        if any(reach) or (keys and default is None):
+            parser.error("the flags of the object store need --archive")
+        return replace(default, keys=keys, makes_keys=False) if default and keys else default
+    if keys is None:
+        parser.error("--archive needs --archive-keys: `openssl rand -base64 32 > FILE` makes one")
+    if parsed.store_endpoint and not re.fullmatch(r"https?://\S+", parsed.store_endpoint):
+        parser.error("--store-endpoint begins with https:// or http://")
+    try:
+        place_of(parsed.archive)
+    except ValueError as error:
+        parser.error(f"--archive: {error}")
+    return StoreSettings(parsed.archive, keys, beside(parsed.folder).buckets, False, *reach)
+
+
+def store_flags(store: StoreSettings) -> list[str]:
+    """The flags that give a storage process this archive."""
+    flags = {
+        "archive": store.archive,
+        "archive-keys": store.keys,
+        "store-endpoint": store.endpoint,
+        "store-region": store.region,
+        "store-credentials": store.credentials,
+    }
+    return [f"--{flag}={value}" for flag, value in flags.items() if value is not None]
 
 
 def add_account(parser: argparse.ArgumentParser) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from stator_node.buckets.settings import StoreSettings
 from stator_node.gateway.door_files import DoorFiles
 from stator_node.transport.tls_files import TlsFiles
 
@@ -34,6 +35,7 @@ class LocalSettings:
     https: DoorFiles | None = None
     memory: int | None = None  # bytes; None: by the container's limit
     deduplicate_retries: bool = False
+    store: StoreSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +62,7 @@ class NodeSettings:
     seeds: tuple[Seed, ...] = ()
     fence_file: Path | None = None  # None: nobody can keep it out
     memory: int | None = None  # bytes; None: by the container's limit
+    store: StoreSettings | None = None  # None: there is no archive
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +101,7 @@ class SupervisorSettings:
     region: str
     health_port: int | None
     tls: TlsFiles | None
+    store: StoreSettings | None = None  # None: there is no archive
 
 
 @dataclass(frozen=True, slots=True)

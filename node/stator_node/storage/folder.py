@@ -23,7 +23,7 @@ from typing import Any
 FORMAT_VERSION = 1
 # What a folder may hold before it has a FORMAT: our own beginnings, and what a file system puts
 # into its root.
-OWN_NAMES = frozenset(("LOCK", "FORMAT.new", "lost+found"))
+OWN_NAMES = frozenset(("LOCK", "FORMAT.new", "lost+found", "buckets", "archive", "archive-keys"))
 
 
 class FolderRefused(Exception):

@@ -1,4 +1,4 @@
-"""The programs of a cluster, and grpcurl, fetched once and kept in the cache folder.
+"""The programs of a cluster, grpcurl and an S3 server, fetched once and kept in the cache folder.
 
 They come ready-made from conda-forge (by `micromamba`) and from Debian. Neither has cert-manager,
 which is built with Go.
@@ -36,6 +36,7 @@ CONDA_FORGE = ASSETS | {
     "helm3": ("kubernetes-helm=3.19.0", "bin/helm"),
     "kind": ("kubernetes-kind=0.31.0", "bin/kind"),
     "coredns": ("coredns=1.8.4", "bin/coredns"),
+    "weed": ("seaweedfs=4.18", "bin/weed"),
     "grpcurl": ("grpcurl=1.9.3", "bin/grpcurl"),
 }
 DEBIAN = {

@@ -1,0 +1,53 @@
+"""Where a process's object store is. Made from its flags, and opened by `store.py`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+from urllib.parse import unquote
+
+CLOUDS = ("s3", "gs", "az")
+
+
+@dataclass(frozen=True, slots=True)
+class StoreSettings:
+    """`buckets` has clients' buckets as folders, where the archive is one.
+
+    `makes_keys`: nobody has named the file of keys, so it is made when it is first needed.
+    """
+
+    archive: str
+    keys: Path
+    buckets: Path
+    makes_keys: bool = False
+    endpoint: str | None = None
+    region: str | None = None
+    credentials: Path | None = None
+
+
+class Place(NamedTuple):
+    """`bucket` is a path where the scheme is `file`. `prefix` is empty or ends with a slash."""
+
+    scheme: str
+    bucket: str
+    prefix: str = ""
+
+
+def beside(folder: Path) -> StoreSettings:
+    """The store of a data folder for which no other is named."""
+    folder = folder.absolute()
+    return StoreSettings(
+        (folder / "archive").as_uri(), folder / "archive-keys", folder / "buckets", True
+    )
+
+
+def place_of(url: str) -> Place:
+    """Raises ValueError."""
+    scheme, _, rest = url.partition("://")
+    bucket, _, prefix = rest.partition("/")
+    if scheme == "file" and not bucket and prefix:
+        return Place(scheme, unquote(rest))
+    if scheme not in CLOUDS or not bucket:
+        raise ValueError(f"{url} is none of s3://BUCKET/PREFIX, gs://…, az://… and file:///FOLDER")
+    return Place(scheme, bucket, "".join(f"{part}/" for part in prefix.split("/") if part))

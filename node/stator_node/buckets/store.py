@@ -1,0 +1,88 @@
+"""A process's object store, from its settings.
+
+obstore and the ciphers are loaded by the first request: who backs nothing up pays nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Sequence
+from functools import cached_property
+from pathlib import Path
+
+from stator_node.buckets.bucket import Bucket, Listed, NoSuchBucket, Store, StoreFailed
+from stator_node.buckets.keyring import make_keys, read_keys
+from stator_node.buckets.settings import Place, StoreSettings, place_of
+
+_BUCKET_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,254}")
+
+
+def open_store(settings: StoreSettings | None) -> Store | None:
+    return None if settings is None else OpenStore(settings)
+
+
+class OpenStore:
+    """The product's `bucket.Store`."""
+
+    def __init__(self, settings: StoreSettings) -> None:
+        self._settings = settings
+        self.archive = SealedObjects(settings)
+
+    def bucket(self, name: str) -> Bucket:
+        """Raises NoSuchBucket for what can be no bucket's name."""
+        from stator_node.buckets.stored import CloudBucket, FolderBucket
+
+        settings, archive = self._settings, place_of(self._settings.archive)
+        if not _BUCKET_NAME.fullmatch(name):
+            raise NoSuchBucket(f"{name!r} is no name of a bucket")
+        if archive.scheme == "file":
+            return FolderBucket(settings.buckets / name, settings, is_own=False)
+        closed = (archive.prefix,) if name.lower() == archive.bucket.lower() else ()
+        return CloudBucket(Place(archive.scheme, name), settings, closed)
+
+
+class SealedObjects:
+    """The archive's `bucket.Objects`. Threads do the sealing."""
+
+    def __init__(self, settings: StoreSettings) -> None:
+        self._settings = settings
+
+    async def get(self, name: str) -> bytes:
+        return await asyncio.to_thread(self._unseal, name, await self._bucket.get(name))
+
+    async def put(self, name: str, content: bytes) -> None:
+        await self._bucket.put(name, await asyncio.to_thread(self._seal, name, content))
+
+    async def create(self, name: str, content: bytes) -> bool:
+        return await self._bucket.create(name, await asyncio.to_thread(self._seal, name, content))
+
+    async def listed(self, prefix: str) -> list[Listed]:
+        return await self._bucket.listed(prefix)
+
+    async def delete(self, names: Sequence[str]) -> None:
+        await self._bucket.delete(names)
+
+    @cached_property
+    def _bucket(self) -> Bucket:
+        from stator_node.buckets.stored import CloudBucket, FolderBucket
+
+        place = place_of(self._settings.archive)
+        if place.scheme == "file":
+            return FolderBucket(Path(place.bucket), self._settings, is_own=True)
+        return CloudBucket(place, self._settings)
+
+    def _seal(self, name: str, content: bytes) -> bytes:
+        from stator_node.buckets.sealing import seal
+
+        if self._settings.makes_keys:
+            try:
+                make_keys(self._settings.keys)
+            except OSError as error:
+                raise StoreFailed(f"the archive's key cannot be made: {error}") from None
+        return seal(name, content, read_keys(self._settings.keys))
+
+    def _unseal(self, name: str, sealed: bytes) -> bytes:
+        from stator_node.buckets.sealing import unseal
+
+        return unseal(name, sealed, read_keys(self._settings.keys))

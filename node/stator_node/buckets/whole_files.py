@@ -1,0 +1,60 @@
+"""Files that appear whole and durable, or not at all. obstore writes a folder without syncing it.
+
+An unfinished file ends in `#` and digits, which obstore does not list. Everything raises OSError.
+"""
+
+from __future__ import annotations
+
+import os
+import secrets
+from pathlib import Path
+
+
+class UnfinishedFile:
+    """Write to `file`, `finish`, and in any case `close`."""
+
+    def __init__(self, path: Path, mode: int = 0o666) -> None:
+        _make_folder(path.parent)
+        self._path = path
+        self._unfinished = path.with_name(f"unfinished#{secrets.randbits(63)}")
+        self.file = os.fdopen(os.open(self._unfinished, os.O_WRONLY | os.O_CREAT, mode), "wb")
+
+    def finish(self, *, replace: bool) -> bool:
+        """False: the name is taken, and is not to be replaced."""
+        self.file.flush()
+        os.fsync(self.file.fileno())
+        try:
+            (os.replace if replace else os.link)(self._unfinished, self._path)
+        except FileExistsError:
+            return False
+        finally:
+            _sync(self._path.parent)  # Whoever took the name may have died before this.
+        return True
+
+    def close(self) -> None:
+        self._unfinished.unlink(missing_ok=True)
+        self.file.close()
+
+
+def write_whole(path: Path, content: bytes, *, replace: bool, mode: int = 0o666) -> bool:
+    unfinished = UnfinishedFile(path, mode)
+    try:
+        unfinished.file.write(content)
+        return unfinished.finish(replace=replace)
+    finally:
+        unfinished.close()
+
+
+def _make_folder(folder: Path) -> None:
+    if not folder.is_dir():
+        _make_folder(folder.parent)
+        folder.mkdir(exist_ok=True)
+        _sync(folder.parent)
+
+
+def _sync(folder: Path) -> None:
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)

@@ -1,0 +1,31 @@
+"""What was sealed opens under its name alone, and not after any change."""
+
+from __future__ import annotations
+
+import pytest
+
+from stator_node.buckets.bucket import KeyMissing, ObjectDamaged
+from stator_node.buckets.sealing import seal, unseal
+
+KEYS = {b"key-id-1": bytes(32)}
+GOLDEN = bytes.fromhex(
+    "016b65792d69642d31e61b97824b91483878c15ce7"
+    "e3d4d8a60fc79007b21a1204996ad6f126088b6ce38d28ec3f8caa777b"
+)
+
+
+def test_version_1_opens_and_each_seal_is_another():
+    again = seal("a/b", b"item", KEYS)
+
+    assert unseal("a/b", GOLDEN, KEYS) == unseal("a/b", again, KEYS) == b"item"
+    assert again != GOLDEN
+    assert b"item" not in again
+
+
+def test_every_change_is_found_and_named():
+    for at in range(len(GOLDEN)):
+        for changed in (GOLDEN[:at], GOLDEN[:at] + bytes([GOLDEN[at] ^ 1]) + GOLDEN[at + 1 :]):
+            with pytest.raises((ObjectDamaged, KeyMissing), match="a/b"):
+                unseal("a/b", changed, KEYS)
+    with pytest.raises(ObjectDamaged):
+        unseal("a/c", GOLDEN, KEYS)

@@ -1,0 +1,164 @@
+"""A folder and a real S3 server do the same. Google's and Azure's clients reach their endpoint."""
+
+from __future__ import annotations
+
+import asyncio
+import http.server
+import threading
+from dataclasses import replace
+
+import pytest
+
+from stator_node.buckets import stored
+from stator_node.buckets.bucket import (
+    AccessRefused,
+    KeyMissing,
+    NoSuchBucket,
+    NoSuchObject,
+)
+from stator_node.buckets.settings import beside, place_of
+from stator_node.buckets.store import open_store
+from support.s3_server import BUCKET, S3Server
+
+
+@pytest.fixture(scope="module")
+def s3(tmp_path_factory):
+    with S3Server(tmp_path_factory.mktemp("s3")) as server:
+        yield server
+
+
+@pytest.fixture
+def in_s3(s3, tmp_path):
+    url = f"s3://{BUCKET}/{tmp_path.name}"
+    return replace(beside(tmp_path), archive=url, endpoint=s3.url, credentials=s3.credentials)
+
+
+@pytest.fixture(params=["folder", pytest.param("s3", marks=pytest.mark.long)])
+def settings(request, tmp_path):
+    if request.param == "s3":
+        return request.getfixturevalue("in_s3")
+    (tmp_path / "my data" / "buckets" / BUCKET).mkdir(parents=True)
+    return beside(tmp_path / "my data")
+
+
+def test_the_archive_creates_once_lists_and_deletes(settings):
+    async def story():
+        archive = open_store(settings).archive
+        assert await archive.listed("") == []
+        assert [await archive.create("a/b", each) for each in (b"1", b"2")] == [True, False]
+        for name in ("a/c/d", "a2", "z"):
+            await archive.put(name, b"")
+        await archive.delete(["z", "never"])
+
+        assert await archive.get("a/b") == b"1"
+        assert [each.name for each in await archive.listed("a")] == ["a/b", "a/c/d", "a2"]
+        assert [each.name for each in await archive.listed("a/c/")] == ["a/c/d"]
+        with pytest.raises(NoSuchObject, match="z is not in"):
+            await archive.get("z")
+
+    asyncio.run(story())
+
+
+def test_a_key_is_rotated_by_adding_a_line(settings):
+    archive = open_store(settings).archive
+    asyncio.run(archive.put("old", b"1"))
+    assert settings.keys.stat().st_mode & 0o077 == 0
+
+    settings.keys.write_text("ab" * 32 + "\n" + settings.keys.read_text())
+    asyncio.run(archive.put("new", b"2"))
+    assert asyncio.run(archive.get("old")) == b"1"
+
+    settings.keys.write_text("ab" * 32)
+    assert asyncio.run(archive.get("new")) == b"2"
+    with pytest.raises(KeyMissing, match="old is sealed with the key"):
+        asyncio.run(archive.get("old"))
+
+
+def test_a_stream_is_there_whole_or_not_at_all(settings, monkeypatch):
+    monkeypatch.setattr(stored, "READ_BYTES", 4)
+    name = "out/Möwe & 100% [1].csv"
+
+    async def parts(*, fails):
+        yield b"abc"
+        yield b"def"
+        if fails:
+            raise LookupError
+
+    async def story():
+        bucket = open_store(settings).bucket(BUCKET)
+        await bucket.write(name, parts(fails=False))
+        with pytest.raises(LookupError):
+            await bucket.write("out/half", parts(fails=True))
+
+        assert await bucket.listed("out/") == [(name, 6)]
+        assert [part async for part in bucket.read(name)] == [b"abcd", b"ef"]
+
+    asyncio.run(story())
+
+
+def test_no_name_leads_elsewhere(settings):
+    store = open_store(settings)
+    for name in ("../../archive-keys", "/a", "a//b", "a\0"):
+        with pytest.raises(AccessRefused):
+            asyncio.run(store.bucket(BUCKET).get(name))
+    for name in ("..", "missing"):
+        with pytest.raises(NoSuchBucket):
+            asyncio.run(store.bucket(name).listed(""))
+
+
+@pytest.mark.long
+def test_clients_cannot_reach_the_archive_in_its_bucket(in_s3):
+    store, prefix = open_store(in_s3), place_of(in_s3.archive).prefix
+    asyncio.run(store.archive.put("kept", b""))
+
+    assert asyncio.run(store.bucket(BUCKET).listed(prefix[:-1])) == []
+    with pytest.raises(AccessRefused, match="is the archive's"):
+        asyncio.run(store.bucket(BUCKET).put(prefix + "kept", b""))
+
+
+@pytest.mark.long
+def test_credentials_that_are_mended_need_no_restart(in_s3, tmp_path):
+    archive = open_store(replace(in_s3, credentials=tmp_path)).archive
+    with pytest.raises(AccessRefused, match="has no credentials"):
+        asyncio.run(archive.listed(""))
+    for file in in_s3.credentials.iterdir():
+        (tmp_path / file.name).write_text("wrong")
+    with pytest.raises(AccessRefused, match="InvalidAccessKeyId"):
+        asyncio.run(archive.listed(""))
+
+    for file in in_s3.credentials.iterdir():
+        (tmp_path / file.name).write_text(file.read_text())
+    assert asyncio.run(archive.listed("")) == []
+
+
+@pytest.mark.parametrize(
+    "scheme, credentials, signed",
+    [
+        ("gs", {"GOOGLE_BEARER_TOKEN": "t"}, "Bearer t"),
+        (
+            "az",
+            {"AZURE_STORAGE_ACCOUNT_NAME": "a", "AZURE_STORAGE_ACCOUNT_KEY": "a2V5"},
+            "SharedKey a:",
+        ),
+    ],
+)
+def test_the_other_clouds_get_their_credentials(scheme, credentials, signed, tmp_path):
+    asked = []
+
+    class Refusing(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            asked.append((self.path, self.headers["Authorization"]))
+            self.send_error(403)
+
+    for name, value in credentials.items():
+        (tmp_path / name).write_text(value)
+    with http.server.HTTPServer(("127.0.0.1", 0), Refusing) as server:
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        where = {"archive": f"{scheme}://b", "endpoint": f"http://127.0.0.1:{server.server_port}"}
+        archive = open_store(replace(beside(tmp_path), credentials=tmp_path, **where)).archive
+        with pytest.raises(AccessRefused):
+            asyncio.run(archive.get("x"))
+
+    ((path, authorization),) = asked
+    assert path == "/b/x"
+    assert authorization.startswith(signed)
