@@ -30,6 +30,8 @@ _MISSING_PART = {
     4: "Fifth colon (namespace/relative-id delimiter) not found",
 }
 _RESOURCE = re.compile(r"table/([a-zA-Z0-9_.-]+)(?:/stream/(.+))?")
+_DATED_ID = re.compile(r"0[0-9]{13}-[0-9a-f]{8}")
+_DATED = re.compile(r"(arn:[^:]*:[^:]*:([^:]*):([^:]*):table/([a-zA-Z0-9_.-]{3,255}))/(\w+)/(.+)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +48,37 @@ class ResourceArn:
         """Refuse an ARN of another account (as DynamoDB answers, captured 2026-10)."""
         if self.account != account:
             raise AccessDeniedException("Access is denied")
+
+
+@dataclass(frozen=True, slots=True)
+class DatedArn:
+    """What has the form of a backup's, an export's or an import's ARN."""
+
+    text: str
+    table_arn: str
+    region: str
+    account: str
+    table_name: str
+    id: str
+
+    @property
+    def is_valid(self) -> bool:
+        """Whether its service and its id can be right."""
+        is_of_table = re.fullmatch(TABLE_ARN_PATTERN, self.table_arn)
+        return bool(is_of_table and _DATED_ID.fullmatch(self.id))
+
+
+def dated_arn(table: str, kind: str, started: float, digits: str) -> str:
+    """`TABLE/KIND/01796117400250-5c1d90ae`. `digits`: eight hexadecimal ones, or more."""
+    return f"{table}/{kind}/{round(started * 1000):014d}-{digits[:8]}"
+
+
+def parse_dated_arn(text: str, kind: str) -> DatedArn | None:
+    """`kind` is backup, export or import. None: it has another form."""
+    match = _DATED.fullmatch(text)
+    if match is None or match[5] != kind:
+        return None
+    return DatedArn(text, match[1], match[2], match[3], match[4], match[6])
 
 
 def table_arn(region: str, account: str, table_name: str) -> str:

@@ -75,6 +75,8 @@ def description(
     _add_indexes(shown, table, statistics, now)
     _add_stream(shown, table)
     _add_encryption_and_class(shown, table)
+    if table.fill is not None and table.fill.restore_summary is not None:
+        shown["RestoreSummary"] = table.fill.restore_summary
     shown["DeletionProtectionEnabled"] = table.deletion_protection
     on_demand = on_demand_members(table.on_demand_throughput)
     if on_demand:

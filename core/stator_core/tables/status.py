@@ -122,7 +122,7 @@ def table_active(table: Table) -> Table:
     )
     local = tuple(_settled(index) for index in table.local_indexes)
     return _rested(
-        table.changed(change_under_way=None, global_indexes=indexes, local_indexes=local)
+        table.changed(change_under_way=None, fill=None, global_indexes=indexes, local_indexes=local)
     )
 
 

@@ -20,6 +20,7 @@ DESCRIPTOR_VERSION = 1
 # A stream's tags are stored among its table's, behind this, which no client's key may begin with.
 # So a process that knows nothing of them reads the descriptor, and hands it on whole.
 STREAM_TAG = "aws:stream:"
+FILL_TAG = "aws:fill"  # likewise
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +113,14 @@ class TimeToLive:
     modified: float
 
 
+@dataclass(frozen=True, slots=True)
+class Fill:
+    """A restore or an import gives a new table its items. It stays CREATING until `is_done`."""
+
+    restore_summary: dict[str, Any] | None = None
+    is_done: bool = False
+
+
 @dataclass(frozen=True)
 class Table:
     """Everything known of a table but its items. Times are epoch seconds with a fraction of ms."""
@@ -144,6 +153,7 @@ class Table:
     tags: tuple[tuple[str, str], ...] = ()
     stream_tags: tuple[tuple[str, str], ...] = ()  # of the stream of `latest_stream_label`
     resource_policy: str | None = None
+    fill: Fill | None = None
     change_under_way: ChangeUnderWay | None = None
 
     # Derived values, filled once: the hot path asks for them on every request.
@@ -177,6 +187,10 @@ class Table:
         plain = not self.indexes and self.stream_view is None and self.expires_by is None
         set_derived(self, "is_plain", plain)
 
+    @property
+    def is_being_filled(self) -> bool:
+        return self.fill is not None and not self.fill.is_done
+
     def index(self, name: str) -> Index | None:
         """The index of that name, or None."""
         for index in self.indexes:
@@ -198,6 +212,8 @@ def to_json(table: Table) -> dict[str, Any]:
     written = orjson.dumps({name: getattr(table, name) for name in _STORED})
     stored: dict[str, Any] = orjson.loads(written)
     stored["tags"] += [[STREAM_TAG + key, value] for key, value in stored.pop("stream_tags")]
+    if (fill := stored.pop("fill")) is not None:
+        stored["tags"].append([FILL_TAG, orjson.dumps(fill).decode()])
     stored["descriptor_version"] = DESCRIPTOR_VERSION
     return stored
 
@@ -224,6 +240,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if members["time_to_live"] is not None:
         members["time_to_live"] = TimeToLive(**members["time_to_live"])
     tags = stored["tags"]
+    if fill := dict(tags).get(FILL_TAG):
+        members["fill"] = Fill(**orjson.loads(fill))
+        tags = [each for each in tags if each[0] != FILL_TAG]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

@@ -25,6 +25,8 @@ class OperationCode(IntEnum):
     READ_TOGETHER = 14
     IS_SETTLED = 15
     WRITE_ONCE = 16
+    FILL = 20  # these two: `backups/item_sinks.py`
+    IS_INDEXED = 21
     PLAIN_PUT = 24  # bodies of these two: `operations/plain.py`
     PLAIN_GET = 25
     INDEX_WRITE = 26  # its body: `stator_core.followers.index_entries`

@@ -22,6 +22,7 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ServiceUnavailable,
 )
+from stator_node.backups import service
 from stator_node.cluster.errand import refused_error
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.doors import Caller
@@ -68,7 +69,7 @@ class RemoteTables:
         def operation(name: str) -> StreamOperation:
             return lambda body, caller: self._ask(name, body, caller)
 
-        return {name: operation(name) for name in OPERATIONS}
+        return {name: operation(name) for name in (*OPERATIONS, *service.OPERATIONS)}
 
     def _ask(self, name: str, body: dict[str, Any], caller: Caller) -> Pending[bytes]:
         pending: Pending[bytes] = Pending()

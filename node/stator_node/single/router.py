@@ -8,6 +8,7 @@ DynamoDBError.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 from stator_core.errors import UnknownOperationException
@@ -16,7 +17,7 @@ from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.doors import Caller
 from stator_node.operations.items import Answer, ItemOperations
 from stator_node.operations.statements import StatementOperations
-from stator_node.operations.streams import StreamOperations
+from stator_node.operations.streams import StreamOperation, StreamOperations
 from stator_node.operations.transactions import TransactionOperations
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
@@ -28,7 +29,12 @@ class Router:
     """The `doors.Executor` of `stator local`."""
 
     def __init__(
-        self, catalog: Catalog, replica: Replica, tables: TableLife, streams: StreamOperations
+        self,
+        catalog: Catalog,
+        replica: Replica,
+        tables: TableLife,
+        streams: StreamOperations,
+        backups: Mapping[str, StreamOperation] | None = None,
     ) -> None:
         self._items = ItemOperations(catalog.serving, replica).by_name()
         self._serving = catalog.serving
@@ -37,6 +43,7 @@ class Router:
         self._others = {
             **tables.operations(),
             **streams.operations(),
+            **(backups or {}),
             **TransactionOperations(catalog.serving, engine).operations(),
             **StatementOperations(catalog.serving, self.execute, engine).operations(),
         }

@@ -28,6 +28,7 @@ from stator_node.movable_clock import MovableClock
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.sync_loop import SyncLoop
 from stator_node.storage_node import (
+    fill_requests,
     member_requests,
     range_requests,
     replica_requests,
@@ -148,6 +149,7 @@ def build(
     expiries = ClusterExpiries(host, feeder, items.writes, clock, round_seconds=ttl_round_seconds)
     requests = NodeRequests(host, items, loads, members, feeder, expiries)
     items.dock(ItemRequests(host, items.writes, items.read_positions).kinds())
+    items.dock(fill_requests.KINDS)
     requests.dock(replica_requests.handlers(host))
     requests.dock(member_requests.handlers(host))
     requests.dock(range_requests.handlers(host))

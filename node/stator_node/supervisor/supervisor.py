@@ -210,8 +210,10 @@ class Supervisor:
         taken = False
         if isinstance(action, CreatePartition):
             table = self._table(action.table_identifier)
-            if table is not None:
-                taken = await self._actions.create(action, table_status.table_active(table))
+            if table is not None and table.status != "DELETING":
+                # Gateways serve whatever partitions describe as ACTIVE.
+                described = table if table.fill else table_status.table_active(table)
+                taken = await self._actions.create(action, described)
         else:
             taken = await self._actions.execute(action)  # type: ignore[arg-type]  # _begin filters
         if taken:

@@ -16,7 +16,7 @@ import asyncio
 import itertools
 import logging
 import uuid
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from dataclasses import dataclass
 from typing import Any, Protocol
 
@@ -115,6 +115,10 @@ class TableLife:
         self._reading = TableReading(lambda: catalog.tables, work.statistics, clock, account)
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._due: dict[str, float] = {}  # when the delay of a table's change ends: loop time
+        # Awaited before the items of a table in DELETING go; again after a crash.
+        self.before_deletion: Callable[[Table], Awaitable[None]] | None = None
+        self.statistics = work.statistics
+        self.storage_failed = work.storage_failed
 
     def operations(self) -> dict[str, StreamOperation]:
         """The operations by DynamoDB's names."""
@@ -128,6 +132,10 @@ class TableLife:
             "DescribeTable": self._describe,
         }
 
+    def new_table(self, body: dict[str, Any], caller: Caller) -> Table:
+        """The table of a CreateTable, for `save`. Raises DynamoDBError."""
+        return self._creation(body, caller, self._catalog.identifiers()).after
+
     def prepare(self, operation: str, body: dict[str, Any], caller: Caller) -> Change:
         """What one of `CHANGES` would do now: nothing is done, or given away, by asking.
 
@@ -138,7 +146,7 @@ class TableLife:
     def carry_out(self, operation: str, body: dict[str, Any], caller: Caller) -> bytes:
         """Do one of `CHANGES`, and give its answer. Raises DynamoDBError, StorageFailed."""
         change = self._prepared(operation)(body, caller, self._catalog.identifiers())
-        self._save(change.after)
+        self.save(change.after)
         return change.answer
 
     def resume(self) -> None:
@@ -252,7 +260,7 @@ class TableLife:
                 "created, updated, or deleted simultaneously"
             )
 
-    def _save(self, table: Table) -> None:
+    def save(self, table: Table) -> None:
         """Make a change durable and have its work done. Raises StorageFailed."""
         try:
             self._catalog.save(table)
@@ -294,7 +302,7 @@ class TableLife:
     def _step(self, table: Table) -> Coroutine[Any, Any, None]:
         """The next piece of work of a table."""
         if table.status == "DELETING":
-            return self._work.delete(table)
+            return self._delete(table)
         if table_status.awaits_table_active(table):
             return self._work.activate(table)
         for index in table.global_indexes:
@@ -304,10 +312,15 @@ class TableLife:
                 return self._work.fill_index(table, index)
         raise AssertionError("a table at rest was worked on")
 
+    async def _delete(self, table: Table) -> None:
+        if self.before_deletion is not None:
+            await self.before_deletion(table)
+        await self._work.delete(self._catalog.tables[table.name])
+
 
 def _has_work(table: Table) -> bool:
-    """Whether the table, or an index of it, is in a passing state."""
-    return (
+    """Whether the table, or an index of it, is in a passing state that ends by itself."""
+    return not table.is_being_filled and (
         table.status == "DELETING"
         or table_status.awaits_table_active(table)
         or any(index.status in ("CREATING", "DELETING") for index in table.global_indexes)

@@ -1,0 +1,93 @@
+"""A new table that stays CREATING, out of clients' reach, while a job gives it its items.
+
+The job is started first, with a new UUID as `facts["table_id"]`. Then: `begin`, `write`, and
+`finish` or `abandon`; after a restart, `table_of`. Invariants: the table is ACTIVE only when its
+indexes have all that was written; one whose job has ended or is lost is taken away.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from stator_core.archive.objects import Entry
+from stator_core.errors import DynamoDBError
+from stator_core.tables.table import Fill, Table
+from stator_node.backups.item_sinks import ItemSink
+from stator_node.backups.jobs import Job, Jobs, patiently
+from stator_node.doors import Caller
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import TableLife
+
+logger = logging.getLogger(__name__)
+LOOK_SECONDS = 0.05
+
+
+class Filling:
+    """What changes the catalog raises StorageFailed, and may be done again."""
+
+    def __init__(self, catalog: Catalog, life: TableLife, sink: ItemSink) -> None:
+        self._catalog = catalog
+        self._life = life
+        self._sink = sink
+
+    def check(self, body: dict[str, Any], caller: Caller) -> Table:
+        """The table that CreateTable's `body` would give. Raises what CreateTable raises."""
+        return self._life.prepare("CreateTable", body, caller).after
+
+    def begin(
+        self, job: Job, body: dict[str, Any], caller: Caller, summary: dict[str, Any] | None = None
+    ) -> Table:
+        """Make it. `summary` is its RestoreSummary."""
+        table = self._life.new_table(body, caller)
+        table = table.changed(table_id=job.facts["table_id"], fill=Fill(summary))
+        self._life.save(table)
+        return table
+
+    def table_of(self, job: Job) -> Table | None:
+        """In whatever state it is: see `Table.is_being_filled`."""
+        wanted = job.facts["table_id"]
+        return next((t for t in self._catalog.tables.values() if t.table_id == wanted), None)
+
+    async def write(self, job: Job, table: Table, entries: Sequence[Entry]) -> None:
+        """Store some 200 items or 1 MB: each a stored key, of any table, and canonical JSON.
+
+        Waits out what may pass. Raises ItemCollectionSizeLimitExceededException.
+        """
+        await patiently(job, partial(self._sink.write, table, entries))
+
+    async def finish(self, job: Job) -> None:
+        """Return when the table is ACTIVE."""
+        while (table := self.table_of(job)) is not None and table.fill is not None:
+            is_indexed = partial(self._sink.is_indexed, table)
+            if table.is_being_filled and await patiently(job, is_indexed):
+                self._life.save(table.changed(fill=replace(table.fill, is_done=True)))
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def abandon(self, job: Job) -> None:
+        """Return when the table is gone. One that was finished stays."""
+        while (table := self.table_of(job)) is not None:
+            if table.is_being_filled:
+                self._delete(table)
+            elif table.status != "DELETING":
+                return
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def clear_orphans(self, jobs: Jobs) -> None:
+        """Take away the tables that nobody fills any more."""
+        wanted = {job.facts.get("table_id") for job in jobs.running()}
+        for table in list(self._catalog.tables.values()):
+            if table.is_being_filled and table.table_id not in wanted:
+                # A rebuilt record may be a stale replica's word. A leader that serves refuses this.
+                with contextlib.suppress(DynamoDBError):
+                    if await self._sink.is_indexed(table):
+                        logger.error("table %s is deleted: the job to fill it is gone", table.name)
+                        self._delete(table)
+
+    def _delete(self, table: Table) -> None:
+        self._life.save(table.changed(status="DELETING", fill=None))

@@ -1,0 +1,82 @@
+"""Where the items of a table go that clients cannot reach yet: one replica, or a cluster's leaders.
+
+    FILL         a JSON list of items
+    IS_INDEXED   a hash, in hexadecimal. Answer: where its partition ends, if the global indexes
+                 have all of it; else nothing
+
+`storage_node/fill_requests.py` answers both. Invariant: a batch that is written twice does no harm.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from operator import itemgetter
+from typing import Protocol
+
+import orjson
+
+from stator_core.archive.objects import Entry
+from stator_core.errors import DynamoDBError
+from stator_core.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES
+from stator_core.requests.items.put_item import PutItem
+from stator_core.tables.table import Table
+from stator_core.values.item import Item, item_size
+from stator_node.cluster.errand import TOTAL_SECONDS_MAX, Errands
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.commit.replica import Replica
+from stator_node.pending import Pending, wait
+from stator_node.transactions.parts import send_parts
+
+
+class ItemSink(Protocol):
+    """Both raise DynamoDBError."""
+
+    async def write(self, table: Table, entries: Sequence[Entry]) -> None:
+        """Durable on return."""
+
+    async def is_indexed(self, table: Table) -> bool:
+        """Whether the global indexes have all that was written."""
+
+
+class LocalSink:
+    def __init__(self, replica: Replica) -> None:
+        self._replica = replica
+
+    async def write(self, table: Table, entries: Sequence[Entry]) -> None:
+        await wait(put_all(self._replica, table, orjson.loads(_listed(entries))))
+
+    async def is_indexed(self, table: Table) -> bool:
+        return True  # One process writes the entries with their item.
+
+
+class ClusterSink:
+    def __init__(self, errands: Errands) -> None:
+        self._errands = errands
+
+    async def write(self, table: Table, entries: Sequence[Entry]) -> None:
+        identifier = table.identifier.to_bytes(IDENTIFIER_BYTES, "big")
+        own = [(identifier + key[IDENTIFIER_BYTES:], item) for key, item in entries]
+        for _, answer in await send_parts(
+            self._errands, OperationCode.FILL, own, itemgetter(0), _listed, TOTAL_SECONDS_MAX
+        ):
+            if isinstance(answer, DynamoDBError):
+                raise answer
+
+    async def is_indexed(self, table: Table) -> bool:
+        # From the left: the changes from before a split stay in the feed of its left half.
+        place, code = 0, OperationCode.IS_INDEXED
+        while place < HASH_SPACE:
+            end = await wait(self._errands.send(table.identifier, (place,), code, b"%x" % place))
+            if not end:
+                return False
+            place = int(end, 16)
+        return True
+
+
+def put_all(replica: Replica, table: Table, items: list[Item]) -> Pending[list[bytes]]:
+    """Unchecked: an item that is older than an index may have a key of the wrong type for it."""
+    return replica.write_all([(table, PutItem(table.name, i, item_size(i))) for i in items])
+
+
+def _listed(entries: Sequence[Entry]) -> bytes:
+    return b"[%b]" % b",".join([item for _, item in entries])

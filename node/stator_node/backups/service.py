@@ -1,0 +1,119 @@
+"""All operations of this room by name, and the work that goes on between them.
+
+Runs where the catalog is: gateways send these operations to the supervisor.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+from functools import partial
+from pathlib import Path
+
+import orjson
+
+from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_node.archive.keeping import Keeping
+from stator_node.archive.reader import Reader
+from stator_node.backups.filling import Filling
+from stator_node.backups.item_sinks import ItemSink
+from stator_node.backups.jobs import Jobs
+from stator_node.backups.parts import Members, Operation, Parts
+from stator_node.buckets.bucket import Store, StoreFailed
+from stator_node.commit.storage_errors import for_client
+from stator_node.doors import Caller, Clock, ItemStore, StorageFailed
+from stator_node.operations.streams import StreamOperation
+from stator_node.pending import Pending, Tasks
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import TableLife
+
+logger = logging.getLogger(__name__)
+
+ROUND_SECONDS = 10.0
+OPERATIONS = (
+    "CreateBackup",
+    "DescribeBackup",
+    "ListBackups",
+    "DeleteBackup",
+    "DescribeContinuousBackups",
+    "UpdateContinuousBackups",
+    "RestoreTableFromBackup",
+    "RestoreTableToPointInTime",
+    "ExportTableToPointInTime",
+    "DescribeExport",
+    "ListExports",
+    "ImportTable",
+    "DescribeImport",
+    "ListImports",
+    "StatorDescribeArchive",
+    "StatorListArchive",
+    "StatorCreateBackup",
+    "StatorRestore",
+    "StatorRehearse",
+)
+
+
+class BackupService:
+    def __init__(
+        self,
+        records: ItemStore,
+        catalog: Catalog,
+        life: TableLife,
+        sink: ItemSink,
+        keeper: Keeping | None,
+        store: Store | None,
+        clock: Clock,
+        scratch: Path | None = None,
+    ) -> None:
+        """Before `life.resume`. `records` holds the catalog. `store` None: there is no archive."""
+        self._life = life
+        self._requests = Tasks()
+        self.jobs = Jobs(records, clock, life.storage_failed)
+        filling = Filling(catalog, life, sink)
+        self._chores: list[Callable[[], Awaitable[None]]] = []
+        self._operations: dict[str, Operation] = {}
+        if keeper is not None and store is not None:
+            reader = Reader(store.archive, scratch)
+            self._dock(Parts(catalog, life, keeper, store, reader, self.jobs, filling, clock))
+
+    def _dock(self, parts: Parts) -> None:
+        self._chores.append(partial(parts.filling.clear_orphans, parts.jobs))
+
+    def operations(self) -> dict[str, StreamOperation]:
+        return {name: partial(self._start, name) for name in self._operations}
+
+    async def run(self) -> None:
+        """Take up the jobs that were interrupted. Cancelling this ends all work."""
+        if not self._chores:
+            return
+        self.jobs.resume()
+        try:
+            while True:
+                try:
+                    self.jobs.forget_old()
+                    for chore in self._chores:
+                        await chore()
+                except StorageFailed as error:
+                    self._life.storage_failed(error)
+                await asyncio.sleep(ROUND_SECONDS)
+        finally:
+            self.jobs.stop()
+            self._requests.cancel()
+
+    def _start(self, name: str, body: Members, caller: Caller) -> Pending[bytes]:
+        return self._requests.start(self._answer(name, body, caller))
+
+    async def _answer(self, name: str, body: Members, caller: Caller) -> bytes:
+        try:
+            return orjson.dumps(await self._operations[name](body, caller))
+        except DynamoDBError:
+            raise
+        except StorageFailed as error:
+            self._life.storage_failed(error)
+            raise for_client(error, ()) from None
+        except StoreFailed as error:
+            raise ServiceUnavailable(f"The archive cannot be read: {error}") from None
+        except Exception:
+            logger.exception("%s has met a bug", name)
+            raise InternalServerError("Internal server error") from None

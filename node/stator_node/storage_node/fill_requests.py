@@ -1,0 +1,48 @@
+"""What a partition is asked while a restore or an import fills its table.
+
+Invariant: once the table serves clients, a late copy of a batch is refused.
+"""
+
+from __future__ import annotations
+
+import orjson
+
+from stator_core.errors import ResourceNotFoundException
+from stator_core.keys import keys
+from stator_core.partitions.state import PartitionState, place_key
+from stator_node.backups.item_sinks import put_all
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.commit.replica import Replica
+from stator_node.followers.feed_keeper import has_delivered
+from stator_node.operations.fence import Fence
+from stator_node.operations.items import Answer
+from stator_node.partitions.hosted import HostedPartition
+from stator_node.pending import then
+from stator_node.storage_node.partition_requests import OfBytes, RequestKinds
+
+
+def _of(hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+    def state() -> PartitionState:
+        if hosted.state is None or not hosted.state.table.is_being_filled:
+            raise ResourceNotFoundException("The table is not being filled")
+        return hosted.state
+
+    def fill(body: bytes) -> Answer:
+        table, items = state().table, orjson.loads(body)
+        for item in items:
+            fence.check_held(keys.item_key(table, item))
+        return then(put_all(replica, table, items), lambda _: b"")
+
+    def is_indexed(body: bytes) -> Answer:
+        held = state()
+        fence.check_held(place_key(held.table.identifier, int(body, 16)))
+        is_filled = all(each.filled is None for each in held.followers)
+        is_so = is_filled and has_delivered(replica.store, held)
+        return b"%x" % held.descriptor.range.end if is_so else b""
+
+    return {OperationCode.FILL: fill, OperationCode.IS_INDEXED: is_indexed}
+
+
+KINDS = RequestKinds(
+    _of, (OperationCode.IS_INDEXED,), (OperationCode.FILL,), in_steps=(OperationCode.FILL,)
+)
