@@ -92,6 +92,13 @@ TAG_VALUE_CHARACTERS_MAX: Final = 256
 TIME_TO_LIVE_NAME_CHARACTERS_MAX: Final = 255
 RESOURCE_POLICY_BYTES_MAX: Final = 20_480
 
+# AWS: API reference, DescribeBackup, ListBackups, UpdateContinuousBackups, RestoreTableFromBackup.
+BACKUP_ARN_CHARACTERS: Final = (37, 1_024)
+LIST_BACKUPS_LIMIT_MAX: Final = 100
+RECOVERY_DAYS_MAX: Final = 35
+SYSTEM_BACKUP_SECONDS: Final = 35 * 86_400
+RESTORES_MAX: Final = 50
+
 # AWS: API reference, ListStreams, DescribeStream, GetShardIterator, GetRecords; Developer Guide,
 # "Change data capture for DynamoDB Streams".
 LIST_STREAMS_LIMIT_MAX: Final = 100

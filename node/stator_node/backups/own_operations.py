@@ -28,3 +28,142 @@ FEASIBLE and `TableDefinition`, the CreateTable request of the new table.
 Reading the store may take longer than a request. Then the answer is ServiceUnavailable, the reading
 goes on, and the same request gets its result later.
 """
+
+from __future__ import annotations
+
+import uuid
+
+from stator_core.errors import IdempotentParameterMismatchException, ServiceUnavailable
+from stator_core.requests.backups import backup, recovery, restore
+from stator_core.requests.backups.members import invalid, only
+from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
+from stator_core.requests.tables.members import read_table_name
+from stator_node.backups.lookups import Lookups
+from stator_node.backups.parts import Members, Operation, Parts
+from stator_node.backups.restores import KIND, Restores, progress, told
+from stator_node.backups.sources import Source, Sources
+from stator_node.backups.table_backups import TableBackups
+from stator_node.doors import Caller
+
+SHAPE = Structure(
+    "StatorInput",
+    {"TableName": STRING, "ClientToken": STRING, "SourceTableId": STRING, "DryRun": BOOLEAN},
+)
+TOKEN_CHARACTERS_MAX = 255
+ENDED_SHOWN_MAX = 100
+OTHER_REQUEST = "This ClientToken was used for another request"
+
+
+class OwnOperations:
+    def __init__(self, parts: Parts, backups: TableBackups, restores: Restores) -> None:
+        self._parts = parts
+        self._backups = backups
+        self._restores = restores
+        self._sources = Sources(parts)
+        self._lookups = Lookups()
+        self._making: set[str] = set()  # tokens of backups
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "StatorDescribeArchive": self._describe,
+            "StatorListArchive": self._list,
+            "StatorCreateBackup": self._create_backup,
+            "StatorRestore": self._restore,
+        }
+
+    async def _describe(self, _body: Members, _caller: Caller) -> Members:
+        keeper, jobs = self._parts.keeper, self._parts.jobs.of(KIND)
+        status = keeper.status()
+        tables = [
+            {
+                "TableName": name,
+                "TableId": table.table_id,
+                **recovery.shown(window),
+                "LagSeconds": status["tables"].get(name, {}).get("lag_seconds", 0.0),
+            }
+            for name, table in sorted(self._parts.catalog.tables.items())
+            if (window := keeper.window(table)) is not None
+        ]
+        ended = [job for job in jobs if job.ended is not None][-ENDED_SHOWN_MAX:]
+        shown = [*ended, *(job for job in jobs if job.ended is None)]
+        answer: Members = {"Configured": True, "Tables": tables}
+        if trouble := status["trouble"]:
+            answer["Trouble"] = {"Reason": trouble["reason"], "Message": trouble["message"]}
+        return answer | {"Restores": [*map(progress, shown)]}
+
+    async def _list(self, body: Members, _: Caller) -> Members:
+        check(body, SHAPE)
+        name = read_table_name(body) if "TableName" in body else None
+        return await self._lookups.result(self._listed, name)
+
+    async def _listed(self, name: str | None) -> Members:
+        windows, unreadable = await self._sources.windows(name)
+        pins, more = await self._parts.reader.pins()
+        pins.sort(key=lambda pin: pin.moment.stamp)
+        return {
+            "Tables": [
+                _owner(window.line)
+                | {"TableName": table.name, "TableId": table.table_id, **recovery.shown(window)}
+                for table, window in windows
+            ],
+            "Backups": [
+                _owner(each.pin.moment.line) | each.summary()
+                for each in backup.among(pin for pin in pins if name in (None, pin.table.name))
+            ],
+            "Unreadable": unreadable + more,
+        }
+
+    async def _create_backup(self, body: Members, _: Caller) -> Members:
+        names, token = backup.parse_create(body), _token_of(body)
+        if token in self._making:
+            raise ServiceUnavailable("The backup of this ClientToken is being made: ask again.")
+        made = next((each for each in self._backups.all() if each.pin.note["token"] == token), None)
+        if made is None:
+            self._making.add(token)
+            try:
+                made = await self._backups.make(*names, token)
+            finally:
+                self._making.remove(token)
+        if (made.pin.table.name, made["BackupName"]) != names:
+            raise IdempotentParameterMismatchException(OTHER_REQUEST)
+        return {"BackupDetails": made.details()}
+
+    async def _restore(self, body: Members, caller: Caller) -> Members:
+        token, jobs = _token_of(body), self._parts.jobs
+        if (job := jobs.get(KIND, token)) is None:
+            source = await self._source(body, caller)
+            if body.get("DryRun"):
+                definition = self._restores.check(source, body, caller)
+                feasible = {"Status": "FEASIBLE", "TableDefinition": definition}
+                return {"Restore": told(source, body) | feasible}
+            # A repeat of this request may have come while the store was read.
+            job = jobs.get(KIND, token) or self._restores.start(source, body, caller, token)[0]
+        shown = progress(job)
+        begun = shown | {"BackupArn": shown.get("SourceBackupArn")}
+        named = "TargetTableName", "BackupArn", "SourceTableName", "RestoreDateTime"
+        if any(begun[name] != member for name, member in only(body, *named).items()):
+            raise IdempotentParameterMismatchException(OTHER_REQUEST)
+        return {"Restore": shown}
+
+    async def _source(self, body: Members, caller: Caller) -> Source:
+        if "BackupArn" not in body:
+            name, seconds = restore.parse_to_point(body, caller.account, caller.region)
+            wanted = name, body.get("SourceTableId"), seconds
+            return await self._lookups.result(self._sources.table_anywhere, *wanted)
+        if any(body.get(name, False) is not False for name in restore.POINT_SHAPE.members):
+            raise invalid("Give either BackupArn, or a source table and a time")
+        arn = restore.parse_from_backup(body)
+        return await self._lookups.result(self._sources.backup_anywhere, arn)
+
+
+def _token_of(body: Members) -> str:
+    check(body, SHAPE)
+    violations = Violations()
+    violations.length("clientToken", body.get("ClientToken"), 1, TOKEN_CHARACTERS_MAX)
+    violations.raise_any()
+    return str(body.get("ClientToken") or uuid.uuid4())
+
+
+def _owner(line: str) -> Members:
+    return {"Owner": line.partition("/")[0]}

@@ -16,10 +16,14 @@ import orjson
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_node.archive.keeping import Keeping
 from stator_node.archive.reader import Reader
+from stator_node.backups import no_archive
 from stator_node.backups.filling import Filling
 from stator_node.backups.item_sinks import ItemSink
 from stator_node.backups.jobs import Jobs
+from stator_node.backups.own_operations import OwnOperations
 from stator_node.backups.parts import Members, Operation, Parts
+from stator_node.backups.restores import Restores
+from stator_node.backups.table_backups import TableBackups
 from stator_node.buckets.bucket import Store, StoreFailed
 from stator_node.commit.storage_errors import for_client
 from stator_node.doors import Caller, Clock, ItemStore, StorageFailed
@@ -72,12 +76,20 @@ class BackupService:
         self.jobs = Jobs(records, clock, life.storage_failed)
         filling = Filling(catalog, life, sink)
         self._chores: list[Callable[[], Awaitable[None]]] = []
-        self._operations: dict[str, Operation] = {}
+        self._operations: dict[str, Operation] = {
+            name: partial(no_archive.answer, catalog, name) for name in OPERATIONS
+        }
         if keeper is not None and store is not None:
             reader = Reader(store.archive, scratch)
             self._dock(Parts(catalog, life, keeper, store, reader, self.jobs, filling, clock))
 
     def _dock(self, parts: Parts) -> None:
+        backups = TableBackups(parts)
+        restores = Restores(parts, backups)
+        parts.life.before_deletion = backups.before_deletion
+        self._operations |= backups.operations() | restores.operations()
+        self._operations |= OwnOperations(parts, backups, restores).operations()
+        self._chores += (backups.expire, restores.unpin_ended)
         self._chores.append(partial(parts.filling.clear_orphans, parts.jobs))
 
     def operations(self) -> dict[str, StreamOperation]:

@@ -1,0 +1,34 @@
+"""The answers of a cluster without an archive: nothing is kept, and nothing can be.
+
+Tools describe a table's recovery, and switch it off, without being asked to. That must work.
+"""
+
+from __future__ import annotations
+
+from stator_core.errors import ValidationException
+from stator_core.requests.backups import list_backups, recovery
+from stator_core.requests.backups.members import source_table
+from stator_node.backups.parts import Members
+from stator_node.doors import Caller
+from stator_node.tables.catalog import Catalog
+
+EMPTY: dict[str, Members] = {
+    "ListExports": {"ExportSummaries": []},
+    "ListImports": {"ImportSummaryList": []},
+    "StatorDescribeArchive": {"Configured": False, "Tables": [], "Restores": []},
+}
+
+
+async def answer(catalog: Catalog, operation: str, body: Members, caller: Caller) -> Members:
+    if operation in EMPTY:
+        return EMPTY[operation]
+    if operation == "ListBackups":
+        return list_backups.answer(body, (), caller.account, caller.region)
+    is_off = operation == "UpdateContinuousBackups" and not recovery.parse_update(body)[1]
+    if is_off or operation == "DescribeContinuousBackups":
+        source_table(catalog.tables, recovery.parse_describe(body))
+        return recovery.answer(None)
+    raise ValidationException(
+        f"{operation} needs an archive, and this cluster has none. Set spec.archive of its "
+        "StoragePool, or start its supervisor and nodes with --archive and --archive-keys."
+    )

@@ -1,0 +1,205 @@
+"""Restores: a job reads a moment from the archive, share by share, into a new table.
+
+A share that is done is on record, so a restart repeats only those that were under way. Invariants:
+a source of this cluster is pinned while it is read; a restore that fails leaves no table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections.abc import Iterator
+from functools import partial
+
+from stator_core.archive.lines import Moment, NotRestorable
+from stator_core.errors import (
+    BackupInUseException,
+    ItemCollectionSizeLimitExceededException,
+    ResourceInUseException,
+)
+from stator_core.requests.backups import backup, overrides, restore
+from stator_core.tables.description import description
+from stator_core.tables.table import Table
+from stator_node.archive.reader import State
+from stator_node.backups.jobs import Job, patiently
+from stator_node.backups.parts import Members, Operation, Parts
+from stator_node.backups.sources import Source, Sources, of_backup
+from stator_node.backups.table_backups import TableBackups
+from stator_node.doors import Caller
+
+logger = logging.getLogger(__name__)
+
+KIND = "restore"
+SHARES_AT_ONCE = 4
+SHARES_MAX = 1_024
+SHARE_ITEMS = 100_000
+RESTORES_AT_ONCE = 2  # the others wait: each holds slices and a cache in memory
+# A DescribeTable right after DynamoDB's restores finds the table CREATING, however small it is.
+SHOWN_SECONDS = 1.0
+FINAL = (NotRestorable, ItemCollectionSizeLimitExceededException, ResourceInUseException)
+
+
+class Restores:
+    def __init__(self, parts: Parts, backups: TableBackups) -> None:
+        self._parts = parts
+        self._filling = parts.filling
+        self._backups = backups
+        self._turns = asyncio.Semaphore(RESTORES_AT_ONCE)
+        parts.jobs.dock(KIND, self._work)
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "RestoreTableFromBackup": self._from_backup,
+            "RestoreTableToPointInTime": self._to_point,
+        }
+
+    def check(self, source: Source, body: Members, caller: Caller) -> Members:
+        """The CreateTable for a request's target and overrides. Raises DynamoDBError."""
+        definition = overrides.definition(source.table, body)
+        running = sum(job.kind == KIND for job in self._parts.jobs.running())
+        restore.check_target(self._parts.catalog.tables.get(body["TargetTableName"]), running)
+        self._filling.check(definition, caller)
+        return definition
+
+    def start(
+        self, source: Source, body: Members, caller: Caller, token: str, shown_seconds: float = 0.0
+    ) -> tuple[Job, Table]:
+        """Raises DynamoDBError, StorageFailed."""
+        definition, table_id = self.check(source, body, caller), str(uuid.uuid4())
+        facts = {
+            "table_id": table_id,
+            "definition": definition,
+            "caller": [caller.account, caller.region],
+            "summary": restore.summary(source.table, source.backup_arn, source.seconds),
+            "told": told(source, body),
+            "moment": list(source.moment),
+            "pin": self._pin(source, f"{KIND}-{table_id}"),
+            "shown_seconds": shown_seconds,
+            "items_at_most": 0,
+            "shares": [],  # of each: items, bytes, whether it is done
+            "is_filled": False,
+        }
+        job = self._parts.jobs.start(KIND, token, facts)
+        logger.info("table %s is restored from %s", body["TargetTableName"], source.table.name)
+        return job, self._begin(job)
+
+    async def unpin_ended(self) -> None:
+        needed = {job.facts["pin"] for job in self._parts.jobs.running() if job.kind == KIND}
+        for name, pin in list(self._parts.keeper.pins.items()):
+            if KIND in pin.note and name not in needed:
+                self._parts.keeper.unpin(name)
+
+    async def _from_backup(self, body: Members, caller: Caller) -> Members:
+        found = self._backups.find(restore.parse_from_backup(body), caller)
+        if self._backups.is_in_use(found.arn):
+            raise BackupInUseException(
+                f"Backup is being used to restore another table: {found.arn}"
+            )
+        return self._answer(of_backup(found), body, caller)
+
+    async def _to_point(self, body: Members, caller: Caller) -> Members:
+        name, seconds = restore.parse_to_point(body, caller.account, caller.region)
+        return self._answer(Sources(self._parts).of_table(name, seconds), body, caller)
+
+    def _answer(self, source: Source, body: Members, caller: Caller) -> Members:
+        _, table = self.start(source, body, caller, str(uuid.uuid4()), SHOWN_SECONDS)
+        return {"TableDescription": description(table)}
+
+    def _pin(self, source: Source, name: str) -> str | None:
+        """The pin that keeps a source. None: it is another cluster's."""
+        keeper = self._parts.keeper
+        if source.backup_arn is not None:
+            name = backup.pin_name(source.backup_arn)
+            return name if name in keeper.pins else None
+        own = self._parts.catalog.tables.get(source.table.name)
+        if (
+            own is None
+            or (window := keeper.window(own)) is None
+            or window.line != source.moment.line
+        ):
+            return None
+        return keeper.pin(name, own, source.moment, {KIND: True}).name
+
+    def _begin(self, job: Job) -> Table:
+        caller = Caller("", *job.facts["caller"])
+        return self._filling.begin(job, job.facts["definition"], caller, job.facts["summary"])
+
+    async def _work(self, job: Job) -> None:
+        facts, loop = job.facts, asyncio.get_running_loop()
+        shown_until = loop.time() + facts["shown_seconds"]
+        if not facts["is_filled"] and job.failure is None:
+            try:
+                await self._fill(job, self._filling.table_of(job) or self._begin(job))
+                facts["is_filled"] = True
+            except FINAL as error:
+                name, job.failure = facts["definition"]["TableName"], str(error)
+                logger.error("the restore of table %s has failed: %s", name, error)
+        self._parts.jobs.save(job)
+        await asyncio.sleep(shown_until - loop.time())
+        await (self._filling.finish if facts["is_filled"] else self._filling.abandon)(job)
+
+    async def _fill(self, job: Job, table: Table) -> None:
+        facts = job.facts
+        if facts["pin"] is not None:
+            job.waits_for = "the archive does not have all of that moment yet"
+            await self._parts.keeper.until_whole(facts["pin"])
+            job.waits_for = None
+        async with self._turns, self._parts.reader.state(Moment(*facts["moment"])) as state:
+            facts["items_at_most"] = state.items_at_most
+            count = min(max(state.items_at_most // SHARE_ITEMS, SHARES_AT_ONCE), SHARES_MAX)
+            facts["shares"] = facts["shares"] or [(0, 0, False)] * count
+            left = iter([number for number, share in enumerate(facts["shares"]) if not share[2]])
+            try:
+                async with asyncio.TaskGroup() as group:
+                    for _ in range(SHARES_AT_ONCE):
+                        group.create_task(self._copy_some(job, table, state, left))
+            except ExceptionGroup as errors:
+                raise errors.exceptions[0] from None
+
+    async def _copy_some(self, job: Job, table: Table, state: State, left: Iterator[int]) -> None:
+        for number in left:
+            await patiently(job, partial(self._copy, job, table, state, number))
+
+    async def _copy(self, job: Job, table: Table, state: State, number: int) -> None:
+        shares, items, size = job.facts["shares"], 0, 0
+        if not shares[number][2]:
+            async for batch in state.items(number, len(shares)):
+                await self._filling.write(job, table, batch)
+                items, size = items + len(batch), size + sum(len(item) for _, item in batch)
+                shares[number] = items, size, False
+            shares[number] = items, size, True
+        self._parts.jobs.save(job)
+
+
+def told(source: Source, body: Members) -> Members:
+    """What `own_operations.py` says of a restore before it begins."""
+    shown = {
+        "TargetTableName": body["TargetTableName"],
+        "SourceTableName": source.table.name,
+        "SourceTableId": source.table.table_id,
+        "RestoreDateTime": source.seconds,
+    }
+    return shown | ({"SourceBackupArn": source.backup_arn} if source.backup_arn else {})
+
+
+def progress(job: Job) -> Members:
+    """The same of one that has begun."""
+    facts = job.facts
+    items, size = (sum(share[column] for share in facts["shares"]) for column in (0, 1))
+    shown: Members = {
+        **facts["told"],
+        "Status": "IN_PROGRESS",
+        "ClientToken": job.name,
+        "TargetTableId": facts["table_id"],
+        "StartTime": job.started,
+        "Items": items,
+        "Bytes": size,
+        "Percent": min(99, 100 * items // max(facts["items_at_most"], 1)),
+    }
+    if job.ended is not None:
+        shown["EndTime"] = job.ended
+        shown |= {"Status": "FAILED"} if job.failure else {"Status": "COMPLETED", "Percent": 100}
+    if message := job.failure or job.waits_for:
+        shown["Message"] = message
+    return shown

@@ -1,0 +1,148 @@
+"""What a restore reads: a backup or a moment of this cluster, or whatever the store has.
+
+Invariants: where several tables may be meant, none is guessed; a source from the store has been
+read with this process' keys before anything is made.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from stator_core.archive.lines import Moment, NotRestorable, Window
+from stator_core.clock import milliseconds_of
+from stator_core.errors import BackupNotFoundException, TableNotFoundException, ValidationException
+from stator_core.requests.backups import backup, recovery
+from stator_core.requests.backups.backup import Backup
+from stator_core.requests.backups.members import shown_time, source_table
+from stator_core.tables.table import Table
+from stator_node.backups.parts import Parts
+
+
+@dataclass(frozen=True, slots=True)
+class Source:
+    """`seconds` is its RestoreDateTime."""
+
+    table: Table
+    moment: Moment
+    seconds: float
+    backup_arn: str | None = None
+
+
+def of_backup(found: Backup) -> Source:
+    return Source(found.pin.table, found.pin.moment, found["BackupCreationDateTime"], found.arn)
+
+
+def in_window(table: Table, window: Window | None, seconds: float | None) -> Source:
+    moment = recovery.moment_in(window, seconds, table.name)
+    return Source(table, moment, seconds or milliseconds_of(moment.stamp) / 1000)
+
+
+class Sources:
+    """Raises DynamoDBError where a restore is not feasible, and StoreFailed."""
+
+    def __init__(self, parts: Parts) -> None:
+        self._parts = parts
+        self._reader = parts.reader
+
+    def of_table(self, name: str, seconds: float | None) -> Source:
+        """Of a table of this cluster."""
+        table = source_table(self._parts.catalog.tables, name)
+        return in_window(table, self._parts.keeper.window(table), seconds)
+
+    async def backup_anywhere(self, arn: str) -> Source:
+        if own := self._parts.keeper.pins.get(backup.pin_name(arn)):
+            return of_backup(Backup(own))
+        pins, unreadable = await self._reader.pins()
+        for each in backup.among(pins):
+            if each.arn == arn:
+                return await self._checked(of_backup(each))
+        _refuse_unreadable([why for why in unreadable if backup.pin_name(arn) in why])
+        raise BackupNotFoundException(f"Backup not found: {arn}")
+
+    async def table_anywhere(
+        self, name: str, table_id: str | None, seconds: float | None
+    ) -> Source:
+        own = self._parts.catalog.tables.get(name)
+        if own is not None and own.table_id == table_id:
+            return self.of_table(name, seconds)
+        found, unreadable = await self.windows(name, table_id)
+        fitting = [each for each in found if seconds is None or recovery.holds(each[1], seconds)]
+        _refuse_several(name, {t.table_id: recovery.times_of(w)[1] for t, w in fitting})
+        if fitting:
+            table, window = max(fitting, key=lambda each: each[1].latest)
+            if own is None or own.table_id != table.table_id:
+                return await self._checked(in_window(table, window, seconds))
+            if seconds is None:  # It may be the empty successor of a table whose key is missing.
+                _refuse_unreadable(unreadable, f" This cluster's has SourceTableId {own.table_id}.")
+            return self.of_table(name, seconds)
+        _refuse_unreadable(unreadable)
+        if found:
+            return in_window(*max(found, key=lambda each: each[1].latest), seconds)  # Refuses it.
+        if own is not None and table_id is None:
+            return self.of_table(name, seconds)
+        return await self._deleted(name, table_id, seconds)
+
+    async def windows(
+        self, name: str | None, table_id: str | None = None
+    ) -> tuple[list[tuple[Table, Window]], list[str]]:
+        """The tables with recovery, here and in the store, and why others cannot be read."""
+        lines, unreadable = await self._reader.lines()
+        own = {table.table_id: table for table in self._parts.catalog.tables.values()}
+        found = [
+            (table, window)
+            for table in own.values()
+            if _is_meant(table, name, table_id) and (window := self._parts.keeper.window(table))
+        ]
+        for line in lines:
+            if (
+                line.days
+                and _is_meant(line.table, name, table_id)
+                and line.table.table_id not in own
+            ):
+                try:
+                    if window := await self._reader.window(line):
+                        found.append((line.table, window))
+                except NotRestorable as error:
+                    unreadable.append(str(error))
+        return found, unreadable
+
+    async def _deleted(self, name: str, table_id: str | None, seconds: float | None) -> Source:
+        """The latest state of a deleted table is its SYSTEM backup."""
+        pins, unreadable = await self._reader.pins()
+        backups = backup.among(pin for pin in pins if _is_meant(pin.table, name, table_id))
+        last = [of_backup(each) for each in backups if each.is_system and seconds is None]
+        _refuse_several(name, {each.table.table_id: each.seconds for each in last})
+        if last:
+            return await self._checked(last[0])
+        if backups:
+            newest = max(backups, key=lambda each: each.pin.moment.stamp)
+            raise TableNotFoundException(
+                f"Table not found: {name}. The archive has only backups of it, such as {newest.arn}"
+            )
+        _refuse_unreadable(unreadable)
+        raise TableNotFoundException(f"Table not found: {name}")
+
+    async def _checked(self, source: Source) -> Source:
+        try:
+            await self._reader.whole_at(source.moment)
+        except NotRestorable as error:
+            _refuse_unreadable([str(error)])
+        return source
+
+
+def _is_meant(table: Table, name: str | None, table_id: str | None) -> bool:
+    return name in (None, table.name) and table_id in (None, table.table_id)
+
+
+def _refuse_unreadable(reasons: list[str], hint: str = "") -> None:
+    if reasons:
+        raise ValidationException(f"The archive cannot be read: {reasons[0]}.{hint}")
+
+
+def _refuse_several(name: str, latest: dict[str, float]) -> None:
+    if len(latest) > 1:
+        listed = ", ".join(f"{each} (up to {shown_time(at)})" for each, at in latest.items())
+        raise ValidationException(
+            f"The archive has {len(latest)} tables named {name}. Choose one by SourceTableId: "
+            f"{listed}"
+        )

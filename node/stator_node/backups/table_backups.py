@@ -1,0 +1,142 @@
+"""What is kept of a table: backups on demand, its recovery, and the backup that its deletion makes.
+
+Invariants: a backup stays while a restore reads it; nothing is pinned of a table whose items may
+have begun to go.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from stator_core.errors import BackupInUseException, DynamoDBError
+from stator_core.requests.backups import backup, list_backups, recovery
+from stator_core.requests.backups.backup import Backup
+from stator_core.requests.backups.members import not_found, source_table
+from stator_core.tables.table import Table
+from stator_node.backups.parts import Members, Operation, Parts
+from stator_node.doors import Caller
+
+logger = logging.getLogger(__name__)
+AGAIN_SECONDS = 0.5
+
+
+class TableBackups:
+    def __init__(self, parts: Parts) -> None:
+        self._parts = parts
+        self._keeper = parts.keeper
+        self._tables = parts.catalog.tables
+        # Identifiers of the tables that are past keeping, and of those that requests are keeping.
+        self._leaving = {t.identifier for t in self._tables.values() if t.status == "DELETING"}
+        self._held: list[int] = []
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "CreateBackup": self._create,
+            "DescribeBackup": self._describe,
+            "DeleteBackup": self._delete,
+            "ListBackups": self._list,
+            "DescribeContinuousBackups": self._describe_recovery,
+            "UpdateContinuousBackups": self._update_recovery,
+        }
+
+    def all(self) -> list[Backup]:
+        return backup.among(self._keeper.pins.values())
+
+    def find(self, arn: str, caller: Caller) -> Backup:
+        now = self._parts.clock.now()
+        return backup.find(self._keeper.pins, arn, caller.account, caller.region, now)
+
+    def is_in_use(self, arn: str) -> bool:
+        summaries = (table.fill.restore_summary for table in self._tables.values() if table.fill)
+        return any(each and each.get("SourceBackupArn") == arn for each in summaries)
+
+    async def make(self, table_name: str, name: str, token: str | None = None) -> Backup:
+        table, now = source_table(self._tables, table_name), self._parts.clock.now()
+        with self._holding(table):
+            statistics = self._parts.life.statistics(table)
+            described = backup.described(table, statistics, name, now, uuid.uuid4().hex)
+            return await self._pin(table, described, token)
+
+    async def before_deletion(self, table: Table) -> None:
+        """Return when the store has all that is to outlive the table. Raises StorageFailed."""
+        self._leaving &= {each.identifier for each in self._tables.values()}
+        self._leaving.add(table.identifier)
+        self._parts.catalog.withdraw(table.name)
+        while True:
+            try:
+                if table.identifier not in self._held:
+                    await self._keep_last_state(table)
+                    return await self._keeper.before_deletion(table)
+            except DynamoDBError as error:
+                logger.warning("table %s waits for its last backup: %s", table.name, error)
+            await asyncio.sleep(AGAIN_SECONDS)
+
+    async def expire(self) -> None:
+        for each in self.all():
+            if each.has_expired(self._parts.clock.now()) and not self.is_in_use(each.arn):
+                self._keeper.unpin(each.pin.name)
+
+    async def _keep_last_state(self, table: Table) -> None:
+        if self._keeper.window(table) is not None and self._last_backup(table) is None:
+            statistics, now = self._parts.life.statistics(table), self._parts.clock.now()
+            await self._pin(table, backup.described_at_deletion(table, statistics, now))
+
+    def _last_backup(self, table: Table) -> Backup | None:
+        its = (each for each in self.all() if each.pin.table.table_id == table.table_id)
+        return next((each for each in its if each.is_system), None)
+
+    async def _pin(self, table: Table, described: Members, token: str | None = None) -> Backup:
+        name = backup.pin_name(described["BackupDetails"]["BackupArn"])
+        note = {"backup": described, "token": token}
+        return Backup(await self._keeper.pin_now(name, table, note))
+
+    @contextmanager
+    def _holding(self, table: Table) -> Iterator[None]:
+        if table.identifier in self._leaving:
+            raise not_found(table.name)
+        self._held.append(table.identifier)
+        try:
+            yield
+        finally:
+            self._held.remove(table.identifier)
+
+    async def _create(self, body: Members, _: Caller) -> Members:
+        made = await self.make(*backup.parse_create(body))
+        return {"BackupDetails": made.details("CREATING")}
+
+    async def _describe(self, body: Members, caller: Caller) -> Members:
+        return self.find(backup.parse_arn(body), caller).answer()
+
+    async def _delete(self, body: Members, caller: Caller) -> Members:
+        found = self.find(backup.parse_arn(body), caller)
+        found.check_deletable()
+        if self.is_in_use(found.arn):
+            raise BackupInUseException(f"Backup is being used to restore table: {found.arn}")
+        self._keeper.unpin(found.pin.name)
+        return found.answer("DELETED")
+
+    async def _list(self, body: Members, caller: Caller) -> Members:
+        now = self._parts.clock.now()
+        kept = (each for each in self.all() if not each.has_expired(now))
+        return list_backups.answer(body, kept, caller.account, caller.region)
+
+    async def _describe_recovery(self, body: Members, _: Caller) -> Members:
+        table = source_table(self._tables, recovery.parse_describe(body))
+        return recovery.answer(self._keeper.window(table))
+
+    async def _update_recovery(self, body: Members, _: Caller) -> Members:
+        name, days = recovery.parse_update(body)
+        table = source_table(self._tables, name)
+        if days:
+            with self._holding(table):
+                await self._keeper.set_recovery(table, days)
+        else:
+            await self._keeper.set_recovery(table, 0)
+            # This also frees a deletion that waits for a store which is away.
+            if (last := self._last_backup(table)) and not self.is_in_use(last.arn):
+                self._keeper.unpin(last.pin.name)
+        return recovery.answer(self._keeper.window(table))
