@@ -1,0 +1,43 @@
+"""DynamoDB JSON: one `{"Item": {...}}` a line. AWS: "Amazon S3 import formats for DynamoDB"."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import orjson
+
+from stator_node.files.rows import Row, RowText, Unreadable, WrongRow, shown
+
+_FORM = 'Each line must be one {"Item": {...}}'
+
+
+class JsonRows:
+    def __init__(self) -> None:
+        self.line = 1
+        self._text = RowText()
+
+    def feed(self, text: str, is_last: bool) -> Iterator[Row]:
+        if "\r" in text:
+            text = text.replace("\r\n", "\n").replace("\r", "\n")
+        *ended, rest = text.split("\n")
+        for part in ended:
+            self._text.add(part)
+            try:
+                if line := self._text.take().strip(" \t\ufeff\x1a"):
+                    yield Row(self.line, _item(line))
+            except WrongRow as wrong:
+                yield Row(self.line, None, str(wrong))
+            self.line += 1
+        self._text.add(rest)
+
+
+def _item(line: str) -> dict[str, Any]:
+    try:
+        row = orjson.loads(line)
+    except orjson.JSONDecodeError as error:
+        raise Unreadable(f"No JSON at column {error.colno}: {error.msg}. {_FORM}") from None
+    item = row.get("Item") if isinstance(row, dict) else None
+    if not isinstance(item, dict):
+        raise WrongRow(f"{_FORM}, not {shown(line)}")
+    return item

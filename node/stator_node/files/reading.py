@@ -1,0 +1,52 @@
+"""The rows of one object of an import, each checked as PutItem checks an item."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterable, AsyncIterator, Mapping
+from typing import Any, Final
+
+from stator_core.errors import DynamoDBError
+from stator_core.requests.items import put_item
+from stator_core.requests.members.constraints import ENVELOPE
+from stator_core.tables.table import Table
+from stator_node.files.csv_rows import CsvRows
+from stator_node.files.ion_rows import IonRows
+from stator_node.files.json_rows import JsonRows
+from stator_node.files.rows import Format, Row, Unreadable
+from stator_node.files.unpacking import decoded, unpacked
+
+FAULT_CHARACTERS_MAX: Final = 500  # DynamoDB's errors may quote a whole value.
+
+
+async def rows_of(
+    chunks: AsyncIterable[bytes], asked: Mapping[str, Any], table: Table
+) -> AsyncIterator[Row]:
+    """`asked` has ImportTable's members. Items are canonical, and fit the table."""
+    reader = _format(asked, table)
+    if (compression := asked.get("InputCompressionType", "NONE")) != "NONE":
+        chunks = unpacked(chunks, compression)
+    try:
+        async for text in decoded(chunks):
+            for row in reader.feed(text, False):
+                yield _checked(row, table)
+        for row in reader.feed("\n", True):
+            yield _checked(row, table)
+    except Unreadable as error:
+        yield Row(reader.line, None, f"{error}. The rest of the file was not read")
+
+
+def _format(asked: Mapping[str, Any], table: Table) -> Format:
+    if asked["InputFormat"] == "CSV":
+        options = asked.get("InputFormatOptions", {}).get("Csv", {})
+        return CsvRows(table, options.get("Delimiter"), options.get("HeaderList"))
+    return IonRows() if asked["InputFormat"] == "ION" else JsonRows()
+
+
+def _checked(row: Row, table: Table) -> Row:
+    try:
+        if row.item is not None:
+            put_item.parse({"TableName": table.name, "Item": row.item}).check(table)
+    except DynamoDBError as error:
+        fault = (error.message or "A value has the wrong JSON type").removeprefix(ENVELOPE)
+        return Row(row.line, None, fault[:FAULT_CHARACTERS_MAX])
+    return row
