@@ -1,0 +1,175 @@
+"""Exports: a pinned moment of the archive, written to a client's bucket. The table is not read.
+
+Invariant: the pin is made before the job and goes after its outcome is saved. An export that was
+interrupted writes the same files again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import uuid
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
+from functools import partial
+from typing import Final
+
+import orjson
+
+from stator_core.archive.lines import NotRestorable, Pin
+from stator_core.clock import milliseconds_of
+from stator_core.errors import (
+    ExportConflictException,
+    ExportNotFoundException,
+    TableNotFoundException,
+)
+from stator_core.keys.keys import stored_key_attributes
+from stator_core.requests.transfers import export_table, lookups
+from stator_core.requests.transfers.export_table import PERIOD, Selection
+from stator_core.requests.transfers.members import table_name_in
+from stator_core.tables.arn import dated_arn
+from stator_core.values.item import Item, item_size
+from stator_node.archive.reader import Reader
+from stator_node.backups import transfers
+from stator_node.backups.jobs import Job, patiently
+from stator_node.backups.parts import Members, Operation, Parts
+from stator_node.backups.transfers import TransferFailed, described
+from stator_node.doors import Caller
+from stator_node.files.writing import ExportFiles, change_line, item_line
+
+KIND: Final = "export"
+EXPORTS_MAX: Final = 300
+INCREMENTAL_BILLED_BYTES_MIN: Final = 10_000_000
+CHANGES_IN_A_TURN: Final = 50
+
+
+class Exports:
+    def __init__(self, parts: Parts) -> None:
+        self._parts = parts
+        self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
+        parts.jobs.dock(KIND, self._work)
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "ExportTableToPointInTime": self._start,
+            "DescribeExport": self._describe,
+            "ListExports": self._list,
+        }
+
+    async def clear_pins(self) -> None:
+        """Those that a crash has left without a job."""
+        needed = {_pin_name(job.name) for job in self._parts.jobs.running()}
+        for name in self._parts.keeper.pins.keys() - needed:
+            if name.startswith(_pin_name("")):
+                self._parts.keeper.unpin(name)
+
+    async def _start(self, body: Members, caller: Caller) -> Members:
+        parts, asked = self._parts, export_table.parse(body)
+        table = parts.catalog.tables.get(table_name_in(asked["TableArn"], caller.account))
+        now, others = round(parts.clock.now(), 3), parts.jobs.of(KIND)
+        job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
+        if job is None:
+            if table is None or table.status in ("CREATING", "DELETING"):
+                raise TableNotFoundException(f"Table not found: {asked['TableArn']}")
+            shown = export_table.description(asked, table, now)
+            moment, since = export_table.needed(shown, table, parts.keeper.window(table))
+            transfers.check_room(others, EXPORTS_MAX)
+            arn = dated_arn(table.arn, KIND, now, uuid.uuid4().hex)
+            parts.keeper.pin(_pin_name(arn), table, moment, {"kind": KIND}, since)
+            job = parts.jobs.start(KIND, arn, {"asked": asked, "shown": shown})
+        elif job.facts["asked"] != asked:
+            raise ExportConflictException(
+                "Export conflict: Duplicate request detected with conflicting parameters"
+            )
+        return {"ExportDescription": described(job)}
+
+    async def _describe(self, body: Members, caller: Caller) -> Members:
+        arn = lookups.described_arn(body, KIND, caller.account)
+        if (job := self._parts.jobs.get(KIND, arn)) is None:
+            raise ExportNotFoundException(f"Export not found: Export not found: {arn}")
+        return {"ExportDescription": described(job)}
+
+    async def _list(self, body: Members, caller: Caller) -> Members:
+        exports = map(described, self._parts.jobs.of(KIND))
+        return lookups.list_exports(body, exports, self._parts.catalog.tables, caller.account)
+
+    async def _work(self, job: Job) -> None:
+        if "outcome" not in job.facts:
+            try:
+                job.facts["outcome"] = await self._write(job)
+            except TransferFailed as failed:
+                job.facts["outcome"] = failed.outcome
+            except NotRestorable as error:
+                job.facts["outcome"] = TransferFailed("NotRestorable", str(error)).outcome
+        self._parts.jobs.save(job)
+        self._parts.keeper.unpin(_pin_name(job.name))
+
+    async def _write(self, job: Job) -> Members:
+        parts, shown = self._parts, described(job)
+        if "S3SseKmsKeyId" in shown:
+            raise TransferFailed(
+                "KmsNotFoundException",
+                "Stator has no key service: leave S3SseKmsKeyId out, and set the key on the bucket",
+            )
+
+        async def put(name: str, content: bytes) -> None:
+            with transfers.asking_a_clients_bucket():
+                await parts.store.bucket(shown["S3Bucket"]).put(name, content)
+
+        files = ExportFiles(shown)
+        await put(files.started, b"")
+        source = _Source(parts.reader, await parts.keeper.until_whole(_pin_name(job.name)), shown)
+        lines = source.changes() if PERIOD in shown else source.items()
+        async with self._turn, aclosing(lines):
+            async for file in files.data(lines):
+                await patiently(job, partial(put, *file))
+        billed = max(source.size, INCREMENTAL_BILLED_BYTES_MIN if PERIOD in shown else 0)
+        ended = round(parts.clock.now(), 3)
+        for file in files.manifests(ended, billed):
+            await patiently(job, partial(put, *file))
+        counts = {"ItemCount": files.items, "BilledSizeBytes": billed}
+        return {"EndTime": ended, "ExportManifest": files.summary, **counts}
+
+
+class _Source:
+    """The lines of one export. `size` is that of the items read so far."""
+
+    def __init__(self, reader: Reader, pin: Pin, shown: Members) -> None:
+        self._reader = reader
+        self._pin = pin
+        self._shown = shown
+        self._selection = Selection(shown, pin.table)
+        self.size = 0
+
+    async def items(self) -> AsyncGenerator[bytes]:
+        async with self._reader.state(self._pin.moment) as state:
+            async for batch in state.items():
+                for key, stored in batch:
+                    if (item := self._selected(key, stored)) is not None:
+                        yield item_line(self._shown["ExportFormat"], item)
+
+    async def changes(self) -> AsyncGenerator[bytes]:
+        has_old = self._shown[PERIOD]["ExportViewType"] == "NEW_AND_OLD_IMAGES"
+        async with self._reader.changes(self._pin.since, self._pin.moment) as changed:
+            for number, (key, before, after, stamp) in enumerate(changed):
+                old, new = self._selected(key, before), self._selected(key, after)
+                if old != new:
+                    yield change_line(
+                        self._shown["ExportFormat"],
+                        stored_key_attributes(self._pin.table, None, key),
+                        milliseconds_of(stamp) * 1000,
+                        old if has_old else None,
+                        new,
+                    )
+                if number % CHANGES_IN_A_TURN == 0:
+                    await asyncio.sleep(0)
+
+    def _selected(self, key: bytes, stored: bytes) -> Item | None:
+        if not stored:
+            return None
+        item = orjson.loads(stored)
+        self.size += item_size(item)
+        return self._selection.of(key, item)
+
+
+def _pin_name(arn: str) -> str:
+    return f"{KIND}-{arn.rpartition('/')[2]}"

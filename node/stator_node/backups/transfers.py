@@ -1,0 +1,62 @@
+"""What the jobs of exports and imports share. Each is named by its ARN, and has these facts:
+
+shown     its description as it began
+outcome   what its end adds. Saved before it lets go of its pin or its table
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Final
+
+from stator_core.errors import LimitExceededException
+from stator_node.backups.jobs import Job
+from stator_node.backups.parts import Members
+from stator_node.buckets.bucket import AccessRefused, NoSuchBucket, NoSuchObject
+
+TOKEN_SECONDS: Final = 8 * 3600
+WORKING_AT_ONCE: Final = 2  # of each kind. Others wait, and hold no memory meanwhile.
+
+
+class TransferFailed(Exception):
+    def __init__(self, code: str, message: str) -> None:
+        super().__init__(message)
+        self.outcome: Members = {"FailureCode": code, "FailureMessage": message}
+
+
+@contextmanager
+def asking_a_clients_bucket() -> Iterator[None]:
+    """What waiting will not mend becomes TransferFailed."""
+    try:
+        yield
+    except NoSuchBucket as error:
+        raise TransferFailed(
+            "S3NoSuchBucket",
+            "The specified bucket does not exist (Service: Amazon S3; Status Code: 404; "
+            f"Error Code: NoSuchBucket; {error})",
+        ) from None
+    except AccessRefused as error:
+        raise TransferFailed("S3AccessDenied", str(error)) from None
+    except NoSuchObject as error:
+        raise TransferFailed("S3NoSuchKey", str(error)) from None
+
+
+def described(job: Job) -> Members:
+    shown, status = dict(job.facts["shown"]), "IN_PROGRESS"
+    if job.ended is not None:
+        shown |= {"EndTime": job.ended, **job.facts.get("outcome", {})}
+        if job.failure is not None:
+            shown |= {"FailureCode": "InternalServerError", "FailureMessage": job.failure}
+        status = "FAILED" if "FailureCode" in shown else "COMPLETED"
+    return {f"{job.kind.title()}Arn": job.name, f"{job.kind.title()}Status": status, **shown}
+
+
+def with_token(jobs: list[Job], token: str, now: float) -> Job | None:
+    recent = (job for job in reversed(jobs) if now - (job.ended or now) < TOKEN_SECONDS)
+    return next((job for job in recent if job.facts["shown"]["ClientToken"] == token), None)
+
+
+def check_room(jobs: list[Job], most: int) -> None:
+    if sum(job.ended is None for job in jobs) >= most:
+        raise LimitExceededException(f"Only {most} {jobs[0].kind} operations can run at once")
