@@ -17,7 +17,9 @@ from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavai
 from stator_node.archive.keeping import Keeping
 from stator_node.archive.reader import Reader
 from stator_node.backups import no_archive
+from stator_node.backups.exports import Exports
 from stator_node.backups.filling import Filling
+from stator_node.backups.imports import Imports
 from stator_node.backups.item_sinks import ItemSink
 from stator_node.backups.jobs import Jobs
 from stator_node.backups.own_operations import OwnOperations
@@ -89,7 +91,9 @@ class BackupService:
         parts.life.before_deletion = backups.before_deletion
         self._operations |= backups.operations() | restores.operations()
         self._operations |= OwnOperations(parts, backups, restores).operations()
-        self._chores += (backups.expire, restores.unpin_ended)
+        exports = Exports(parts)
+        self._operations |= exports.operations() | Imports(parts).operations()
+        self._chores += (backups.expire, restores.unpin_ended, exports.clear_pins)
         self._chores.append(partial(parts.filling.clear_orphans, parts.jobs))
 
     def operations(self) -> dict[str, StreamOperation]:

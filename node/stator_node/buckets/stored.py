@@ -31,6 +31,7 @@ DELETIONS_AT_ONCE = 16
 MESSAGE_CHARACTERS_MAX = 400
 _NO_BUCKET = re.compile("NoSuchBucket|ContainerNotFound")
 _REFUSED = re.compile(r"401 Unauthorized|403 Forbidden|InvalidAccessKeyId|ExpiredToken")
+_NO_FILE = re.compile("File name too long|Not a directory|File exists")
 _CODE = re.compile(r"<Code>(\w+)</Code>")
 _QUERY = re.compile(r"\?\S+")  # It may hold a signature.
 _NO_NAME = re.compile(r"(^|/)\.{0,2}(/|$)|[\x00-\x1f\x7f]")
@@ -165,6 +166,8 @@ def _failure(error: Exception, where: str, name: str) -> StoreFailed:
         return NoSuchBucket(f"there is no bucket {where}: make it, or name another")
     if isinstance(error, FileNotFoundError | exceptions.NotFoundError):
         return NoSuchObject(f"{name} is not in {where}")
+    if _NO_FILE.search(text):
+        return AccessRefused(f"{where} can have no file of that name: {said}")
     if isinstance(error, refusals) or _REFUSED.search(text):
         return AccessRefused(f"{where} refuses ({said}): check the credentials and their rights")
     return StoreFailed(f"{where} fails: {said}")
