@@ -15,7 +15,11 @@ from xxhash import xxh3_128_hexdigest
 
 from stator_core.archive.lines import Pin
 from stator_core.errors import AccessDeniedException, BackupNotFoundException, ValidationException
-from stator_core.limits import BACKUP_ARN_CHARACTERS, SYSTEM_BACKUP_SECONDS
+from stator_core.limits import (
+    BACKUP_ARN_CHARACTERS_MAX,
+    BACKUP_ARN_CHARACTERS_MIN,
+    SYSTEM_BACKUP_SECONDS,
+)
 from stator_core.requests.backups.members import Members, invalid, only, shown_time
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, Structure, check
@@ -94,7 +98,9 @@ def parse_arn(body: Members) -> str:
     check(body, ARN_SHAPE)
     violations = Violations()
     violations.require("backupArn", body.get("BackupArn"))
-    violations.length("backupArn", body.get("BackupArn"), *BACKUP_ARN_CHARACTERS)
+    violations.length(
+        "backupArn", body.get("BackupArn"), BACKUP_ARN_CHARACTERS_MIN, BACKUP_ARN_CHARACTERS_MAX
+    )
     violations.raise_any()
     if parse_dated_arn(body["BackupArn"], "backup") is None:
         raise ValidationException("Invalid Backup ARN")

@@ -5,7 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from stator_core.errors import ValidationException
-from stator_core.limits import BACKUP_ARN_CHARACTERS, LIST_BACKUPS_LIMIT_MAX
+from stator_core.limits import (
+    BACKUP_ARN_CHARACTERS_MAX,
+    BACKUP_ARN_CHARACTERS_MIN,
+    LIST_BACKUPS_LIMIT_MAX,
+)
 from stator_core.requests.backups.backup import Backup
 from stator_core.requests.backups.members import LAST_SECOND, Members, in_milliseconds, invalid
 from stator_core.requests.members.constraints import Violations
@@ -34,7 +38,9 @@ def answer(body: Members, backups: Iterable[Backup], account: str, region: str) 
     start, violations = body.get("ExclusiveStartBackupArn"), Violations()
     violations.enum("backupType", kind, BACKUP_TYPE)
     violations.range("limit", limit, 1, LIST_BACKUPS_LIMIT_MAX)
-    violations.length("exclusiveStartBackupArn", start, *BACKUP_ARN_CHARACTERS)
+    violations.length(
+        "exclusiveStartBackupArn", start, BACKUP_ARN_CHARACTERS_MIN, BACKUP_ARN_CHARACTERS_MAX
+    )
     violations.raise_any()
     lower = in_milliseconds(body.get("TimeRangeLowerBound", 0))
     upper = in_milliseconds(body.get("TimeRangeUpperBound", LAST_SECOND))

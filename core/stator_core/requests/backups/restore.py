@@ -14,24 +14,24 @@ from stator_core.limits import RESTORES_MAX, TABLE_ARN_CHARACTERS_MAX
 from stator_core.requests.backups import backup, overrides
 from stator_core.requests.backups.members import Members, invalid
 from stator_core.requests.members.constraints import TABLE_ARN, Violations
-from stator_core.requests.members.shapes import BOOLEAN, DOUBLE, STRING, Structure, check
+from stator_core.requests.members.shapes import BOOLEAN, DOUBLE, STRING, Shape, Structure, check
 from stator_core.tables.arn import parse_resource_arn
 from stator_core.tables.table import Table
 
-TARGET_SHAPE = Structure("RestoreTableInput", {"TargetTableName": STRING, **overrides.MEMBERS})
-POINT_SHAPE = Structure(
-    "RestoreTableToPointInTimeInput",
-    {
-        "SourceTableArn": STRING,
-        "SourceTableName": STRING,
-        "UseLatestRestorableTime": BOOLEAN,
-        "RestoreDateTime": DOUBLE,
-    },
-)
+TARGET: dict[str, Shape] = {"TargetTableName": STRING, **overrides.MEMBERS}
+POINT: dict[str, Shape] = {
+    "SourceTableArn": STRING,
+    "SourceTableName": STRING,
+    "UseLatestRestorableTime": BOOLEAN,
+    "RestoreDateTime": DOUBLE,
+}
+BACKUP_SHAPE = Structure("RestoreTableFromBackupInput", {"BackupArn": STRING, **TARGET})
+POINT_SHAPE = Structure("RestoreTableToPointInTimeInput", POINT | TARGET)
 
 
 def parse_from_backup(body: Members) -> str:
     """The backup's ARN."""
+    check(body, BACKUP_SHAPE)
     _of_target(body).raise_any()
     return backup.parse_arn(body)
 
@@ -90,7 +90,6 @@ def check_target(existing: Table | None, running: int) -> None:
 
 
 def _of_target(body: Members) -> Violations:
-    check(body, TARGET_SHAPE)
     violations = Violations()
     violations.require("targetTableName", body.get("TargetTableName"))
     if "TargetTableName" in body:
