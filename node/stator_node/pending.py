@@ -8,6 +8,7 @@ to by the doors. Invariants: resolved once; one listener; a listener set late is
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
@@ -126,3 +127,11 @@ async def wait(pending: Pending[T]) -> T:
         pending.listen(wake)
         await future
     return pending.result()
+
+
+async def rest(news: asyncio.Event, seconds: float) -> None:
+    """Wait so long, unless there is news since the last rest."""
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(seconds):
+            await news.wait()
+    news.clear()

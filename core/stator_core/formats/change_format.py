@@ -102,12 +102,18 @@ def encode(
     return xxh3_64_digest(key + content) + content
 
 
-def decode(key: bytes, stored: bytes) -> Change:
-    """A stored record. Raises ChangeDamaged."""
+def checked_size(key: bytes, stored: bytes) -> int:
+    """Of a stored record. Raises ChangeDamaged."""
     if len(stored) < _HEADER_BYTES:
         raise ChangeDamaged(f"change under key {key.hex()}: {len(stored)} bytes")
     if xxh3_64_digest(key + stored[_CHECKSUM_BYTES:]) != stored[:_CHECKSUM_BYTES]:
         raise ChangeDamaged(f"change under key {key.hex()}: the checksum does not match")
+    return len(stored)
+
+
+def decode(key: bytes, stored: bytes) -> Change:
+    """A stored record. Raises ChangeDamaged."""
+    checked_size(key, stored)
     version, flags, key_bytes, before_bytes = _HEADER.unpack_from(stored, _CHECKSUM_BYTES)
     before_at = _HEADER_BYTES + key_bytes
     after_at = before_at + before_bytes

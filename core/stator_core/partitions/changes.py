@@ -14,6 +14,7 @@ from typing import Any, Final
 
 import orjson
 
+from stator_core.archive import spans
 from stator_core.followers import stream_shards
 from stator_core.followers.stream_shards import Shards
 from stator_core.formats.entry_format import EntryKind, EntryRefused
@@ -31,6 +32,7 @@ from stator_core.partitions.state import (
     EXPIRIES,
     Follower,
     PartitionState,
+    archive_follower,
     follower_of,
     generation_of,
     index_follower,
@@ -168,6 +170,7 @@ def _split(state: PartitionState, at_hash: int, child_id: int, stamp: int) -> Ch
             descriptor=left,
             shards=left_shards,
             followers=tuple(of_left for of_left, _ in followers),
+            spans=spans.split(state.owed_spans, at_hash, stamp),
         ),
         PartitionState(
             right,
@@ -209,12 +212,13 @@ def _followed(state: PartitionState, follower: Follower) -> PartitionState:
         return state
     if known.filled is None or (follower.filled is not None and follower.filled < known.filled):
         follower = replace(follower, filled=known.filled)
-    return replace(
+    state = replace(
         state,
         followers=tuple(
             follower if each.name == follower.name else each for each in state.followers
         ),
     )
+    return replace(state, spans=spans.remaining(state.spans, state.archived or 0))
 
 
 def _with_learner(state: PartitionState, node_id: str) -> PartitionState:
@@ -237,6 +241,7 @@ def _described(state: PartitionState, description: Table, stamp: int) -> Partiti
         table=description,
         shards=_shards_of(state, description, stamp),
         followers=_followers_of(state, description, stamp),
+        spans=state.spans if description.archive_line == state.table.archive_line else (),
     )
 
 
@@ -275,6 +280,9 @@ def _followers_of(state: PartitionState, description: Table, stamp: int) -> tupl
         names.append(EXPIRIES)
     if description.expires_by != state.table.expires_by:
         kept.pop(EXPIRIES, None)
+    if description.archive_line is not None:  # A base has what was there before.
+        names.append(archive_follower(description.archive_line))
+        kept.setdefault(names[-1], Follower(names[-1], stamp))
     return tuple(kept.get(name) or Follower(name, stamp, start) for name in names)
 
 

@@ -2,7 +2,7 @@
 
 In: a partition's state and the time. Out: what its leader should propose (`feed_keeper.py`). In one
 process `single/streams.py` asks the same of trimming. Invariants: nothing is trimmed that a stream
-still shows, or that an index has not stored; of a table with neither, everything is.
+still shows, or that an index or the archive lacks; of a table with none, everything is.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from stator_core.followers import stream_shards
 from stator_core.followers.stream import horizon_at, moment_of
 from stator_core.followers.stream_shards import Shards
 from stator_core.limits import SHARD_ROLL_SECONDS
-from stator_core.partitions.state import PartitionState, is_index_follower
+from stator_core.partitions.state import EXPIRIES, PartitionState
 
 TRIM_STEP_MILLISECONDS: Final = 60_000  # so much more is trimmed at once, or a whole shard
 
@@ -36,7 +36,7 @@ def trimmable_until(state: PartitionState, now_milliseconds: int) -> int:
     """The stamp before which nobody needs the feed any more."""
     until = horizon_at(now_milliseconds) if state.shards else stamp_at(now_milliseconds)
     for follower in state.followers:
-        if is_index_follower(follower):
+        if follower.name != EXPIRIES:
             until = min(until, follower.delivered + 1)
     return until
 

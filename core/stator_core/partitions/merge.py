@@ -17,6 +17,7 @@ from dataclasses import replace
 
 import orjson
 
+from stator_core.archive import spans
 from stator_core.partitions import descriptor as partition_descriptor
 from stator_core.partitions import state as partition_state
 from stator_core.partitions.descriptor import ChangeRefused, Generation
@@ -67,6 +68,7 @@ def merged(state: PartitionState, right: PartitionState, stamp: int) -> Partitio
         descriptor=descriptor,
         followers=tuple(_of_both(each, border, stamp) for each in state.followers),
         absorbed=state.absorbed | right.absorbed | {right.descriptor.partition_id},
+        spans=state.owed_spans + spans.inherited(right.owed_spans, right.archived or 0, stamp),
     )
 
 

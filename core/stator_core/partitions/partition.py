@@ -108,7 +108,7 @@ def evaluate_write(
         changes = index_changes(table, before, after)
     at_once = [each for each in changes if not (view.feeds_indexes and each.index.is_global)]
     beside = index_writes(at_once, timestamp)
-    if fed and before != after:
+    if (fed or table.archive_line is not None) and before != after:
         flags = ChangeFlag.BY_SERVICE if by_service else ChangeFlag(0)
         images = before_payload, after_payload
         beside.append(change_write(table, view, key, timestamp, images, flags))
@@ -147,7 +147,8 @@ def change_write(
         flags |= ChangeFlag.EXISTED
     if after:
         flags |= ChangeFlag.EXISTS
-    if not (view.feeds_indexes and table.global_indexes):  # Entries follow from both images.
+    # Index entries follow from both images, and a restore takes changes back by them.
+    if table.archive_line is None and not (view.feeds_indexes and table.global_indexes):
         if table.stream_view not in OLD_IMAGES:
             before = b""
         if table.stream_view not in NEW_IMAGES:

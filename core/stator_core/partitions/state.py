@@ -16,6 +16,7 @@ from typing import Any
 
 import orjson
 
+from stator_core.archive.spans import Span, Spans
 from stator_core.followers import expiry, stream_shards
 from stator_core.followers.stream_shards import Shards
 from stator_core.formats import change_format, transaction_format
@@ -34,7 +35,7 @@ PLAIN_VERSION = 1
 # The follower that fills the index by expiry (`Follower.name`). Once it is filled writes keep it in
 # their own batch: it reads no feed, so trimming does not wait for it.
 EXPIRIES = "expiries"
-_INDEX = "index "  # how the names of the others begin
+_INDEX = "index "  # how the names of global indexes begin
 
 # A range of stored keys that belongs to a partition.
 OwnedRange = tuple[StoredFamily, bytes, bytes]
@@ -42,7 +43,7 @@ OwnedRange = tuple[StoredFamily, bytes, bytes]
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """How far something that follows from the items has come: a global index, or EXPIRIES.
+    """How far something that follows from the items has come: an index, a line, or EXPIRIES.
 
     All changes with stamps up to `delivered` have reached it. `filled` is the stored key, in
     hexadecimal, up to which the items that were there before it have; None: all of them.
@@ -60,7 +61,7 @@ class PartitionState:
     `description_epoch` counts the descriptions that its table has had here. `frozen_for` is the
     left neighbour, at one epoch of its range, that this partition waits to be taken over by: it
     serves nobody meanwhile. `absorbed` are the ids of partitions that are in this one: merged into
-    it, or into what it was split from.
+    it, or into what it was split from. `spans`: what it owes the archive since its range changed.
     """
 
     descriptor: PartitionDescriptor
@@ -71,6 +72,21 @@ class PartitionState:
     description_epoch: int = 0
     frozen_for: Generation | None = None
     absorbed: frozenset[int] = frozenset()
+    spans: Spans = ()
+
+    @property
+    def archived(self) -> int | None:
+        """The stamp up to which the archive has its changes; None: it feeds no line."""
+        line = self.table.archive_line
+        follower = None if line is None else self.follower(archive_follower(line))
+        return None if follower is None else follower.delivered
+
+    @property
+    def owed_spans(self) -> Spans:
+        """What its next segment covers."""
+        if self.archived is None:
+            return ()
+        return self.spans or (Span(self.descriptor.range.start, self.descriptor.range.end),)
 
     @property
     def is_of_index(self) -> bool:
@@ -125,9 +141,9 @@ def index_follower(identifier: int) -> str:
     return f"{_INDEX}{identifier}"
 
 
-def is_index_follower(follower: Follower) -> bool:
-    """Whether a follower is a global index, and so reads the feed."""
-    return follower.name.startswith(_INDEX)
+def archive_follower(line: str) -> str:
+    """The name of the follower that is a line of the archive."""
+    return f"archive {line}"
 
 
 def place_key(identifier: int, place: int) -> bytes:
@@ -148,6 +164,8 @@ def to_json(state: PartitionState) -> bytes:
         "trimmed": state.trimmed,
         "description_epoch": state.description_epoch,
     }
+    if state.spans:
+        members["spans"] = [[f"{number:x}" for number in each] for each in state.spans]
     if state.frozen_for is not None or state.absorbed:
         members["version"] = STATE_VERSION
         members["frozen_for"] = state.frozen_for and astuple(state.frozen_for)
@@ -169,6 +187,7 @@ def from_json(stored: bytes) -> PartitionState:
             tuple(map(follower_of, members["followers"])),
             int(members["trimmed"]),
             int(members["description_epoch"]),
+            spans=tuple(Span(*(int(n, 16) for n in each)) for each in members.get("spans", ())),
         )
         if members["version"] == PLAIN_VERSION:
             return plain

@@ -20,6 +20,7 @@ DESCRIPTOR_VERSION = 1
 # A stream's tags are stored among its table's, behind this, which no client's key may begin with.
 # So a process that knows nothing of them reads the descriptor, and hands it on whole.
 STREAM_TAG = "aws:stream:"
+ARCHIVE_TAG = "aws:archive"  # likewise: "DAYS LINE", where the table feeds a line
 FILL_TAG = "aws:fill"  # likewise
 
 
@@ -155,6 +156,8 @@ class Table:
     resource_policy: str | None = None
     fill: Fill | None = None
     change_under_way: ChangeUnderWay | None = None
+    archive_line: str | None = None  # the line of the archive that its changes go to
+    recovery_days: int = 0  # 0: no point-in-time recovery; a line is then fed only for a backup
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
@@ -185,7 +188,7 @@ class Table:
         in_force = ttl is not None and ttl.status in ("ENABLING", "ENABLED")
         set_derived(self, "expires_by", ttl.attribute_name if ttl and in_force else None)
         plain = not self.indexes and self.stream_view is None and self.expires_by is None
-        set_derived(self, "is_plain", plain)
+        set_derived(self, "is_plain", plain and self.archive_line is None)
 
     @property
     def is_being_filled(self) -> bool:
@@ -202,6 +205,10 @@ class Table:
         """A copy with these fields changed."""
         return replace(self, **changes)
 
+    def unarchived(self) -> Table:
+        """A copy that feeds no line."""
+        return replace(self, archive_line=None, recovery_days=0)
+
 
 _STORED = tuple(each.name for each in fields(Table) if each.init)
 
@@ -214,6 +221,9 @@ def to_json(table: Table) -> dict[str, Any]:
     stored["tags"] += [[STREAM_TAG + key, value] for key, value in stored.pop("stream_tags")]
     if (fill := stored.pop("fill")) is not None:
         stored["tags"].append([FILL_TAG, orjson.dumps(fill).decode()])
+    line, days = stored.pop("archive_line"), stored.pop("recovery_days")
+    if line is not None:
+        stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
     stored["descriptor_version"] = DESCRIPTOR_VERSION
     return stored
 
@@ -239,7 +249,10 @@ def from_json(stored: dict[str, Any]) -> Table:
         members["stream"] = StreamSpecification(**members["stream"])
     if members["time_to_live"] is not None:
         members["time_to_live"] = TimeToLive(**members["time_to_live"])
-    tags = stored["tags"]
+    tags = [each for each in stored["tags"] if each[0] != ARCHIVE_TAG]
+    if len(tags) != len(stored["tags"]):
+        days, members["archive_line"] = dict(stored["tags"])[ARCHIVE_TAG].split(" ")
+        members["recovery_days"] = int(days)
     if fill := dict(tags).get(FILL_TAG):
         members["fill"] = Fill(**orjson.loads(fill))
         tags = [each for each in tags if each[0] != FILL_TAG]

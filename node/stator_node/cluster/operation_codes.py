@@ -31,6 +31,7 @@ class OperationCode(IntEnum):
     PLAIN_GET = 25
     INDEX_WRITE = 26  # its body: `stator_core.followers.index_entries`
     READ_CHANGES = 27  # its body: `feed_reading.py`
+    ARCHIVE_CUT = 28  # with 52 and 53: `storage_node/archive_requests.py`
     SNAPSHOT_CHUNK = 32
     REPORT = 33
     CREATE_PARTITION = 34
@@ -50,6 +51,8 @@ class OperationCode(IntEnum):
     REFUSE_MERGE = 49
     THAW = 50
     TABLES_GONE = 51
+    ARCHIVE_SLICE = 52
+    ARCHIVE_PROGRESS = 53
     CLUSTER_STATUS = 64
     CLUSTER_DRAIN = 65
     CLUSTER_REMOVE = 66

@@ -236,11 +236,14 @@ class ClusterView:
         return self.tables
 
     def all_know_transactions(self) -> bool:
-        """False while a node of an older version answers, or is a member of some partition."""
+        return self.all_know(TRANSACTIONS)
+
+    def all_know(self, member: str) -> bool:
+        """False while a node whose report lacks this answers, or belongs to some partition."""
         older = {
             node.node_id
             for node in self.nodes.values()
-            if node.report and TRANSACTIONS not in node.report
+            if node.report and member not in node.report
         }
         return not older or not any(
             node.node_id in older

@@ -13,6 +13,7 @@ import logging
 from collections.abc import Mapping
 from functools import partial
 
+from stator_core.clock import stamp_at
 from stator_core.formats import change_format
 from stator_core.formats.entry_format import EntryKind
 from stator_core.partitions import changes as partition_changes
@@ -25,6 +26,7 @@ from stator_node.partitions.hosted import HostedPartition
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 1.0
+ARCHIVE_LATE_MILLISECONDS = 3_000
 
 
 class FeedKeeper:
@@ -75,10 +77,19 @@ def oldest_change(hosted: HostedPartition) -> int | None:
 
 
 def has_delivered(store: ItemStore, state: PartitionState) -> bool:
-    """Whether all changes of a partition have reached all indexes that follow it."""
+    """Whether all changes of a partition have reached its indexes and the archive."""
     followed = [each for each in state.followers if each.name != EXPIRIES]
     if not followed:
         return True
     delivered = min(each.delivered for each in followed)
     bounds = change_format.feed_bounds(state.descriptor.partition_id, delivered)
     return not store.cursor("changes", *bounds).take(1)
+
+
+def is_archive_late(store: ItemStore, state: PartitionState, now_milliseconds: int) -> bool:
+    """Whether a change has waited for the archive for longer than it does when all is well."""
+    until = stamp_at(now_milliseconds - ARCHIVE_LATE_MILLISECONDS)
+    if state.archived is None or until <= state.archived:
+        return False
+    bounds = change_format.feed_bounds(state.descriptor.partition_id, state.archived, until)
+    return bool(store.cursor("changes", *bounds).take(1))

@@ -6,7 +6,7 @@
 Each table is a feed of its own; its identifier stands for the partition. In: descriptors that the
 catalog is about to store (`Catalog.feeds`): what follows from them for the shards goes into the
 same batch. Out: the `StreamSource` of `operations/streams.py`. `run` rolls open shards after four
-hours and deletes what is older than a day.
+hours and deletes what is older than a day. A feed also keeps what the archive still lacks.
 
 Invariants: a shard is on disk before anybody is shown it; a record lies in exactly one shard of its
 stream, because the stamps at which shards begin and end come from the clock of the writes; a feed
@@ -58,6 +58,7 @@ class Feed:
     table: Table
     shards: Shards = ()
     trimmed: int = 0
+    archived: int = 0  # the cursor of the table's line, if it has one
 
 
 def read_feeds(store: ItemStore) -> Iterator[Feed]:
@@ -71,6 +72,7 @@ def read_feeds(store: ItemStore) -> Iterator[Feed]:
                 table.from_json(members["table"]),
                 stream_shards.from_json(members["shards"]),
                 int(members["trimmed"]),
+                int(members.get("archived", 0)),
             )
         except (AttributeError, KeyError, TypeError) as error:
             raise ValueError(f"{key.decode()}: no feed: {error!r}") from None
@@ -103,9 +105,13 @@ class LocalStreams:
             None if gone else descriptor.stream_view,
             stamp,
         )
-        if not shards:
+        if gone:
+            descriptor = descriptor.unarchived()
+        line = descriptor.archive_line
+        if not shards and line is None and descriptor.identifier not in self._feeds:
             return [], lambda: None
-        after = replace(before, table=descriptor, shards=shards)
+        archived = 0 if line is None else self.archived(descriptor.identifier, line) or stamp
+        after = replace(before, table=descriptor, shards=shards, archived=archived)
         return self._stored(after), lambda: self._keep(after)
 
     def _keep(self, feed: Feed) -> None:
@@ -115,6 +121,18 @@ class LocalStreams:
         """The operations that store a feed. With them goes the mark above its stamps."""
         mark = self._commit.stamp_mark()
         return [feed_operation(feed), *([] if mark is None else [mark])]
+
+    # How far the archive is: `archive.local.Cursors`.
+
+    def archived(self, identifier: int, line: str) -> int | None:
+        feed = self._feeds.get(identifier)
+        return feed.archived if feed is not None and feed.table.archive_line == line else None
+
+    def note_archived(self, identifier: int, cursor: int) -> None:
+        """Durable with the next sync, so before a trim. Raises StorageFailed."""
+        feed = replace(self._feeds[identifier], archived=cursor)
+        self._store.write([feed_operation(feed)], sync=False)
+        self._keep(feed)
 
     # What readers ask: `stream_operations.StreamSource`.
 
@@ -200,6 +218,11 @@ class LocalStreams:
             if stream_shards.is_due(feed.shards, stamp_at(now)):
                 feed = self._roll(feed)
             horizon, oldest = stream.horizon_at(now), partial(self._oldest_change, feed)
+            if feed.table.archive_line is not None:
+                horizon = min(horizon, feed.archived + 1) if feed.shards else feed.archived + 1
+            elif not feed.shards:  # Its line has ended.
+                self._trim(feed, horizon)
+                continue
             if feed_keeping.is_trim_due(feed.shards, feed.trimmed, horizon, oldest):
                 self._trim(feed, horizon)
 
@@ -221,10 +244,13 @@ class LocalStreams:
     def _trim(self, feed: Feed, horizon: int) -> None:
         """First the feed says that they are gone, then they go; of an empty feed nothing stays."""
         trimmed = replace(feed, trimmed=horizon, shards=stream_shards.trimmed(feed.shards, horizon))
+        is_over = not trimmed.shards and feed.table.archive_line is None
+        if is_over:
+            trimmed = replace(trimmed, trimmed=self._next_stamp())
         self._store.write(self._stored(trimmed), sync=True)
         self._keep(trimmed)
         self._delete_trimmed(trimmed)
-        if not trimmed.shards:
+        if is_over:
             self._store.write([("meta", _key(trimmed), None)], sync=True)
             del self._feeds[trimmed.table.identifier]
 
@@ -249,6 +275,7 @@ def feed_operation(feed: Feed) -> Operation:
             "table": table.to_json(feed.table),
             "shards": stream_shards.to_json(feed.shards),
             "trimmed": feed.trimmed,
+            **({"archived": feed.archived} if feed.archived else {}),
         }
     )
     return "meta", key, item_format.encode(key, payload, len(payload), 0)

@@ -15,6 +15,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from stator_core.raft.settings import Settings
+from stator_node.archive.archivers import Archivers
+from stator_node.buckets.bucket import Objects
+from stator_node.storage_node.archive_requests import ArchiveRequests
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.members import ClusterMembers
 from stator_node.cluster.view import ClusterView
@@ -60,6 +63,7 @@ class Node:
 
     host: PartitionHost
     feeder: IndexFeeder
+    archivers: Archivers
     server: FrameServer
     links: Links
     requests: NodeRequests
@@ -118,6 +122,7 @@ def build(
     tls: TlsFiles | None = None,
     *,
     ttl_round_seconds: float = ROUND_SECONDS,
+    archive: Objects | None = None,
 ) -> Node:
     """Put the parts of a pod together; `server.start` and `host.start` are the caller's.
 
@@ -153,6 +158,7 @@ def build(
     requests.dock(replica_requests.handlers(host))
     requests.dock(member_requests.handlers(host))
     requests.dock(range_requests.handlers(host))
+    archiving = ArchiveRequests(host, archive, loads.free_bytes)
     links.own = requests.own
     if isinstance(clock, MovableClock):
         clock.on_moved = expiries.wake
@@ -162,13 +168,13 @@ def build(
         loop.create_task(FeedKeeper(host.partitions, clock).run()),
         loop.create_task(expiries.run()),
         *transaction_requests.dock(host, items, requests, homes),
+        archiving.dock(items, requests),
     ]
     server = FrameServer(hello, requests, tls=for_listening(tls))
     server.on_greeted = links.wake
     background += renewing(tls, links, server)
     catching_up = CatchingUp(host, view)
     ended = asyncio.Event()
-    node = Node(
-        host, feeder, server, links, requests, items, members, catching_up, background, ended
-    )
+    parts = host, feeder, archiving.archivers, server, links, requests, items, members
+    node = Node(*parts, catching_up, background, ended)
     return node

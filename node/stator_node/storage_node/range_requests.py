@@ -16,6 +16,7 @@ from stator_core.partitions import merge as partition_merge
 from stator_core.partitions import state as partition_state
 from stator_core.tables import table
 from stator_node.cluster.operation_codes import OperationCode
+from stator_node.followers.feed_keeper import has_delivered, is_archive_late
 from stator_node.partitions.host import PartitionHost
 from stator_node.storage_node.steering import OK, Handler, led, open_to_change
 from stator_node.transport.frame_format import Status
@@ -63,6 +64,8 @@ def _freeze(host: PartitionHost, request: Request) -> None:
     assert hosted.state is not None
     epoch = hosted.state.descriptor.range_epoch
     partition_merge.frozen(hosted.state, left, epoch)
+    if is_archive_late(host.store, hosted.state, host.now_milliseconds()):
+        raise ValueError("its archive is late, and clients would wait for it")
     hosted.propose_change(EntryKind.FREEZE, partition_merge.freeze_body(left, epoch))
     request.answer(Status.RESULT, OK)
 
@@ -76,6 +79,8 @@ def _take_over(host: PartitionHost, request: Request) -> None:
     if right.state is None or right.rebuilding:
         raise ValueError(f"partition {right.partition_id} has no state on this node")
     partition_merge.merged(hosted.state, right.state, 0)
+    if right.state.archived is not None and not has_delivered(host.store, right.state):
+        raise ValueError("the archive goes on from a cursor that this node has not applied yet")
     hosted.propose_change(EntryKind.MERGE, partition_merge.merge_body(right.state))
     request.answer(Status.RESULT, OK)
 

@@ -1,0 +1,188 @@
+"""Follows one partition's feed at its leader, and writes it to the store in segments.
+
+A segment is named by the cursor, and created only if it is absent. It holds only what is committed,
+so it is right whoever wrote it: who finds the name taken goes on from that segment's end.
+Invariants: the cursor passes nothing that the store lacks, and is at most one segment behind.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import Protocol
+
+from stator_core.archive import objects, spans
+from stator_core.archive.spans import Spans
+from stator_core.clock import milliseconds_of
+from stator_core.formats import change_format
+from stator_core.formats.change_format import ChangeDamaged, stamp_of
+from stator_node.archive import copying
+from stator_node.archive.partitions import Cut, Progress, Wish
+from stator_node.archive.troubles import Troubles
+from stator_node.buckets.bucket import Objects
+from stator_node.commit.group_commit import Commit
+from stator_node.doors import Clock, Cursor, StorageDamaged
+from stator_node.pending import rest
+
+logger = logging.getLogger(__name__)
+
+SEGMENT_SECONDS = 2.0
+# Without a keeper nobody says that siblings have moved, so idle partitions cut this often.
+ALONE_SECONDS = 60.0
+LATE_SECONDS = 10.0  # from then on, what waits is counted
+WAITING_SECONDS_MAX = 3 * 86_400.0
+
+
+class Feed(Protocol):
+    """One partition's changes for one line. The others raise NotLeading unless `is_led`."""
+
+    line: str
+    partition_id: int
+    commit: Commit
+
+    def is_led(self) -> bool: ...
+
+    def held(self) -> tuple[int, int, int]:
+        """Its hashes [start, end), and the epoch of that range."""
+
+    def cursor(self) -> int: ...
+
+    def spans(self) -> Spans: ...
+
+    def now(self) -> int:
+        """The stamp of the present."""
+
+    async def cut(self, above: int) -> Cut: ...
+
+    async def advance(self, cursor: int) -> None: ...
+
+    def repair(self) -> bool:
+        """It is damaged. False: there is no other copy."""
+
+
+class Archiver:
+    """`room` bounds how many segments the process holds at once."""
+
+    def __init__(
+        self,
+        feed: Feed,
+        archive: Objects,
+        clock: Clock,
+        troubles: Troubles,
+        room: asyncio.Semaphore,
+    ) -> None:
+        self.feed = feed
+        self.hurry = asyncio.Event()
+        self.waiting_bytes = 0
+        self._counted = 0  # the stamp up to which those are counted
+        self._archive = archive
+        self._clock = clock
+        self._troubles = troubles
+        self._room = room
+        self._work = f"archiving partition {feed.partition_id} to {feed.line}"
+        self._vouched = self._wanted = self._moved = self._segments = self._size = 0
+        self._vouched_for: tuple[int, int, int] | None = None
+        self._asked_at = self._caught_up_at = clock.monotonic()
+        self._is_lost = False
+
+    async def run(self) -> None:
+        """For as long as the feed is led here."""
+        loop = asyncio.get_running_loop()
+        try:
+            while self.feed.is_led():
+                due = loop.time() + SEGMENT_SECONDS
+                with self._troubles.noted(self._work):
+                    await self._try()
+                if self._work in self._troubles.present:
+                    await asyncio.sleep(SEGMENT_SECONDS)
+                await rest(self.hurry, due - loop.time())
+        finally:
+            self._troubles.present.pop(self._work, None)
+
+    def progress(self, wish: Wish, *, is_too_large: bool) -> Progress:
+        """Hear the keeper, and answer. Raises StorageFailed."""
+        feed, trouble = self.feed, self._troubles.present.get(self._work)
+        self._asked_at = self._clock.monotonic()
+        self._wanted = max(self._wanted, *wish)
+        vouched = self._vouched_now()
+        if vouched < wish.at_once:
+            self.hurry.set()
+        is_idle = not (self._oldest() or feed.commit.open.locks or trouble)
+        latest = feed.now() if is_idle else vouched or feed.cursor()
+        waited = self._asked_at - self._caught_up_at if trouble and self._oldest() else 0
+        gives_up = self._is_lost or is_too_large or waited > WAITING_SECONDS_MAX
+        written, self._segments, self._size = (self._segments, self._size), 0, 0
+        start, end, _ = feed.held()
+        stamps, lag = (vouched, latest, self._moved), self.lag_seconds()
+        return Progress(feed.line, start, end - 1, *stamps, *written, lag, gives_up, trouble)
+
+    def lag_seconds(self) -> float:
+        """The age of the oldest change that the store lacks. Raises StorageFailed."""
+        oldest = self._oldest()
+        return milliseconds_of(max(0, self.feed.now() - oldest)) / 1000 if oldest else 0.0
+
+    def _vouched_now(self) -> int:
+        return self._vouched if self._vouched_for == self.feed.held() else 0
+
+    def _oldest(self) -> int:
+        found = self._changes(self.feed.cursor()).take(1)
+        return stamp_of(found[0][0]) if found else 0
+
+    def _changes(self, after: int, until: int = 2**64) -> Cursor:
+        bounds = change_format.feed_bounds(self.feed.partition_id, after, until + 1)
+        return self.feed.commit.store.cursor("changes", *bounds)
+
+    async def _try(self) -> None:
+        try:
+            await self._catch_up()
+        except (ChangeDamaged, StorageDamaged) as error:
+            logger.error("%s: %s", self._work, error)
+            self._is_lost = not self.feed.repair()
+
+    async def _catch_up(self) -> None:
+        feed, began = self.feed, self._clock.monotonic()
+        if began - self._asked_at >= ALONE_SECONDS:
+            self._asked_at, self._wanted = began, max(self._wanted, feed.now())
+        if self._oldest() or self._vouched_now() < max(self._wanted, self._moved, 1):
+            held = feed.held()
+            cut = await feed.cut(self._wanted)
+            # What a predecessor stored last may be news to the siblings, too.
+            has_news = bool(self._oldest()) or not self._vouched
+            while feed.cursor() < cut.stamp and (has_news or cut.vouched > self._vouched_now()):
+                async with self._room:
+                    await self._count_waiting()
+                    if await self._write_segment(cut) and cut.vouched:
+                        self._vouched, self._vouched_for = cut.vouched, held
+            if has_news:
+                self._moved = cut.stamp
+        self._caught_up_at = began
+
+    async def _write_segment(self, cut: Cut) -> bool:
+        """True: it reaches the cut, and vouches."""
+        feed = self.feed
+        after, owed = feed.cursor(), feed.spans()
+        changes = self._changes(after, cut.stamp)
+        records, size, is_all = await copying.portion(changes, change_format.checked_size)
+        until, vouched = cut if is_all else (stamp_of(records[-1][0]), 0)
+        name = objects.segment_name(feed.line, feed.partition_id, after)
+        content = objects.encode_segment(name, spans.covers(owed, after, until, vouched), records)
+        if after < until and not await self._archive.create(name, content):
+            covers, found = objects.read_segment(name, await self._archive.get(name))
+            until, is_all = max(each.until for each in covers), False
+            size = sum(len(value) for _, value in found)
+        await feed.advance(until)
+        self._segments += 1
+        self._size += size
+        self.waiting_bytes = self.waiting_bytes - size if until < self._counted else 0
+        return is_all
+
+    async def _count_waiting(self) -> None:
+        if self._clock.monotonic() - self._caught_up_at < LATE_SECONDS:
+            return
+        is_all, now = False, self.feed.now()
+        while not is_all:
+            changes = self._changes(max(self._counted, self.feed.cursor()), now)
+            records, size, is_all = await copying.portion(changes, lambda _, value: len(value))
+            if records:
+                self.waiting_bytes += size
+                self._counted = stamp_of(records[-1][0])

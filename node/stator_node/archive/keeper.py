@@ -1,0 +1,316 @@
+"""The `Keeping` of one process and of a cluster: opens and ends lines, and pins their moments.
+
+A table's descriptor names the line that it feeds. Each round hears the partitions, and tells them
+how far to cut; what touches the store is in `line_work.py`. Invariants: a line is on record before
+a descriptor names it; a line is fed for as long as recovery is on or a pin waits for it, unless
+its feed must be given up.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections import defaultdict
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import asynccontextmanager, suppress
+from typing import Any
+
+from stator_core.archive.lines import Moment, NotRestorable, Pin, Window
+from stator_core.errors import ServiceUnavailable
+from stator_core.exposition import Family
+from stator_core.tables import status as table_status
+from stator_core.tables.table import Table
+from stator_node.archive.line_work import DAY, RETRY_SECONDS, LineWork, Shared
+from stator_node.archive.lost_record import find_again
+from stator_node.archive.partitions import Progress
+from stator_node.archive.record import KeptLine
+from stator_node.archive.troubles import Trouble
+from stator_node.pending import Tasks, rest
+
+logger = logging.getLogger(__name__)
+
+ROUND_SECONDS = 1.0
+HURRIED_SECONDS = 0.05
+IDLE_SECONDS = 60.0
+PROBE_SECONDS = 60.0
+ANSWER_SECONDS = 3.5
+PROBE = "probe"
+NO_ANSWER = "Not all partitions of the table have answered: try again."
+BEING_FOUND = "The record of backups is being read from the archive: try again."
+GIVEN_UP = "the table's changes could not be kept until the archive took them"
+
+
+class Keeper:
+    """`probes`: the store is tried even while no table needs it."""
+
+    def __init__(self, shared: Shared, *, probes: bool) -> None:
+        self._shared = shared
+        self._record = shared.record
+        self._catalog = shared.catalog
+        self._partitions = shared.partitions
+        self._pins = shared.pins
+        self._probes = probes
+        self._tasks = Tasks()
+        self._works: dict[str, LineWork] = {}
+        self._held: list[str] = []  # lines that a request is busy with
+        self._told_trouble: Trouble | None = None
+
+    # `keeping.Keeping`.
+
+    @property
+    def pins(self) -> Mapping[str, Pin]:
+        return self._record.pins
+
+    def window(self, table: Table) -> Window | None:
+        present = self._present(table)
+        if present is None or present.archive_line is None or not present.recovery_days:
+            return None
+        line, days, now = present.archive_line, present.recovery_days, self._shared.now()
+        kept, work = self._record.lines.get(line), self._works.get(line)
+        if kept is None or not kept.began:
+            return Window(line, now, now, days)
+        latest = max(kept.earliest, work.latest if work else 0)
+        return Window(line, min(max(kept.earliest, now - days * DAY), latest), latest, days)
+
+    async def set_recovery(self, table: Table, days: int) -> None:
+        if days and not self._existing(table).recovery_days:
+            async with self._fed(table) as (fed, line):
+                stamp = await self._moment(fed)
+                if not self._existing(table).recovery_days:
+                    self._record.change_line(line, earliest=stamp, aged=self._shared.now())
+        present = self._existing(table)
+        if present.recovery_days != days:
+            self._catalog.save(present.changed(recovery_days=days))
+            self._shared.news.set()
+
+    async def pin_now(self, name: str, table: Table, note: dict[str, Any]) -> Pin:
+        if name in self.pins:
+            return self.pins[name]
+        async with self._fed(table) as (fed, line):
+            return self.pin(name, table, Moment(line, await self._moment(fed)), note)
+
+    def pin(
+        self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0
+    ) -> Pin:
+        if name not in self.pins:
+            self._check_found()
+            self._pins.add(Pin(name, moment, since or moment.stamp, table.unarchived(), note))
+            self._take_on(self.pins[name])
+        return self.pins[name]
+
+    async def until_whole(self, name: str) -> Pin:
+        return await self._pins.until_whole(name)
+
+    def unpin(self, name: str) -> None:
+        if (pin := self.pins.get(name)) is not None:
+            self._pins.remove(name)
+            self._tidy(pin.moment.line)
+
+    async def before_deletion(self, table: Table) -> None:
+        while (present := self._present(table)) and (line := present.archive_line):
+            if waiting := self._pins.waiting_on(line):
+                with suppress(NotRestorable):
+                    await self.until_whole(waiting[0].name)
+            elif line in self._held:
+                await asyncio.sleep(HURRIED_SECONDS)
+            else:
+                self._end(present, line)
+
+    def status(self) -> dict[str, Any]:
+        return {
+            "trouble": next(iter(self._shared.troubles.present.values()), self._told_trouble),
+            "tables": {
+                table.name: {"lag_seconds": round(work.lag_seconds, 3)}
+                for table in self._catalog.tables.values()
+                if (work := self._works.get(table.archive_line or ""))
+            },
+        }
+
+    def families(self) -> Iterator[Family]:
+        yield self._shared.troubles.family()
+
+    # Lines.
+
+    def _present(self, table: Table) -> Table | None:
+        present = self._catalog.tables.get(table.name)
+        return present if present and present.identifier == table.identifier else None
+
+    def _existing(self, table: Table) -> Table:
+        present = self._present(table)
+        if present is None:
+            raise table_status.not_found(table.name)
+        return present
+
+    def _is_lost(self) -> bool:
+        """Whether there was an owner before this record, whose lines and pins are not in it yet."""
+        if not self._record.owner:
+            lines = (each.archive_line for each in self._catalog.tables.values())
+            named = next(filter(None, lines), "").partition("/")[0]
+            if owner := named or self._partitions.known_owner():
+                self._record.save_owner(owner, is_lost=True)
+        return self._record.is_lost
+
+    def _check_found(self) -> None:
+        if self._is_lost():
+            self._shared.news.set()
+            raise ServiceUnavailable(BEING_FOUND)
+
+    @asynccontextmanager
+    async def _fed(self, table: Table) -> AsyncIterator[tuple[Table, str]]:
+        """The table with a line that all its partitions feed, for a few seconds."""
+        self._check_found()
+        line = self._existing(table).archive_line
+        if line is None or line not in self._record.lines:
+            self._partitions.check_able()
+            line = self._open(self._existing(table))
+        fed = self._existing(table)
+        self._held.append(line)
+        try:
+            async with asyncio.timeout(ANSWER_SECONDS):
+                if fed.status == "DELETING":
+                    await self._partitions.close(fed)
+                await self._work(line).begin(fed)
+                yield fed, line
+        except TimeoutError:
+            raise ServiceUnavailable(NO_ANSWER) from None
+        finally:
+            self._held.remove(line)
+            self._shared.news.set()
+
+    async def _moment(self, table: Table) -> int:
+        """A stamp above all that was answered, and below all that begins afterwards.
+
+        A transaction that was answered may still be a lock here, with a commit time of another
+        table's clock. So the locks that are open now must end first.
+        """
+        cut = self._partitions.cut
+        asked_at, _ = await cut(table, 0)
+        while (settled := await cut(table, asked_at)).vouched < asked_at:  # noqa: ASYNC110
+            await asyncio.sleep(HURRIED_SECONDS)
+        await cut(table, settled.stamp)
+        return settled.stamp
+
+    def _open(self, table: Table) -> str:
+        if not self._record.owner:
+            self._record.save_owner(uuid.uuid4().hex)
+        line = f"{self._record.owner}/{uuid.uuid4().hex}"
+        self._record.save_line(KeptLine(line, table.unarchived(), aged=self._shared.now()))
+        self._catalog.save(table.changed(archive_line=line))
+        return line
+
+    def _end(self, table: Table, line: str) -> None:
+        if line in self._record.lines:
+            self._record.change_line(line, days=0)
+        self._catalog.save(table.unarchived())
+        self._tidy(line)
+
+    def _give_up(self, table: Table, line: str) -> None:
+        """The feed can go. What the store has of the line stays for its days."""
+        logger.error("the archive of table %s begins anew: %s", table.name, GIVEN_UP)
+        for pin in self._pins.waiting_on(line):
+            self._pins.fail(pin, GIVEN_UP)
+        self._record.change_line(line, ended=self._shared.now())
+        self._open(table)
+        self._tidy(line)
+
+    def _work(self, line: str) -> LineWork:
+        if line not in self._works:
+            work = self._works[line] = LineWork(line, self._shared)
+            self._tasks.start(work.keep()).listen(lambda _: self._forget(line))
+        return self._works[line]
+
+    def _forget(self, line: str) -> None:
+        del self._works[line]
+
+    def _tidy(self, line: str) -> None:
+        if (work := self._works.get(line)) is not None:
+            work.is_untidy = True
+            work.news.set()
+        self._shared.news.set()
+
+    def _take_on(self, pin: Pin) -> None:
+        if pin.moment.line in self._record.lines:
+            self._work(pin.moment.line).news.set()
+            self._shared.news.set()
+        else:
+            self._tasks.start(self._check_foreign(pin))
+
+    # What time brings.
+
+    async def run(self) -> None:
+        """Until cancelled."""
+        shared, is_taken_up = self._shared, False
+        if self._probes:
+            self._tasks.start(self._probe())
+        try:
+            while True:
+                pause = RETRY_SECONDS
+                with shared.troubles.noted("keeping the archive"):
+                    if self._is_lost():
+                        is_taken_up = False
+                        await find_again(shared)
+                    if not is_taken_up:
+                        self._take_up()
+                        is_taken_up = True
+                    pause = await self._round() if self._record.owner else IDLE_SECONDS
+                await rest(shared.news, pause)
+        finally:
+            self._tasks.cancel()
+            self._partitions.stop()
+
+    def _take_up(self) -> None:
+        for line in self._record.lines:
+            self._work(line)
+        for pin in self._pins.waiting.values():
+            self._take_on(pin)
+
+    async def _round(self) -> float:
+        """Returns the seconds until the next."""
+        for table in tuple(self._catalog.tables.values()):
+            if table.archive_line is not None and table.archive_line not in self._record.lines:
+                self._open(table)  # The record was lost before the store had the line.
+        lines = (each.archive_line for each in self._catalog.tables.values())
+        works = [self._work(line) for line in lines if line is not None]
+        told = await self._partitions.progress(self._record.owner, {w.name: w.wish() for w in works})
+        self._told_trouble = next((each.trouble for each in told if each.trouble), None)
+        by_line = defaultdict(list)
+        for each in told:
+            by_line[each.line].append(each)
+        for work in works:
+            self._look_after(work, by_line[work.name])
+        if self._told_trouble is None and any(each.is_awaited() for each in works):
+            return HURRIED_SECONDS
+        return ROUND_SECONDS if works else IDLE_SECONDS
+
+    def _look_after(self, work: LineWork, told: list[Progress]) -> None:
+        table, line = work.table(), work.name
+        if table is None:
+            return
+        self._record.change_line(line, table=table.unarchived(), days=table.recovery_days, ended=0)
+        work.hear(told)
+        # The feed of a table that is being deleted grows no more, and its last backup needs it.
+        if line in self._held or table.status == "DELETING":
+            return
+        if not table.recovery_days and not self._pins.waiting_on(line):
+            self._end(table, line)
+        elif any(each.gives_up for each in told):
+            self._give_up(table, line)
+
+    async def _check_foreign(self, pin: Pin) -> None:
+        """Another owner's line is only read: nothing here can keep it."""
+        work = f"reading {pin.moment.line}"
+        while self._pins.waiting.get(pin.name) is pin:
+            with self._shared.troubles.noted(work):
+                await self._pins.make_whole(pin)
+            await asyncio.sleep(RETRY_SECONDS)
+        self._shared.troubles.present.pop(work, None)
+
+    async def _probe(self) -> None:
+        archive, troubles, work = self._shared.archive, self._shared.troubles, "trying the archive"
+        while True:
+            with troubles.noted(work):
+                await archive.put(PROBE, b"")
+                await archive.listed(PROBE + "/")
+                await archive.delete([PROBE])
+            await asyncio.sleep(RETRY_SECONDS if work in troubles.present else PROBE_SECONDS)

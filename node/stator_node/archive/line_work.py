@@ -1,0 +1,257 @@
+"""All that one line needs in the store besides segments: bases, whole pins, its object, removal.
+
+Driven by `keeper.py`, which brings the partitions' progress. Invariants: a window is shortened on
+record and in the store before anything of it is removed; it never begins beyond what the store
+vouches for.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass, field
+
+from stator_core.archive import needs, objects
+from stator_core.archive.coverage import Cover, reach
+from stator_core.archive.lines import Line, NotRestorable
+from stator_core.archive.objects import Slice
+from stator_core.clock import stamp_at
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.partitions.state import place_key
+from stator_core.tables.table import Table
+from stator_node.archive import removal
+from stator_node.archive.partitions import Partitions, Progress, Wish
+from stator_node.archive.pins import Pins
+from stator_node.archive.record import ArchiveRecord, KeptLine
+from stator_node.archive.troubles import Troubles
+from stator_node.buckets.bucket import Objects
+from stator_node.doors import Clock
+from stator_node.pending import rest
+from stator_node.tables.catalog import Catalog
+
+DAY = stamp_at(86_400_000)
+RETRY_SECONDS = 2.0
+TIDY_SECONDS = 3600.0
+# Removal follows a clock that has jumped, or a long stop, only this much faster than time passes.
+AGING_RATE_MAX = 1.1
+SEGMENT_WEIGHT = 64 << 10  # what one more request costs a restore, in bytes
+BASE_WEIGHT_MIN = 64 << 20
+REQUESTS_AT_ONCE = 4
+
+
+@dataclass
+class Shared:
+    """What all lines of a keeper work with. `news` has it ask the partitions at once."""
+
+    record: ArchiveRecord
+    catalog: Catalog
+    partitions: Partitions
+    archive: Objects
+    pins: Pins
+    clock: Clock
+    troubles: Troubles = field(default_factory=Troubles)
+    news: asyncio.Event = field(default_factory=asyncio.Event)
+    slicing: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_AT_ONCE))
+    tidying: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_AT_ONCE))
+
+    def now(self) -> int:
+        return stamp_at(int(self.clock.now() * 1000))
+
+
+@dataclass
+class GrowingBase:
+    began: int
+    ended: int
+    slices: list[Slice] = field(default_factory=list)
+
+
+class LineWork:
+    def __init__(self, name: str, shared: Shared) -> None:
+        self.name = name
+        self.latest = 0
+        self.lag_seconds = 0.0
+        self.news = asyncio.Event()
+        self.is_untidy = True
+        self._shared = shared
+        self._record = shared.record
+        self._vouched = self._moved = 0
+        self._weight = self.kept.weight
+        self._base: GrowingBase | None = None
+        self._base_due = asyncio.Event()
+        self._copied: Line | None = None
+        self._aged_at = self._heard_at = shared.clock.monotonic()
+        self._emptied_at: float | None = None
+
+    @property
+    def kept(self) -> KeptLine:
+        return self._record.lines[self.name]
+
+    def table(self) -> Table | None:
+        """The table, while it feeds this line."""
+        table = self._shared.catalog.tables.get(self.kept.table.name)
+        return table if table is not None and table.archive_line == self.name else None
+
+    def wish(self) -> Wish:
+        pinned = [each.moment.stamp for each in self._shared.pins.waiting_on(self.name)]
+        return Wish(self._moved, max([self.kept.based, *pinned]))
+
+    def is_awaited(self) -> bool:
+        """Whether somebody waits for the next word of its partitions."""
+        return self._vouched < self.wish().at_once and self.lag_seconds < 2 * RETRY_SECONDS
+
+    def hear(self, told: list[Progress]) -> None:
+        """What its partitions say; some may be missing. Raises StorageFailed."""
+        kept, now = self.kept, self._shared.clock.monotonic()
+        latest, vouched = reach([Cover(p.first, p.last + 1, 0, p.latest, p.vouched) for p in told], 0)
+        self._vouched = max(self._vouched, vouched)
+        if latest:
+            self._heard_at = now
+        if kept.whole_from:
+            self.latest = max(self.latest, latest)
+        self.lag_seconds = max([now - self._heard_at, *(each.lag_seconds for each in told)])
+        self._moved = max([self._moved, *(each.moved for each in told)])
+        self._weight += sum(each.size + each.segments * SEGMENT_WEIGHT for each in told)
+        if any(each.size for each in told):
+            self._record.change_line(self.name, has_changed=True)
+        is_heavy = self._weight > max(kept.base_bytes, BASE_WEIGHT_MIN)
+        is_old = kept.has_changed and self.latest - kept.based > DAY
+        if not kept.based or (kept.days and (is_heavy or is_old)):
+            self._base_due.set()
+        self.news.set()
+
+    async def begin(self, table: Table) -> None:
+        """Find from where on all partitions feed it. Raises DynamoDBError, StorageFailed."""
+        if not self.kept.began:
+            stamp, _ = await self._shared.partitions.cut(table, 0)
+            if not self.kept.began:
+                self._record.change_line(self.name, began=stamp, earliest=stamp)
+
+    async def keep(self) -> None:
+        """Until nothing is left of the line."""
+        troubles, work = self._shared.troubles, f"keeping {self.name}"
+        bases = asyncio.create_task(self._take_bases())
+        try:
+            while self.name in self._record.lines:
+                if self.table() is None:
+                    bases.cancel()
+                with troubles.noted(work):
+                    await self._step()
+                if work in troubles.present:
+                    await asyncio.sleep(RETRY_SECONDS)
+                elif self.name in self._record.lines:
+                    await rest(self.news, TIDY_SECONDS)
+        finally:
+            bases.cancel()
+
+    async def _step(self) -> None:
+        shared = self._shared
+        if shared.clock.monotonic() - self._aged_at >= TIDY_SECONDS:
+            self._age()
+        await self._copy()
+        for pin in shared.pins.waiting_on(self.name):
+            first = self.kept.whole_from
+            is_stored = first and self._vouched >= max(first, pin.moment.stamp)
+            if is_stored or self.table() is None:
+                if not await shared.pins.make_whole(pin):
+                    self._base_due.set()  # Later moments shall not need what is damaged.
+                shared.news.set()
+        if self.is_untidy or self._emptied_at is not None:
+            try:
+                self.is_untidy = False
+                async with shared.tidying:
+                    await self._tidy()
+            except Exception:
+                self.is_untidy = True
+                raise
+
+    def _age(self) -> None:
+        """Let the window move on."""
+        kept, now = self.kept, self._shared.clock.monotonic()
+        passed, self._aged_at = now - self._aged_at, now
+        if not kept.days:
+            return
+        aged = min(self._shared.now(), kept.aged + stamp_at(int(passed * AGING_RATE_MAX * 1000)))
+        horizon = aged - kept.days * DAY
+        earliest = max(kept.earliest, min(horizon, self._vouched))
+        days = 0 if 0 < kept.ended < horizon else kept.days
+        change = {"aged": aged, "earliest": earliest, "days": days, "weight": self._weight}
+        self._record.change_line(self.name, **change)
+        self._moved = max(self._moved, self.latest)  # The store's window of an idle table, too.
+        self.is_untidy |= (earliest, days) != (kept.earliest, kept.days)
+
+    async def _copy(self) -> None:
+        kept = self.kept
+        line = Line(self.name, kept.table, kept.earliest, kept.days)
+        if kept.began and line != self._copied:
+            async with self._shared.tidying:
+                await self._shared.archive.put(objects.LINES + self.name, objects.encode_line(line))
+            self._copied = line
+
+    async def _tidy(self) -> None:
+        shared = self._shared
+        await shared.pins.sweep()
+        kept, is_fed = self.kept, self.table() is not None
+        needed = [
+            (pin.since, pin.whole_at or needs.FOREVER)
+            for pin in self._record.pins.values()
+            if pin.moment.line == self.name
+        ]
+        if kept.days or is_fed:
+            needed.append((self._copied.earliest if self._copied else 0, needs.FOREVER))
+        if needed:
+            taken_from = kept.based if is_fed else needs.FOREVER - 1
+            await removal.remove_unneeded(shared.archive, self.name, needed, taken_from)
+            return
+        await removal.remove_line(shared.archive, self.name)
+        # Once more later: a partition that had not heard of the end may still have written.
+        now = asyncio.get_running_loop().time()
+        if self._emptied_at is None:
+            self._emptied_at = now
+        elif now - self._emptied_at > TIDY_SECONDS / 2:
+            self._record.remove_line(self.name)
+
+    async def _take_bases(self) -> None:
+        shared, work = self._shared, f"taking a base of {self.name}"
+        try:
+            while await self._base_due.wait() and (table := self.table()) is not None:
+                with shared.troubles.noted(work):
+                    try:
+                        await self._take_base(table)
+                    except NotRestorable as error:
+                        for pin in () if self.kept.based else shared.pins.waiting_on(self.name):
+                            shared.pins.fail(pin, str(error))
+                        raise
+                    self._base_due.clear()
+                    shared.news.set()
+                await asyncio.sleep(RETRY_SECONDS)
+        finally:
+            shared.troubles.present.pop(work, None)
+
+    async def _take_base(self, table: Table) -> None:
+        """Goes on where the last try has failed."""
+        shared = self._shared
+        if self._base is None:
+            await self.begin(table)
+            began = self.kept.began
+            if self.kept.based:
+                began, _ = await shared.partitions.cut(table, self.kept.based)
+            self._base = GrowingBase(began, began)
+        base, weight = self._base, self._weight
+        first, end = (place_key(table.identifier, each) for each in (0, HASH_SPACE))
+        while (start := base.slices[-1].end if base.slices else first) < end:
+            async with shared.slicing:
+                written, stamp = await shared.partitions.write_slice(table, base.began, start)
+            base.slices.append(written)
+            base.ended = max(base.ended, stamp)
+        if self.table() is None:  # Its items may have been going meanwhile.
+            return
+        name = objects.base_name(self.name, base.began, base.ended)
+        await shared.archive.put(name, objects.encode_base(name, base.slices))
+        self._record.change_line(
+            self.name,
+            whole_from=self.kept.whole_from or base.ended,
+            based=base.ended,
+            base_bytes=sum(each.size for each in base.slices),
+            weight=0,
+            has_changed=self._moved > base.began,
+        )
+        self._base, self._weight = None, self._weight - weight

@@ -1,0 +1,73 @@
+"""What the keeper asks of a table's partitions, and their answers. Times are stamps."""
+
+from __future__ import annotations
+
+from typing import NamedTuple, Protocol
+
+from stator_core.archive.objects import Slice
+from stator_core.tables.table import Table
+from stator_node.archive.troubles import Trouble
+
+
+class Cut(NamedTuple):
+    """Every change of a partition up to `stamp` is applied, and every later one lies above it.
+
+    No later one has a commit time up to `vouched`.
+    """
+
+    stamp: int
+    vouched: int
+
+
+class Wish(NamedTuple):
+    """Up to where the segments of a line should vouch, even those of idle partitions."""
+
+    soon: int = 0
+    at_once: int = 0
+
+
+class Progress(NamedTuple):
+    """How far the archiver of the hashes [first, last] is."""
+
+    line: str
+    first: int
+    last: int
+    vouched: int  # by the store
+    latest: int  # the same, or the present where there is nothing to store
+    moved: int  # its siblings should come up to here
+    segments: int  # written since it was asked last
+    size: int  # of the changes in those
+    lag_seconds: float
+    gives_up: bool
+    trouble: Trouble | None
+
+
+class Partitions(Protocol):
+    """`local.py` has one for each table; `remote.py` asks those of a cluster."""
+
+    def known_owner(self) -> str:
+        """The owner that they were told of; empty: none."""
+
+    def check_able(self) -> None:
+        """Raises ServiceUnavailable while some could not archive."""
+
+    async def close(self, table: Table) -> None:
+        """Have a table in DELETING take no more writes."""
+
+    async def cut(self, table: Table, above: int) -> Cut:
+        """Cut all, once they feed its line: the greatest stamp, and the least that is vouched.
+
+        Raises DynamoDBError.
+        """
+
+    async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
+        """The next slice of a base, and a stamp at or above all in it.
+
+        Raises DynamoDBError, StoreFailed, and NotRestorable where the only copy is damaged.
+        """
+
+    async def progress(self, owner: str, wishes: dict[str, Wish]) -> list[Progress]:
+        """Of those that answer."""
+
+    def stop(self) -> None:
+        """The keeper ends."""

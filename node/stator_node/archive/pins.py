@@ -1,0 +1,85 @@
+"""Pins on their way to being whole, and their copies in the store.
+
+Invariants: a pin is whole only after a reader has found all that it needs; its copy leaves the
+store before anything that it kept.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+from stator_core.archive import objects
+from stator_core.archive.lines import NotRestorable, Pin
+from stator_node.archive.reader import Reader
+from stator_node.archive.record import ArchiveRecord
+from stator_node.buckets.bucket import KeyMissing, Objects
+
+
+class Pins:
+    """Those that have failed are tried once more after a restart."""
+
+    def __init__(self, record: ArchiveRecord, archive: Objects) -> None:
+        self._record = record
+        self._archive = archive
+        self.waiting = {name: pin for name, pin in record.pins.items() if not pin.whole_at}
+        self._failed: dict[str, str] = {}
+        self._news = asyncio.Event()
+        self._copying = asyncio.Lock()
+        self._removed, self._swept = 1, 0  # A crash may have left a copy behind.
+
+    def waiting_on(self, line: str | None) -> list[Pin]:
+        return [each for each in self.waiting.values() if each.moment.line == line]
+
+    def add(self, pin: Pin) -> None:
+        self._record.save_pin(pin)
+        self.waiting[pin.name] = pin
+
+    def remove(self, name: str) -> None:
+        self._record.remove_pin(name)
+        self._removed += 1
+        self._failed.pop(name, None)
+        self._settle(name)
+
+    def fail(self, pin: Pin, why: str) -> None:
+        if self.waiting.get(pin.name) is pin:
+            self._failed[pin.name] = why
+            self._settle(pin.name)
+
+    async def until_whole(self, name: str) -> Pin:
+        while name in self.waiting:
+            await self._news.wait()
+        if name in self._failed or name not in self._record.pins:
+            raise NotRestorable(self._failed.get(name, f"{name} is no longer kept"))
+        return self._record.pins[name]
+
+    async def make_whole(self, pin: Pin) -> bool:
+        """Once no partition owes it anything. False: it never will be. Raises StoreFailed."""
+        try:
+            whole = replace(pin, whole_at=await Reader(self._archive).whole_at(pin.moment))
+        except NotRestorable as error:
+            if isinstance(error.__cause__, KeyMissing):  # A new key reaches one pod after another.
+                raise error.__cause__ from None
+            self.fail(pin, str(error))
+            return False
+        async with self._copying:
+            if self.waiting.get(pin.name) is pin and pin.moment.line in self._record.lines:
+                await self._archive.put(objects.pin_name(whole), objects.encode_pin(whole))
+            if self.waiting.get(pin.name) is pin:
+                self._record.save_pin(whole)
+                self._settle(pin.name)
+        return True
+
+    async def sweep(self) -> None:
+        """On return the store has no copy of a pin that is gone. Raises StoreFailed."""
+        async with self._copying:
+            while (removed := self._removed) != self._swept:
+                listed = await self._archive.listed(f"{objects.PINS}{self._record.owner}/")
+                kept = set(map(objects.pin_name, self._record.pins.values()))
+                await self._archive.delete([name for name, _ in listed if name not in kept])
+                self._swept = removed
+
+    def _settle(self, name: str) -> None:
+        self.waiting.pop(name, None)
+        self._news.set()
+        self._news.clear()

@@ -1,0 +1,103 @@
+"""What the keeper must not forget, in the family "meta" beside the catalog. Version 1.
+
+    archive/owner        the owner, and whether its lines and pins are still to be found
+    archive/lines/LINE   a `KeptLine`
+    archive/pins/NAME    a `Pin`
+
+Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
+StorageFailed where the disk refuses.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields, replace
+from typing import Any
+
+import orjson
+
+from stator_core.archive.lines import Moment, Pin
+from stator_core.formats import item_format
+from stator_core.tables import table
+from stator_core.tables.table import Table
+from stator_node.doors import ItemStore
+
+VERSION = 1
+PREFIX = b"archive/"
+END = b"archive0"
+
+
+@dataclass(frozen=True, slots=True)
+class KeptLine:
+    """A line, with what only its keeper needs. Times are stamps; 0: not yet."""
+
+    name: str
+    table: Table
+    days: int = 0
+    began: int = 0  # all partitions feed it from here on
+    earliest: int = 0
+    aged: int = 0  # the present, as far as removal believes the clock
+    ended: int = 0
+    whole_from: int = 0  # the end of its first base
+    based: int = 0  # the end of its newest
+    base_bytes: int = 0
+    weight: int = 0  # of the segments since then
+    has_changed: bool = False
+
+
+class ArchiveRecord:
+    def __init__(self, store: ItemStore) -> None:
+        """Raises ValueError or item_format.Damaged where it cannot be trusted."""
+        self._store = store
+        self.owner = ""
+        self.is_lost = False
+        self.lines: dict[str, KeptLine] = {}
+        self.pins: dict[str, Pin] = {}
+        for key, stored in store.cursor("meta", PREFIX, END):
+            members = orjson.loads(item_format.payload_of(key, stored))
+            if members.pop("version", None) != VERSION:
+                raise ValueError(f"{key.decode()} is not of version {VERSION}")
+            if "owner" in members:
+                self.owner, self.is_lost = members["owner"], members["is_lost"]
+                continue
+            members["table"] = table.from_json(members["table"])
+            if "moment" in members:
+                members["moment"] = Moment(*members["moment"])
+                self.pins[members["name"]] = Pin(**members)
+            else:
+                self.lines[members["name"]] = KeptLine(**members)
+
+    def save_owner(self, owner: str, *, is_lost: bool = False) -> None:
+        self._write("owner", {"owner": owner, "is_lost": is_lost})
+        self.owner, self.is_lost = owner, is_lost
+
+    def save_line(self, line: KeptLine) -> None:
+        if self.lines.get(line.name) != line:
+            self._write(f"lines/{line.name}", _members(line))
+            self.lines[line.name] = line
+
+    def change_line(self, name: str, **changes: Any) -> None:
+        self.save_line(replace(self.lines[name], **changes))
+
+    def remove_line(self, name: str) -> None:
+        self._write(f"lines/{name}", None)
+        del self.lines[name]
+
+    def save_pin(self, pin: Pin) -> None:
+        self._write(f"pins/{pin.name}", _members(pin))
+        self.pins[pin.name] = pin
+
+    def remove_pin(self, name: str) -> None:
+        self._write(f"pins/{name}", None)
+        del self.pins[name]
+
+    def _write(self, name: str, members: dict[str, Any] | None) -> None:
+        key, value = PREFIX + name.encode(), None
+        if members is not None:
+            payload = orjson.dumps({"version": VERSION, **members}, default=list)
+            value = item_format.encode(key, payload, len(payload), 0)
+        self._store.write([("meta", key, value)], sync=True)
+
+
+def _members(kept: KeptLine | Pin) -> dict[str, Any]:
+    members = {each.name: getattr(kept, each.name) for each in fields(kept)}
+    return {**members, "table": table.to_json(kept.table)}
