@@ -75,6 +75,10 @@ class Health:
         self._hand_over, self._draining = hand_over, None
         self._figures = figures
 
+    def tells(self, figures: Callable[[], Iterable[Family]]) -> None:
+        """Figures that were not there yet when it began."""
+        self._figures = figures
+
     def has_caught_up(self) -> None:
         """The pod lacks nothing any more; one that drains or ends by now goes on to do so."""
         if self.phase is Phase.CATCHING_UP:

@@ -11,6 +11,7 @@ from typing import Any
 import orjson
 
 from stator_core.tables.table import Table
+from stator_node.archive.wiring import local_keeper
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
 from stator_node.doors import Caller
@@ -24,6 +25,7 @@ from stator_node.single.table_work import LocalTableWork
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 from stator_node.tables.statistics import TableCounter
+from support.memory_store import MemoryStore
 from support.slow_disk import LoopSyncs, SlowDisk
 from support.table_bodies import attributes, create_body, keys
 
@@ -35,10 +37,12 @@ DELAY_SECONDS = 1.0
 class Node:
     """One process' parts over one store."""
 
-    def __init__(self, store: SlowDisk | None = None, *, sync: bool = True) -> None:
+    def __init__(
+        self, store: SlowDisk | None = None, *, sync: bool = True, object_store=None, clock=None
+    ) -> None:
         loop = asyncio.get_running_loop()
         self.store = store or SlowDisk()
-        self.clock = ManualClock()
+        self.clock = clock or ManualClock()
         self.catalog = Catalog(self.store)
         self.counter = TableCounter(self.store, self.clock)
         self.commit = GroupCommit(self.store, loop, self.clock, sync=sync, thread=LoopSyncs)
@@ -53,6 +57,11 @@ class Node:
             account=ACCOUNT,
         )
         self.streams = LocalStreams(self.catalog, self.commit, self.clock)
+        self.object_store = object_store or MemoryStore()
+        self.free_bytes = 1 << 40
+        parts = self.catalog, self.commit, self.streams, self.object_store.archive, self.clock
+        self.keeper = local_keeper(*parts, lambda: self.free_bytes)
+        self.keeping = loop.create_task(self.keeper.run())
         self.router = Router(
             self.catalog, self.replica, self.life, StreamOperations(self.streams, self.clock)
         )
@@ -86,6 +95,8 @@ class Node:
     async def crash(self) -> SlowDisk:
         """End without a word; what was not synced is lost. Returns the store for the next start."""
         self.store.release()
+        self.keeping.cancel()
+        await asyncio.wait([self.keeping])
         await self.life.stop()
         self.commit.close()
         self.store.lose_power()

@@ -18,6 +18,8 @@ import orjson
 
 from stator_core.placement.types import Configuration
 from stator_core.raft.settings import Settings
+from stator_node.archive.wiring import cluster_keeper
+from stator_node.buckets.bucket import Objects
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
@@ -36,6 +38,7 @@ from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Answer, Links
+from support.memory_store import MemoryStore
 from support.told_links import LoopClock
 
 FAST = Settings(election_timeout=200, heartbeat_interval=40, clock_drift_max=20, quiesce_after=0)
@@ -58,6 +61,7 @@ class Pod:
     node: Node | None = None
     port: int = 0
     settings: Settings = FAST
+    archive: Objects | None = None
 
     async def start(self) -> None:
         hello = Hello(CLUSTER, self.node_id, "node", self.zone)
@@ -68,6 +72,7 @@ class Pod:
             self.settings,
             random.Random(self.node_id),
             ttl_round_seconds=TTL_ROUND_SECONDS,
+            archive=self.archive,
         )
         await self.node.server.start("127.0.0.1", self.port)
         self.port = self.node.server.port
@@ -95,12 +100,19 @@ class SmallCluster:
     """Use as an asynchronous context manager."""
 
     def __init__(
-        self, nodes: int = 3, settings: Settings = FAST, *, other_gateways: bool = False
+        self,
+        nodes: int = 3,
+        settings: Settings = FAST,
+        *,
+        other_gateways: bool = False,
+        object_store=None,
     ) -> None:
         self._other_gateways = other_gateways
         self.clock = LoopClock()
+        self.object_store = object_store or MemoryStore()
+        archive = self.object_store.archive
         self.pods = [
-            Pod(f"n{number}", f"z{number % 3}", self.clock, settings=settings)
+            Pod(f"n{number}", f"z{number % 3}", self.clock, settings=settings, archive=archive)
             for number in range(nodes)
         ]
         self.store = MemoryItemStore()
@@ -124,6 +136,9 @@ class SmallCluster:
     def _put_together(self, clock: LoopClock) -> None:
         """The supervisor, and what a gateway has of it."""
         self.supervisor = Supervisor(self.store, self.catalog, self.view, clock, CONFIGURATION)
+        describe, archive = self.supervisor.descriptions.describe, self.object_store.archive
+        self.keeper = cluster_keeper(self.store, self.catalog, self.view, describe, archive, clock)
+        self.keeping = asyncio.get_running_loop().create_task(self.keeper.run())
         self.tables = TableLife(
             self.catalog,
             ClusterTableWork(
@@ -170,6 +185,7 @@ class SmallCluster:
 
     async def _end_supervisor(self) -> None:
         self.supervising.cancel()
+        self.keeping.cancel()
         await self.supervisor.stop()
         await self.tables.stop()
 

@@ -43,7 +43,7 @@ spec:
     matchExpressions:
       - key: app.kubernetes.io/component
         operator: In
-        values: [storage, gateway]
+        values: [storage, gateway, supervisor]
   podTargetLabels: [stator.dev/pool, stator.dev/zone]
   podMetricsEndpoints:
     - port: health

@@ -84,6 +84,7 @@ class Archiver:
         self._vouched_for: tuple[int, int, int] | None = None
         self._asked_at = self._caught_up_at = clock.monotonic()
         self._is_lost = False
+        self._news_at: float | None = None
 
     async def run(self) -> None:
         """For as long as the feed is led here."""
@@ -143,7 +144,9 @@ class Archiver:
         feed, began = self.feed, self._clock.monotonic()
         if began - self._asked_at >= ALONE_SECONDS:
             self._asked_at, self._wanted = began, max(self._wanted, feed.now())
-        if self._oldest() or self._vouched_now() < max(self._wanted, self._moved, 1):
+        # People name whole seconds: one more cut takes in the second of the last change.
+        rounds_off = self._news_at is not None and began - self._news_at >= 1
+        if rounds_off or self._oldest() or self._vouched_now() < max(self._wanted, self._moved, 1):
             held = feed.held()
             cut = await feed.cut(self._wanted)
             # What a predecessor stored last may be news to the siblings, too.
@@ -153,8 +156,8 @@ class Archiver:
                     await self._count_waiting()
                     if await self._write_segment(cut) and cut.vouched:
                         self._vouched, self._vouched_for = cut.vouched, held
-            if has_news:
-                self._moved = cut.stamp
+            if has_news or rounds_off:
+                self._moved, self._news_at = cut.stamp, began if has_news else None
         self._caught_up_at = began
 
     async def _write_segment(self, cut: Cut) -> bool:

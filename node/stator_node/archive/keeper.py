@@ -272,7 +272,9 @@ class Keeper:
                 self._open(table)  # The record was lost before the store had the line.
         lines = (each.archive_line for each in self._catalog.tables.values())
         works = [self._work(line) for line in lines if line is not None]
-        told = await self._partitions.progress(self._record.owner, {w.name: w.wish() for w in works})
+        told = await self._partitions.progress(
+            self._record.owner, {w.name: w.wish() for w in works}
+        )
         self._told_trouble = next((each.trouble for each in told if each.trouble), None)
         by_line = defaultdict(list)
         for each in told:

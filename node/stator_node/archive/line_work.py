@@ -101,7 +101,9 @@ class LineWork:
     def hear(self, told: list[Progress]) -> None:
         """What its partitions say; some may be missing. Raises StorageFailed."""
         kept, now = self.kept, self._shared.clock.monotonic()
-        latest, vouched = reach([Cover(p.first, p.last + 1, 0, p.latest, p.vouched) for p in told], 0)
+        latest, vouched = reach(
+            [Cover(p.first, p.last + 1, 0, p.latest, p.vouched) for p in told], 0
+        )
         self._vouched = max(self._vouched, vouched)
         if latest:
             self._heard_at = now

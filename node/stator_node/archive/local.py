@@ -50,7 +50,7 @@ class LocalPartitions:
     async def close(self, table: Table) -> None:
         self.catalog.withdraw(table.name)
 
-    async def cut(self, table: Table, above: int) -> Cut:  # noqa: ARG002  # All share one commit.
+    async def cut(self, table: Table, above: int) -> Cut:  # All share one commit.
         return await wait(copying.cut(self.commit, self.commit.stamps, self.clock, above))
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
@@ -65,7 +65,7 @@ class LocalPartitions:
             raise NotRestorable(f"{table.name} is damaged, see `stator verify`: {error}") from None
         return written, stamp
 
-    async def progress(self, owner: str, wishes: dict[str, Wish]) -> list[Progress]:  # noqa: ARG002
+    async def progress(self, owner: str, wishes: dict[str, Wish]) -> list[Progress]:
         for table in self.catalog.tables.values():
             if table.archive_line is not None and self.archivers.of(table.identifier) is None:
                 self.archivers.start(LocalFeed(self, table, table.archive_line))

@@ -26,10 +26,11 @@ def local_keeper(
     catalog: Catalog,
     commit: GroupCommit,
     cursors: Cursors,
-    archive: Objects,
+    archive: Objects | None,
     clock: Clock,
     free_bytes: Callable[[], int] = lambda: sys.maxsize,
 ) -> Keeper:
+    archive = archive or NoArchive()
     record, archivers = ArchiveRecord(commit.store), Archivers(archive, clock, free_bytes)
     partitions = LocalPartitions(catalog, commit, cursors, archivers, clock)
     shared = Shared(record, catalog, partitions, archive, Pins(record, archive), clock)

@@ -10,8 +10,13 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
+import shutil
 
 from stator_core.formats.item_format import Damaged
+from stator_node.archive.keeper import Keeper
+from stator_node.archive.wiring import local_keeper
+from stator_node.buckets.bucket import Store
+from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.front_doors import FrontDoors
@@ -72,7 +77,8 @@ async def _serve_store(
     """Put the parts together, serve, take them apart."""
     loop = asyncio.get_running_loop()
     lasting = MovableClock(clock) if settings.test_clock else clock
-    catalog, commit, streams = _begin(settings, store, loop, lasting)
+    objects = open_store(settings.store)
+    catalog, commit, streams, keeper = _begin(settings, store, objects, loop, lasting)
     counter = TableCounter(store, clock)
     replica = Replica(commit, loop, lasting, commit.stamps, counter.writes)
     tables = TableLife(
@@ -94,6 +100,7 @@ async def _serve_store(
         loop.create_task(counter.run(catalog.tables)),
         loop.create_task(expiries.run()),
         loop.create_task(streams.run()),
+        loop.create_task(keeper.run()),
         loop.create_task(memo_sweep.run_alone(commit, lasting)),
     ]
     process.settle()
@@ -116,13 +123,26 @@ async def _serve_store(
 def _begin(
     settings: LocalSettings,
     store: RocksItemStore,
+    objects: Store | None,
     loop: asyncio.AbstractEventLoop,
     clock: Clock,
-) -> tuple[Catalog, GroupCommit, LocalStreams]:
+) -> tuple[Catalog, GroupCommit, LocalStreams, Keeper]:
     """What begins with what the store holds: tables, the time of the last writes, streams."""
     try:
         catalog, commit = Catalog(store), GroupCommit(store, loop, clock, sync=settings.sync)
-        return catalog, commit, LocalStreams(catalog, commit, clock)
+        streams, archive = (
+            LocalStreams(catalog, commit, clock),
+            objects.archive if objects else None,
+        )
+        keeper = local_keeper(
+            catalog,
+            commit,
+            streams,
+            archive,
+            clock,
+            lambda: shutil.disk_usage(settings.folder).free,
+        )
+        return catalog, commit, streams, keeper
     except (Damaged, ValueError, StorageFailed) as error:
         raise CannotStart(
             f"the catalog of tables cannot be read: {error}\n"

@@ -19,7 +19,9 @@ from collections.abc import Callable
 from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
 from stator_core.placement.types import Configuration
+from stator_node.archive.wiring import cluster_keeper
 from stator_node.buckets.keyring import make_keys
+from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.cluster.clock import following
 from stator_node.cluster.errand import Errands
@@ -255,6 +257,9 @@ async def _serve_clients(
     lasting = MovableClock(clock) if settings.test_clock else clock
     supervisor = Supervisor(store, catalog, view, clock, CONFIGURATION)
     lost.known_to(supervisor)
+    objects, describe = open_store(settings.store), supervisor.descriptions.describe
+    archive = objects.archive if objects else None
+    keeper = cluster_keeper(store, catalog, view, describe, archive, lasting, probes=False)
     tables = TableLife(
         catalog,
         ClusterTableWork(catalog, view, supervisor),
@@ -269,7 +274,7 @@ async def _serve_clients(
     doors = await FrontDoors.open(settings, router, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
-    background = [asyncio.create_task(supervisor.run())]
+    background = [asyncio.create_task(supervisor.run()), asyncio.create_task(keeper.run())]
     background += renewing(settings.tls, view.links, server)
     background += following(lasting, view)
     tables.resume()

@@ -18,6 +18,7 @@ from typing import Any
 
 from stator_core.formats.log_format import LogDamaged
 from stator_core.raft.settings import Settings
+from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.process import CannotStart
@@ -85,6 +86,7 @@ async def _serve_folder(
         folder.close()
         raise CannotStart(_with_way_out(error)) from error
     try:
+        objects = open_store(settings.store)
         node = build(
             store,
             Hello(settings.cluster_id, folder.folder_id, "node", settings.zone),
@@ -94,6 +96,7 @@ async def _serve_folder(
             folder.path,
             settings.tls,
             ttl_round_seconds=settings.ttl_round_seconds,
+            archive=objects.archive if objects else None,
         )
         node.background.append(asyncio.create_task(_sync_leftovers(store, node)))
         await _serve_until(settings, node, health, stopped, fence)
@@ -155,7 +158,10 @@ async def _serve_until(
     loop = asyncio.get_running_loop()
     node.background.append(loop.create_task(peers.run()))
     process.settle()
-    health.catches_up(node.hand_over, lambda: storage_families(node.requests.report()))
+    health.catches_up(
+        node.hand_over,
+        lambda: (*storage_families(node.requests.report()), *node.archivers.families()),
+    )
     node.background.append(loop.create_task(_become_ready(node, health)))
     announce(
         f"Stator node {links.hello.sender_id} is ready "

@@ -18,6 +18,8 @@ from collections.abc import Mapping
 from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
 from stator_core.placement.types import Configuration
+from stator_node.archive.wiring import cluster_keeper
+from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
@@ -116,6 +118,9 @@ async def _steer_on(
     clock, hello = SystemClock(), view.links.hello
     catalog = Catalog(store)
     supervisor = Supervisor(store, catalog, view, clock, Configuration())
+    objects, describe = open_store(settings.store), supervisor.descriptions.describe
+    archive = objects.archive if objects else None
+    keeper = cluster_keeper(store, catalog, view, describe, archive, clock)
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=True)
     tables = TableLife(
         catalog,
@@ -141,11 +146,13 @@ async def _steer_on(
     listeners = (server,) if settings.operator_port is None else (server, door)
     background = [
         asyncio.create_task(supervisor.run()),
+        asyncio.create_task(keeper.run()),
         *renewing(settings.tls, view.links, *listeners),
     ]
     tables.resume()
     if kept is not None:
         background.append(asyncio.create_task(wanted.run()))
+    health.tells(keeper.families)
     health.has_caught_up()
     announce(f"Stator supervisor is ready on {host_and_port(settings.host, server.port)}")
     await stopped.wait()

@@ -30,6 +30,7 @@ from stator_core.formats.item_format import Damaged
 from stator_core.keys import keys
 from stator_core.partitions.state import EXPIRIES, PartitionState
 from stator_core.tables.table import Index, Table
+from stator_node.archive.record import ArchiveRecord
 from stator_node.commands import verify_replicas
 from stator_node.doors import Family, StorageFailed
 from stator_node.single.expiries import mark_key, setting_of
@@ -198,6 +199,10 @@ def _check_catalog(store: RocksItemStore, findings: Findings) -> list[Table]:
                 findings.add(f"the description of table {name}: {descriptor}")
     except StorageFailed:
         findings.add(f"the catalog (keys beginning {TABLE_PREFIX.decode()}) cannot be read whole")
+    try:
+        ArchiveRecord(store)
+    except (Damaged, ValueError, StorageFailed) as error:
+        findings.add(f"the record of backups: {error}")
     return tables
 
 
@@ -205,7 +210,8 @@ def _check_streams(store: RocksItemStore, findings: Findings) -> None:
     """Every record's checksum; and, where the shards are known here, that one holds it."""
     shards: dict[int, Shards] = {}
     try:
-        shards = {feed.table.identifier: feed.shards for feed in read_feeds(store)}
+        # For the archive, records are kept between shards too.
+        shards = {f.table.identifier: f.shards for f in read_feeds(store) if not f.archived}
     except (Damaged, ValueError, StorageFailed) as error:
         findings.add(f"the shards of streams: {error}")
     try:

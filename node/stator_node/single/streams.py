@@ -58,7 +58,7 @@ class Feed:
     table: Table
     shards: Shards = ()
     trimmed: int = 0
-    archived: int = 0  # the cursor of the table's line, if it has one
+    archived: int = 0  # the cursor of the table's last line; 0: it had none
 
 
 def read_feeds(store: ItemStore) -> Iterator[Feed]:
@@ -110,7 +110,9 @@ class LocalStreams:
         line = descriptor.archive_line
         if not shards and line is None and descriptor.identifier not in self._feeds:
             return [], lambda: None
-        archived = 0 if line is None else self.archived(descriptor.identifier, line) or stamp
+        archived = before.archived
+        if line is not None:
+            archived = self.archived(descriptor.identifier, line) or stamp
         after = replace(before, table=descriptor, shards=shards, archived=archived)
         return self._stored(after), lambda: self._keep(after)
 

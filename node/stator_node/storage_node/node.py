@@ -17,7 +17,6 @@ from pathlib import Path
 from stator_core.raft.settings import Settings
 from stator_node.archive.archivers import Archivers
 from stator_node.buckets.bucket import Objects
-from stator_node.storage_node.archive_requests import ArchiveRequests
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.members import ClusterMembers
 from stator_node.cluster.view import ClusterView
@@ -37,6 +36,7 @@ from stator_node.storage_node import (
     replica_requests,
     transaction_requests,
 )
+from stator_node.storage_node.archive_requests import ArchiveRequests
 from stator_node.storage_node.catching_up import CatchingUp
 from stator_node.storage_node.item_requests import ItemRequests
 from stator_node.storage_node.node_requests import NodeRequests

@@ -1,0 +1,241 @@
+"""Lines, windows, pins, bases and removal, in one process."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from stator_core.archive.lines import Moment, NotRestorable
+from stator_core.clock import stamp_at
+from stator_node.archive.line_work import DAY
+from stator_node.buckets.bucket import StoreFailed
+from support.archived_table import ArchivedTable
+from support.one_node import Node, table_body
+from support.told_links import LoopClock
+from support.virtual_time import run
+
+
+class SetClock(LoopClock):
+    ahead = 0
+
+    def now(self):
+        return super().now() + self.ahead
+
+
+async def music(days=35, **members):
+    node = Node(clock=SetClock())
+    await node.create(table_body() | members)
+    it = ArchivedTable(node)
+    await it.put("abc", "first")
+    await it.keeper.set_recovery(it.table, days)
+    return it
+
+
+async def restart(it):
+    old = it.process
+    it.process = Node(await old.crash(), object_store=old.object_store, clock=old.clock)
+    await asyncio.sleep(6)  # Its stamps begin up to five seconds ahead.
+
+
+async def hours_pass(hours):
+    asyncio.get_running_loop().jumping.now += hours * 3600
+    await asyncio.sleep(8)
+
+
+def feed(it):
+    it.process.streams.keep()
+    return list(it.process.store.cursor("changes", b"", b"\xff"))
+
+
+def test_every_moment_comes_back_over_a_restart():
+    async def story():
+        it = await music()
+        earliest = it.window.earliest
+        await it.put("ad", "second")
+        await it.check_history()
+        await it.put("be", "third")
+        await restart(it)
+        await it.put("a", "fourth")
+        await it.check_history()
+        assert (it.window.earliest, feed(it)) == (earliest, [])
+
+    run(story())
+
+
+def test_an_idle_table_writes_nothing_and_its_window_follows_the_clock():
+    async def story():
+        it = await music()
+        await asyncio.sleep(5)
+        before = dict(it.archive.objects)
+        await asyncio.sleep(120)
+        assert it.archive.objects == before
+        assert it.now() - it.window.latest <= stamp_at(1000)
+        it.keeper.pin("p", it.table, Moment(it.window.line, it.window.latest), {})
+        assert await it.restored((await it.keeper.until_whole("p")).moment) == it.items
+
+    run(story())
+
+
+def test_a_backup_without_recovery_ends_its_line_and_leaves_nothing_when_it_goes():
+    async def story():
+        it = await music(days=0)
+        foreign = it.archive.objects["pins/other/b"] = b"theirs"
+        it.store_is_away()
+        pin = await it.keeper.pin_now("b", it.table, {"n": 1})
+        await it.put("az", "later")
+        await restart(it)
+        it.store_is_away(False)
+        assert (await it.backup("b")).note == {"n": 1}
+        await asyncio.sleep(2)
+        assert await it.restored(pin.moment) == dict.fromkeys("abc", "first")
+        assert (it.table.is_plain, it.window, feed(it)) == (True, None, [])
+        it.keeper.unpin("b")
+        await restart(it)
+        assert it.archive.objects == {"pins/other/b": foreign}
+        await hours_pass(1)
+        assert not list(it.process.store.cursor("meta", b"archive/l", b"archive/m"))
+
+    run(story())
+
+
+def test_large_feeds_and_tables_are_cut_into_several_objects_though_answers_get_lost():
+    async def story():
+        it, seen = await music(days=0), set()
+
+        async def lose_the_first(verb, name):
+            if verb == "create" and name not in seen:
+                seen.add(name)
+                raise StoreFailed("timed out")
+
+        await it.put("abcdefghijkl", "x" * 390_000)
+        it.archive.after = lose_the_first
+        await it.keeper.set_recovery(it.table, 1)
+        await it.put("abcdefgh", "y" * 390_000)
+        await it.put("a", "small")
+        await asyncio.sleep(4)
+        await it.put("b", "small")
+        await asyncio.sleep(20)
+        await it.check_history()
+        assert len(it.names("/slices/")) == 2
+        assert max(map(len, it.archive.objects.values())) < 5 << 20
+
+    run(story())
+
+
+def test_a_store_that_is_away_for_longer_than_a_stream_lasts_leaves_no_gap():
+    async def story():
+        it = await music(StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
+        await asyncio.sleep(3)
+        it.store_is_away()
+        await it.put("ad", "second")
+        await hours_pass(25)
+        status = it.keeper.status()
+        assert status["trouble"] == {"reason": "StoreAway", "message": "the store does not answer"}
+        assert status["tables"]["Music"]["lag_seconds"] > 25 * 3600
+        assert it.window.latest < it.history[0][0].stamp
+        assert len(feed(it)) == 2
+        it.store_is_away(False)
+        await it.check_history()
+        assert feed(it) == []
+
+    run(story())
+
+
+@pytest.mark.parametrize("hours, free_bytes", [(73, 1 << 30), (0.01, 100)])
+def test_a_feed_past_its_bound_is_given_up_and_the_window_says_so(hours, free_bytes):
+    async def story():
+        it = await music()
+        await it.put("d", "stored")
+        await it.check_history()
+        it.store_is_away()
+        it.process.free_bytes = free_bytes
+        await it.put("ae", "not stored")
+        lost, _ = it.history.pop()
+        await it.keeper.pin_now("b", it.table, {})
+        await hours_pass(hours)
+        with pytest.raises(NotRestorable, match="could not be kept"):
+            await it.keeper.until_whole("b")
+        assert it.window.earliest > lost.stamp
+        assert feed(it) == []
+        it.store_is_away(False)
+        await it.put("f", "anew")
+        await it.check_history()
+        it.keeper.unpin("b")
+        await hours_pass(36 * 24)
+        assert it.names(lost.line) == []
+
+    run(story())
+
+
+def test_what_has_left_the_window_goes_unless_a_pin_needs_it():
+    async def story():
+        it = await music(days=1)
+        pin = await it.backup("b")
+        for step in range(8):
+            await it.put("ab", str(step))
+            await hours_pass(13)
+        gone = it.history[1][0]
+        it.history = [each for each in it.history if each[0].stamp >= it.now() - DAY]
+        await it.check_history()
+        assert (await it.restored(Moment(gone.line, it.window.earliest)))["a"] == "6"
+        assert await it.restored(pin.moment) == dict.fromkeys("abc", "first")
+        with pytest.raises(NotRestorable):
+            await it.restored(gone)
+        first = it.names("/bases/")[0]
+        it.keeper.unpin("b")
+        await asyncio.sleep(1)
+        assert first not in it.archive.objects
+        assert len(it.names("/slices/")) == len(it.names("/bases/")) == 2
+
+    run(story())
+
+
+def test_a_clock_that_jumps_a_year_and_back_wipes_nothing():
+    async def story():
+        it = await music(days=1)
+        earliest = it.window.earliest
+        await it.put("a", "second")
+        for _ in range(4):
+            it.process.clock.ahead += 100 * 86_400
+            await it.put("b", str(it.now()))
+            await hours_pass(1)
+        it.process.clock.ahead = 0
+        await it.put("c", "back")
+        it.history.pop()  # Stamps do not go back.
+        await it.check_history()
+        assert it.window.earliest == earliest
+        assert await it.restored((await it.backup("b")).moment) == it.items
+
+    run(story())
+
+
+def test_a_damaged_segment_fails_the_backup_by_name_and_the_next_has_a_new_base():
+    async def story():
+        it = await music()
+        await it.put("a", "second")
+        await it.check_history()
+        name = it.names("/changes/")[-1]
+        it.archive.objects[name] += b"!"
+        with pytest.raises(NotRestorable, match=name):
+            await it.backup("b")
+        await asyncio.sleep(3)
+        assert await it.restored((await it.backup("c")).moment) == it.items
+
+    run(story())
+
+
+def test_switching_off_and_on_begins_a_new_window():
+    async def story():
+        it = await music()
+        await it.put("a", "second")
+        await it.keeper.set_recovery(it.table, 0)
+        assert it.window is None
+        await it.keeper.set_recovery(it.table, 7)
+        assert it.window.earliest > it.history[0][0].stamp
+        await asyncio.sleep(3)
+        await it.keeper.set_recovery(it.table, 0)
+        await asyncio.sleep(3)
+        assert it.archive.objects == {}
+
+    run(story())

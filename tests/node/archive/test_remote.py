@@ -1,0 +1,156 @@
+"""The archive of a cluster: leaders, splits, merges, locks, and a supervisor that is lost."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from stator_core.archive import objects
+from stator_core.errors import ServiceUnavailable
+from stator_core.exposition import text
+from stator_core.formats.entry_format import EntryKind
+from stator_core.partitions.changes import split_body
+from stator_node.archive.remote import ARCHIVE
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.transport.frame_format import Status
+from support.archived_table import ArchivedTable
+from support.small_cluster import SmallCluster
+from support.virtual_hosts import run
+
+KEYS = "abcdefgh"
+
+
+def on_a_cluster(story):
+    async def main():
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            it = ArchivedTable(cluster)
+            await it.put(KEYS, "first")
+            await story(cluster, it)
+
+    return lambda: run(main())
+
+
+async def split(cluster):
+    cluster.leader().partitions[1].propose_change(EntryKind.SPLIT, split_body(2**63, 9))
+    await cluster.until(lambda: cluster.has_leader(9))
+
+
+async def freeze(cluster):
+    left = [1, cluster.leader().partitions[1].state.descriptor.range_epoch]
+    answer = await cluster.ask(cluster.leader(9).node_id, 9, OperationCode.FREEZE, {"left": left})
+    return answer.status is Status.RESULT
+
+
+def archived_changes(it):
+    segments = (objects.read_segment(n, it.archive.objects[n]) for n in it.names("/changes/"))
+    return sum(len(list(records)) for _, records in segments)
+
+
+@on_a_cluster
+async def test_a_split_a_merge_and_a_new_leader_leave_no_gap_and_no_double(cluster, it):
+    await it.keeper.set_recovery(it.table, 35)
+    await it.put(KEYS, "whole")
+    await split(cluster)
+    await it.put(KEYS, "split")
+    assert await freeze(cluster)
+    await cluster.until(lambda: all(9 not in pod.partitions for pod in cluster.pods))
+    await it.put(KEYS, "merged")
+    await cluster.leader().kill()
+    await cluster.until(cluster.has_leader)
+    await it.put(KEYS, "led anew")
+    await it.check_history()
+    assert archived_changes(it) == 4 * len(KEYS)
+    assert cluster.leader().partitions[1].state.spans == ()
+
+
+@on_a_cluster
+async def test_while_the_store_is_away_writes_go_on_and_nothing_is_frozen(cluster, it):
+    await it.keeper.set_recovery(it.table, 35)
+    it.store_is_away()
+    await it.put(KEYS, "whole")
+    await split(cluster)
+    await it.put(KEYS, "split")
+    await asyncio.sleep(11)
+    await it.put(KEYS, "late")
+    assert not await freeze(cluster)
+    assert it.keeper.status()["tables"]["Music"]["lag_seconds"] > 10
+    figures = text(cluster.leader().node.archivers.families())
+    assert "stator_archive_lag_seconds 11." in figures
+    it.store_is_away(False)
+    await it.check_history()
+    await it.put("a", "its sibling is idle")
+    await it.check_history()
+
+
+@on_a_cluster
+async def test_a_deposed_archiver_writes_nothing_that_counts(cluster, it):
+    held, goes_on = [], asyncio.Event()
+
+    async def hold_the_first(verb, name):
+        if verb == "create" and not held:
+            held.append(name)
+            await goes_on.wait()
+
+    await it.keeper.set_recovery(it.table, 35)
+    it.archive.before = hold_the_first
+    await it.put(KEYS, "old leader")
+    await cluster.until(lambda: held)
+    cluster.leader().node.host.transfer_all()
+    await it.put(KEYS, "new leader")
+    await cluster.until(lambda: held[0] in it.archive.objects)
+    written = it.archive.objects[held[0]]
+    goes_on.set()
+    await it.check_history()
+    assert (it.archive.objects[held[0]], archived_changes(it)) == (written, 2 * len(KEYS))
+
+
+@on_a_cluster
+async def test_a_backup_has_all_of_a_transaction_that_was_just_answered(cluster, it):
+    await split(cluster)
+    await it.keeper.set_recovery(it.table, 35)
+    cluster.leader().node.host.stamps.last += 3_000 << 16
+    puts = [{"TableName": "Music", "Item": {"pk": {"S": k}, "v": {"S": "all"}}} for k in KEYS]
+    await cluster.execute("TransactWriteItems", TransactItems=[{"Put": each} for each in puts])
+    assert cluster.leader(9).partitions[9].commit.open.locks
+    await it.keeper.pin_now("b", it.table, {})
+    await it.put(KEYS, "later")
+    assert await it.restored((await it.backup("b")).moment) == dict.fromkeys(KEYS, "all")
+
+
+@on_a_cluster
+async def test_a_supervisor_whose_record_is_lost_finds_pins_and_lines_again(cluster, it):
+    pin = await it.backup("b")
+    await cluster.until(lambda: cluster.view.tables["Music"].is_plain)
+    await cluster.lose_record()
+    await cluster.until(lambda: it.keeper.pins == {"b": pin})
+    await it.keeper.set_recovery(it.table, 7)
+    await it.put("a", "second")
+    await asyncio.sleep(1)
+    window = it.window
+    await cluster.lose_record()
+    await it.put("b", "third")
+    await it.check_history()
+    assert it.window._replace(latest=0) == window._replace(latest=0)
+    assert await it.restored(pin.moment) == dict.fromkeys(KEYS, "first")
+
+
+@on_a_cluster
+async def test_no_line_is_opened_while_an_older_node_is_there(cluster, it):
+    del cluster.pods[0].node.requests.reported[ARCHIVE]
+    await asyncio.sleep(0.5)
+    with pytest.raises(ServiceUnavailable, match="older version"):
+        await it.keeper.set_recovery(it.table, 35)
+    assert it.table.is_plain
+
+
+@on_a_cluster
+async def test_a_store_that_refuses_shows_before_any_backup(cluster, it):
+    it.store_is_away()
+    await cluster.begin_supervisor_anew()
+    await cluster.until(lambda: it.keeper.status()["trouble"])
+    assert 'stator_archive_failures_total{reason="StoreAway"} 1' in text(it.keeper.families())
+    it.store_is_away(False)
+    await cluster.until(lambda: not it.keeper.status()["trouble"])
+    assert it.archive.objects == {}

@@ -1,0 +1,76 @@
+"""The table Music on a `Node` or a `SmallCluster`, and what it held when, to judge its archive."""
+
+from __future__ import annotations
+
+import asyncio
+
+import orjson
+
+from stator_core.archive.lines import Moment
+from stator_core.clock import stamp_at
+from stator_node.archive.reader import Reader
+from stator_node.buckets.bucket import StoreFailed
+from support.memory_store import at_once
+
+
+async def away(_verb, _name):
+    raise StoreFailed("the store does not answer")
+
+
+class ArchivedTable:
+    def __init__(self, process):
+        self.process = process
+        self.archive = process.object_store.archive
+        self.reader = Reader(self.archive)
+        self.items = {}
+        self.history = []
+
+    @property
+    def keeper(self):
+        return self.process.keeper
+
+    @property
+    def table(self):
+        return self.process.catalog.tables["Music"]
+
+    @property
+    def window(self):
+        return self.keeper.window(self.table)
+
+    def now(self):
+        return stamp_at(int(self.process.clock.now() * 1000))
+
+    def names(self, part):
+        return sorted(name for name in self.archive.objects if part in name)
+
+    def store_is_away(self, is_away=True):
+        self.archive.before = away if is_away else at_once
+
+    async def put(self, keys, value):
+        call = getattr(self.process, "call", None) or self.process.execute
+        for key in keys:
+            item = {"pk": {"S": key}, "sk": {"S": "1"}, "v": {"S": value}}
+            await call("PutItem", TableName="Music", Item=item)
+            self.items[key] = value
+        await asyncio.sleep(0.01)
+        if self.window:
+            self.history.append((Moment(self.window.line, self.now()), dict(self.items)))
+        await asyncio.sleep(0.01)
+
+    async def backup(self, name):
+        await self.keeper.pin_now(name, self.table, {"of": name})
+        async with asyncio.timeout(20):
+            return await self.keeper.until_whole(name)
+
+    async def restored(self, moment):
+        async with self.reader.state(moment) as state:
+            items = [orjson.loads(item) async for batch in state.items() for _, item in batch]
+        return {item["pk"]["S"]: item["v"]["S"] for item in items}
+
+    async def check_history(self):
+        """Five seconds later the store alone gives every moment."""
+        await asyncio.sleep(5)
+        assert self.history
+        for moment, items in self.history:
+            assert await self.restored(moment) == items
+        assert self.keeper.status()["trouble"] is None
