@@ -170,8 +170,9 @@ class Archiver:
         name = objects.segment_name(feed.line, feed.partition_id, after)
         content = objects.encode_segment(name, spans.covers(owed, after, until, vouched), records)
         if after < until and not await self._archive.create(name, content):
-            covers, found = objects.read_segment(name, await self._archive.get(name))
-            until, is_all = max(each.until for each in covers), False
+            stored = await self._archive.get(name)
+            covers, found = objects.read_segment(name, stored)
+            until, is_all = max(each.until for each in covers), is_all and stored == content
             size = sum(len(value) for _, value in found)
         await feed.advance(until)
         self._segments += 1

@@ -21,6 +21,7 @@ from stator_core.tables.table import Table
 from stator_node.archive import removal
 from stator_node.archive.partitions import Partitions, Progress, Wish
 from stator_node.archive.pins import Pins
+from stator_node.archive.reader import Reader
 from stator_node.archive.record import ArchiveRecord, KeptLine
 from stator_node.archive.troubles import Troubles
 from stator_node.buckets.bucket import Objects
@@ -30,6 +31,7 @@ from stator_node.tables.catalog import Catalog
 
 DAY = stamp_at(86_400_000)
 RETRY_SECONDS = 2.0
+SILENT_SECONDS = 10.0  # then a partition may be lost, and only what the store has counts
 TIDY_SECONDS = 3600.0
 # Removal follows a clock that has jumped, or a long stop, only this much faster than time passes.
 AGING_RATE_MAX = 1.1
@@ -79,6 +81,7 @@ class LineWork:
         self._base_due = asyncio.Event()
         self._copied: Line | None = None
         self._aged_at = self._heard_at = shared.clock.monotonic()
+        self._has_read_window = False
         self._emptied_at: float | None = None
 
     @property
@@ -92,7 +95,7 @@ class LineWork:
 
     def wish(self) -> Wish:
         pinned = [each.moment.stamp for each in self._shared.pins.waiting_on(self.name)]
-        return Wish(self._moved, max([self.kept.based, *pinned]))
+        return Wish(self._moved, max([self.kept.based, self.kept.earliest, *pinned]))
 
     def is_awaited(self) -> bool:
         """Whether somebody waits for the next word of its partitions."""
@@ -106,7 +109,7 @@ class LineWork:
         )
         self._vouched = max(self._vouched, vouched)
         if latest:
-            self._heard_at = now
+            self._heard_at, self._has_read_window = now, False
         if kept.whole_from:
             self.latest = max(self.latest, latest)
         self.lag_seconds = max([now - self._heard_at, *(each.lag_seconds for each in told)])
@@ -149,6 +152,8 @@ class LineWork:
         if shared.clock.monotonic() - self._aged_at >= TIDY_SECONDS:
             self._age()
         await self._copy()
+        if self.table() is not None and shared.clock.monotonic() - self._heard_at > SILENT_SECONDS:
+            await self._read_window()
         for pin in shared.pins.waiting_on(self.name):
             first = self.kept.whole_from
             is_stored = first and self._vouched >= max(first, pin.moment.stamp)
@@ -164,6 +169,13 @@ class LineWork:
             except Exception:
                 self.is_untidy = True
                 raise
+
+    async def _read_window(self) -> None:
+        if self._copied is not None and not self._has_read_window:
+            window = await Reader(self._shared.archive).window(self._copied)
+            self._vouched = max(self._vouched, window.latest if window else 0)
+            if self._shared.clock.monotonic() - self._heard_at > SILENT_SECONDS:
+                self.latest, self._has_read_window = self._vouched, True
 
     def _age(self) -> None:
         """Let the window move on."""

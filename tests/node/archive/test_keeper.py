@@ -11,6 +11,7 @@ from stator_core.clock import stamp_at
 from stator_node.archive.line_work import DAY
 from stator_node.buckets.bucket import StoreFailed
 from support.archived_table import ArchivedTable
+from support.memory_store import at_once
 from support.one_node import Node, table_body
 from support.told_links import LoopClock
 from support.virtual_time import run
@@ -115,7 +116,8 @@ def test_large_feeds_and_tables_are_cut_into_several_objects_though_answers_get_
         await it.put("a", "small")
         await asyncio.sleep(4)
         await it.put("b", "small")
-        await asyncio.sleep(20)
+        await asyncio.sleep(10)
+        it.archive.after = at_once
         await it.check_history()
         assert len(it.names("/slices/")) == 2
         assert max(map(len, it.archive.objects.values())) < 5 << 20

@@ -7,6 +7,7 @@ import asyncio
 import pytest
 
 from stator_core.archive import objects
+from stator_core.archive.lines import Moment
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import text
 from stator_core.formats.entry_format import EntryKind
@@ -154,3 +155,16 @@ async def test_a_store_that_refuses_shows_before_any_backup(cluster, it):
     it.store_is_away(False)
     await cluster.until(lambda: not it.keeper.status()["trouble"])
     assert it.archive.objects == {}
+
+
+@on_a_cluster
+async def test_a_table_that_has_lost_its_quorum_has_the_window_of_the_store(cluster, it):
+    await it.keeper.set_recovery(it.table, 35)
+    await it.put("a", "second")
+    await asyncio.sleep(3)
+    for pod in cluster.pods:
+        await pod.kill()
+    await cluster.begin_supervisor_anew()
+    await asyncio.sleep(12)
+    it.keeper.pin("p", it.table, Moment(it.window.line, it.window.latest), {})
+    assert await it.restored((await it.backup("p")).moment) == it.items
