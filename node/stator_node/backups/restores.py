@@ -113,11 +113,7 @@ class Restores:
             name = backup.pin_name(source.backup_arn)
             return name if name in keeper.pins else None
         own = self._parts.catalog.tables.get(source.table.name)
-        if (
-            own is None
-            or (window := keeper.window(own)) is None
-            or window.line != source.moment.line
-        ):
+        if own is None or own.table_id != source.table.table_id:
             return None
         return keeper.pin(name, own, source.moment, {KIND: True}).name
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import shutil
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
@@ -82,6 +83,8 @@ class BackupService:
             name: partial(no_archive.answer, catalog, name) for name in OPERATIONS
         }
         if keeper is not None and store is not None:
+            if scratch is not None:
+                shutil.rmtree(scratch, ignore_errors=True)  # what a killed process has left
             reader = Reader(store.archive, scratch)
             self._dock(Parts(catalog, life, keeper, store, reader, self.jobs, filling, clock))
 

@@ -63,14 +63,17 @@ class Sources:
         self, name: str, table_id: str | None, seconds: float | None
     ) -> Source:
         own = self._parts.catalog.tables.get(name)
+        live = None if own is None else self._parts.keeper.window(own)
         if own is not None and own.table_id == table_id:
-            return self.of_table(name, seconds)
+            # An earlier time may be in a line from before a gap.
+            if live is None or seconds is None or recovery.holds(live, seconds):
+                return self.of_table(name, seconds)
         found, unreadable = await self.windows(name, table_id)
         fitting = [each for each in found if seconds is None or recovery.holds(each[1], seconds)]
         _refuse_several(name, {t.table_id: recovery.times_of(w)[1] for t, w in fitting})
         if fitting:
             table, window = max(fitting, key=lambda each: each[1].latest)
-            if own is None or own.table_id != table.table_id:
+            if own is None or window.line != own.archive_line:
                 return await self._checked(in_window(table, window, seconds))
             if seconds is None:  # It may be the empty successor of a table whose key is missing.
                 _refuse_unreadable(unreadable, f" This cluster's has SourceTableId {own.table_id}.")
@@ -87,18 +90,14 @@ class Sources:
     ) -> tuple[list[tuple[Table, Window]], list[str]]:
         """The tables with recovery, here and in the store, and why others cannot be read."""
         lines, unreadable = await self._reader.lines()
-        own = {table.table_id: table for table in self._parts.catalog.tables.values()}
         found = [
             (table, window)
-            for table in own.values()
+            for table in self._parts.catalog.tables.values()
             if _is_meant(table, name, table_id) and (window := self._parts.keeper.window(table))
         ]
+        fed = {window.line for _, window in found}
         for line in lines:
-            if (
-                line.days
-                and _is_meant(line.table, name, table_id)
-                and line.table.table_id not in own
-            ):
+            if line.days and line.name not in fed and _is_meant(line.table, name, table_id):
                 try:
                     if window := await self._reader.window(line):
                         found.append((line.table, window))

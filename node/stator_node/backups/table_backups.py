@@ -12,6 +12,7 @@ import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from stator_core.archive.lines import NotRestorable
 from stator_core.errors import BackupInUseException, DynamoDBError
 from stator_core.requests.backups import backup, list_backups, recovery
 from stator_core.requests.backups.backup import Backup
@@ -21,7 +22,7 @@ from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.doors import Caller
 
 logger = logging.getLogger(__name__)
-AGAIN_SECONDS = 0.5
+AGAIN_SECONDS = 2.0
 
 
 class TableBackups:
@@ -71,7 +72,7 @@ class TableBackups:
                 if table.identifier not in self._held:
                     await self._keep_last_state(table)
                     return await self._keeper.before_deletion(table)
-            except DynamoDBError as error:
+            except (DynamoDBError, NotRestorable) as error:
                 logger.warning("table %s waits for its last backup: %s", table.name, error)
             await asyncio.sleep(AGAIN_SECONDS)
 
@@ -84,6 +85,8 @@ class TableBackups:
         if self._keeper.window(table) is not None and self._last_backup(table) is None:
             statistics, now = self._parts.life.statistics(table), self._parts.clock.now()
             await self._pin(table, backup.described_at_deletion(table, statistics, now))
+        if last := self._last_backup(table):
+            await self._keeper.until_whole(last.pin.name)
 
     def _last_backup(self, table: Table) -> Backup | None:
         its = (each for each in self.all() if each.pin.table.table_id == table.table_id)
