@@ -2,6 +2,7 @@
 
 A segment is named by the cursor, and created only if it is absent. It holds only what is committed,
 so it is right whoever wrote it: who finds the name taken goes on from that segment's end.
+If its changes are not the feed's, the data was put back from a copy, and the line is given up.
 Invariants: the cursor passes nothing that the store lacks, and is at most one segment behind.
 """
 
@@ -12,6 +13,7 @@ import logging
 from typing import Protocol
 
 from stator_core.archive import objects, spans
+from stator_core.archive.lines import NotRestorable
 from stator_core.archive.spans import Spans
 from stator_core.clock import milliseconds_of
 from stator_core.formats import change_format
@@ -19,8 +21,9 @@ from stator_core.formats.change_format import ChangeDamaged, stamp_of
 from stator_node.archive import copying
 from stator_node.archive.partitions import Cut, Progress, Wish
 from stator_node.archive.troubles import Troubles
-from stator_node.buckets.bucket import Objects
+from stator_node.buckets.bucket import ObjectDamaged, Objects
 from stator_node.commit.group_commit import Commit
+from stator_node.commit.raft_commit import NotLeading
 from stator_node.doors import Clock, Cursor, StorageDamaged
 from stator_node.pending import rest
 
@@ -139,6 +142,9 @@ class Archiver:
         except (ChangeDamaged, StorageDamaged) as error:
             logger.error("%s: %s", self._work, error)
             self._is_lost = not self.feed.repair()
+        except (NotRestorable, ObjectDamaged):
+            self._is_lost = True
+            raise
 
     async def _catch_up(self) -> None:
         feed, began = self.feed, self._clock.monotonic()
@@ -173,12 +179,21 @@ class Archiver:
             stored = await self._archive.get(name)
             covers, found = objects.read_segment(name, stored)
             until, is_all = max(each.until for each in covers), is_all and stored == content
-            size = sum(len(value) for _, value in found)
+            size = await self._compare(name, list(found), after, until)
         await feed.advance(until)
         self._segments += 1
         self._size += size
         self.waiting_bytes = self.waiting_bytes - size if until < self._counted else 0
         return is_all
+
+    async def _compare(self, name: str, found: list[objects.Entry], after: int, until: int) -> int:
+        """The size of a segment that was there already. Raises NotRestorable if it is another's."""
+        _, vouched = await self.feed.cut(until)  # A deposed leader's feed would prove nothing.
+        if self._changes(after, until).take(len(found) + 1) != found:
+            if not vouched or self.feed.cursor() != after:
+                raise NotLeading
+            raise NotRestorable(f"{name} has other changes than the table has had")
+        return sum(len(value) for _, value in found)
 
     async def _count_waiting(self) -> None:
         if self._clock.monotonic() - self._caught_up_at < LATE_SECONDS:

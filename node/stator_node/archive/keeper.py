@@ -22,10 +22,11 @@ from stator_core.exposition import Family
 from stator_core.tables import status as table_status
 from stator_core.tables.table import Table
 from stator_node.archive.line_work import DAY, RETRY_SECONDS, LineWork, Shared
-from stator_node.archive.lost_record import find_again
+from stator_node.archive.lost_record import find_all
 from stator_node.archive.partitions import Progress
 from stator_node.archive.record import KeptLine
 from stator_node.archive.troubles import Trouble
+from stator_node.buckets.bucket import StoreFailed
 from stator_node.pending import Tasks, rest
 
 logger = logging.getLogger(__name__)
@@ -35,10 +36,11 @@ HURRIED_SECONDS = 0.05
 IDLE_SECONDS = 60.0
 PROBE_SECONDS = 60.0
 ANSWER_SECONDS = 3.5
-PROBE = "probe"
+PROBES = "probes/"
+OVERWRITES = "the store ignores If-None-Match: use one that can create an object only if absent"
 NO_ANSWER = "Not all partitions of the table have answered: try again."
 BEING_FOUND = "The record of backups is being read from the archive: try again."
-GIVEN_UP = "the table's changes could not be kept until the archive took them"
+GIVEN_UP = "the table's changes could not be kept for the archive without a gap"
 
 
 class Keeper:
@@ -249,7 +251,7 @@ class Keeper:
                 with shared.troubles.noted("keeping the archive"):
                     if self._is_lost():
                         is_taken_up = False
-                        await find_again(shared)
+                        await find_all(self._record, shared.archive, shared.now())
                     if not is_taken_up:
                         self._take_up()
                         is_taken_up = True
@@ -260,10 +262,19 @@ class Keeper:
             self._partitions.stop()
 
     def _take_up(self) -> None:
-        for line in self._record.lines:
-            self._work(line)
+        self._tasks.start(self._take_up_lines())
         for pin in self._pins.waiting.values():
             self._take_on(pin)
+
+    async def _take_up_lines(self) -> None:
+        while not self._pins.are_found:
+            with self._shared.troubles.noted("reading the pins"):
+                await self._pins.sweep(self._shared.now())
+                break
+            await asyncio.sleep(RETRY_SECONDS)
+        self._shared.troubles.present.pop("reading the pins", None)
+        for line in self._record.lines:
+            self._work(line)
 
     async def _round(self) -> float:
         """Returns the seconds until the next."""
@@ -296,7 +307,7 @@ class Keeper:
             return
         if not table.recovery_days and not self._pins.waiting_on(line):
             self._end(table, line)
-        elif any(each.gives_up for each in told):
+        elif work.kept.is_broken or any(each.gives_up for each in told):
             self._give_up(table, line)
 
     async def _check_foreign(self, pin: Pin) -> None:
@@ -310,9 +321,14 @@ class Keeper:
 
     async def _probe(self) -> None:
         archive, troubles, work = self._shared.archive, self._shared.troubles, "trying the archive"
+        name = PROBES + uuid.uuid4().hex
         while True:
             with troubles.noted(work):
-                await archive.put(PROBE, b"")
-                await archive.listed(PROBE + "/")
-                await archive.delete([PROBE])
+                await archive.put(name, b"")
+                overwrites = await archive.create(name, b"")
+                await archive.get(name)
+                await archive.listed(PROBES)
+                await archive.delete([name])
+                if overwrites:
+                    raise StoreFailed(OVERWRITES)
             await asyncio.sleep(RETRY_SECONDS if work in troubles.present else PROBE_SECONDS)

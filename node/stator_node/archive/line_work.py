@@ -19,6 +19,7 @@ from stator_core.keys.key_format import HASH_SPACE
 from stator_core.partitions.state import place_key
 from stator_core.tables.table import Table
 from stator_node.archive import removal
+from stator_node.archive.lost_record import compare_line
 from stator_node.archive.partitions import Partitions, Progress, Wish
 from stator_node.archive.pins import Pins
 from stator_node.archive.reader import Reader
@@ -149,6 +150,10 @@ class LineWork:
 
     async def _step(self) -> None:
         shared = self._shared
+        if self._copied is None and self.kept.based and self.table() is not None:
+            await compare_line(self._record, shared.archive, self.name)
+        if self.kept.is_broken and self.table() is not None:
+            return
         if shared.clock.monotonic() - self._aged_at >= TIDY_SECONDS:
             self._age()
         await self._copy()
@@ -202,7 +207,7 @@ class LineWork:
 
     async def _tidy(self) -> None:
         shared = self._shared
-        await shared.pins.sweep()
+        await shared.pins.sweep(shared.now())
         kept, is_fed = self.kept, self.table() is not None
         needed = [
             (pin.since, pin.whole_at or needs.FOREVER)

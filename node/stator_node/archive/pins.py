@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from stator_core.archive import objects
 from stator_core.archive.lines import NotRestorable, Pin
+from stator_node.archive.lost_record import find_pins
 from stator_node.archive.reader import Reader
 from stator_node.archive.record import ArchiveRecord
 from stator_node.buckets.bucket import KeyMissing, Objects
@@ -26,7 +27,7 @@ class Pins:
         self._failed: dict[str, str] = {}
         self._news = asyncio.Event()
         self._copying = asyncio.Lock()
-        self._removed, self._swept = 1, 0  # A crash may have left a copy behind.
+        self.are_found = not record.owner
 
     def waiting_on(self, line: str | None) -> list[Pin]:
         return [each for each in self.waiting.values() if each.moment.line == line]
@@ -37,7 +38,6 @@ class Pins:
 
     def remove(self, name: str) -> None:
         self._record.remove_pin(name)
-        self._removed += 1
         self._failed.pop(name, None)
         self._settle(name)
 
@@ -70,14 +70,15 @@ class Pins:
                 self._settle(pin.name)
         return True
 
-    async def sweep(self) -> None:
-        """On return the store has no copy of a pin that is gone. Raises StoreFailed."""
+    async def sweep(self, now: int) -> None:
+        """On return every copy in the store is of a pin on record. Raises as `find_pins` does."""
         async with self._copying:
-            while (removed := self._removed) != self._swept:
-                listed = await self._archive.listed(f"{objects.PINS}{self._record.owner}/")
-                kept = set(map(objects.pin_name, self._record.pins.values()))
-                await self._archive.delete([name for name, _ in listed if name not in kept])
-                self._swept = removed
+            if not self.are_found:
+                await find_pins(self._record, self._archive, now)
+                self.are_found = True
+            while copy := next(iter(self._record.unpinned), None):
+                await self._archive.delete([copy])
+                self._record.forget_copy(copy)
 
     def _settle(self, name: str) -> None:
         self.waiting.pop(name, None)

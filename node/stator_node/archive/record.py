@@ -2,7 +2,7 @@
 
     archive/owner        the owner, and whether its lines and pins are still to be found
     archive/lines/LINE   a `KeptLine`
-    archive/pins/NAME    a `Pin`
+    archive/pins/NAME    a `Pin`, or the name of its copy in the store, which is to go
 
 Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
 StorageFailed where the disk refuses.
@@ -16,6 +16,7 @@ from typing import Any
 import orjson
 
 from stator_core.archive.lines import Moment, Pin
+from stator_core.archive.objects import PINS, pin_name
 from stator_core.formats import item_format
 from stator_core.tables import table
 from stator_core.tables.table import Table
@@ -42,6 +43,7 @@ class KeptLine:
     base_bytes: int = 0
     weight: int = 0  # of the segments since then
     has_changed: bool = False
+    is_broken: bool = False  # the store is not as this record left it
 
 
 class ArchiveRecord:
@@ -52,12 +54,16 @@ class ArchiveRecord:
         self.is_lost = False
         self.lines: dict[str, KeptLine] = {}
         self.pins: dict[str, Pin] = {}
+        self.unpinned: dict[str, str] = {}  # by the name of the copy
         for key, stored in store.cursor("meta", PREFIX, END):
             members = orjson.loads(item_format.payload_of(key, stored))
             if members.pop("version", None) != VERSION:
                 raise ValueError(f"{key.decode()} is not of version {VERSION}")
             if "owner" in members:
                 self.owner, self.is_lost = members["owner"], members["is_lost"]
+                continue
+            if "copy" in members:
+                self.unpinned[members["copy"]] = members["name"]
                 continue
             members["table"] = table.from_json(members["table"])
             if "moment" in members:
@@ -85,10 +91,20 @@ class ArchiveRecord:
     def save_pin(self, pin: Pin) -> None:
         self._write(f"pins/{pin.name}", _members(pin))
         self.pins[pin.name] = pin
+        self.unpinned.pop(pin_name(pin), None)
 
     def remove_pin(self, name: str) -> None:
-        self._write(f"pins/{name}", None)
+        copy = f"{PINS}{self.owner}/{name}"
+        self._write(f"pins/{name}", {"name": name, "copy": copy} if self.owner else None)
         del self.pins[name]
+        if self.owner:
+            self.unpinned[copy] = name
+
+    def forget_copy(self, copy: str) -> None:
+        name = self.unpinned.get(copy)
+        if name is not None and name not in self.pins:
+            self._write(f"pins/{name}", None)
+        self.unpinned.pop(copy, None)
 
     def _write(self, name: str, members: dict[str, Any] | None) -> None:
         key, value = PREFIX + name.encode(), None

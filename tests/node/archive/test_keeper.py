@@ -10,9 +10,11 @@ from stator_core.archive.lines import Moment, NotRestorable
 from stator_core.clock import stamp_at
 from stator_node.archive.line_work import DAY
 from stator_node.buckets.bucket import StoreFailed
+from stator_node.doors import FAMILIES
 from support.archived_table import ArchivedTable
 from support.memory_store import at_once
 from support.one_node import Node, table_body
+from support.slow_disk import SlowDisk
 from support.told_links import LoopClock
 from support.virtual_time import run
 
@@ -239,5 +241,41 @@ def test_switching_off_and_on_begins_a_new_window():
         await it.keeper.set_recovery(it.table, 0)
         await asyncio.sleep(3)
         assert it.archive.objects == {}
+
+    run(story())
+
+
+@pytest.mark.parametrize("hours", [0, 30])
+def test_a_folder_put_back_from_a_copy_keeps_later_backups_and_mixes_no_histories(hours):
+    async def story():
+        it, copy = await music(days=1), SlowDisk()
+        await asyncio.sleep(5)
+        old, items = it.process, dict(it.items)
+        copy.write(
+            [(f, *e) for f in FAMILIES for e in old.store.cursor(f, b"", b"\xff")], sync=True
+        )
+        for step in range(4):
+            await it.put("az", str(step))
+            await hours_pass(hours)
+        pin, pinned = await it.backup("b"), it.items
+        await old.crash()
+        it = ArchivedTable(Node(copy, object_store=old.object_store, clock=old.clock))
+        await asyncio.sleep(8)
+        assert it.window.earliest > pin.moment.stamp
+        assert await it.restored((await it.backup("c")).moment) == items
+        await hours_pass(50)
+        assert await it.restored(it.keeper.pins["b"].moment) == pinned
+
+    run(story())
+
+
+def test_an_archive_that_is_empty_at_the_start_gets_a_new_line():
+    async def story():
+        it = await music()
+        await asyncio.sleep(3)
+        it.archive.objects.clear()
+        await restart(it)
+        await it.put("a", "second")
+        await it.check_history()
 
     run(story())

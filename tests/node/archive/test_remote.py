@@ -11,7 +11,9 @@ from stator_core.archive.lines import Moment
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import text
 from stator_core.formats.entry_format import EntryKind
+from stator_core.formats.transaction_format import Attempt, Effect, Lock, lock_write
 from stator_core.partitions.changes import split_body
+from stator_node.archive.hosted import HostedFeed
 from stator_node.archive.remote import ARCHIVE
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.transport.frame_format import Status
@@ -168,3 +170,22 @@ async def test_a_table_that_has_lost_its_quorum_has_the_window_of_the_store(clus
     await asyncio.sleep(12)
     it.keeper.pin("p", it.table, Moment(it.window.line, it.window.latest), {})
     assert await it.restored((await it.backup("p")).moment) == it.items
+
+
+@on_a_cluster
+async def test_a_store_that_overwrites_is_named(cluster, it):
+    it.archive.create = lambda *_: asyncio.sleep(0, True)
+    await cluster.begin_supervisor_anew()
+    await cluster.until(lambda: "If-None-Match" in str(it.keeper.status()["trouble"]))
+
+
+@on_a_cluster
+async def test_a_cut_vouches_only_below_a_lock_even_one_in_flight(cluster, it):
+    await it.keeper.set_recovery(it.table, 35)
+    host = cluster.leader().node.host
+    hosted, prepared_at = host.partitions[1], host.stamps.next(0)
+    key = hosted.state.item_bounds()[0]
+    lock = Lock(key, Attempt(bytes(16), key), prepared_at, Effect.NONE)
+    hosted.commit.stage_together([lock_write(lock)])
+    cut = await HostedFeed(host, hosted, it.window.line).cut(0)
+    assert cut.vouched == prepared_at - 1 < cut.stamp
