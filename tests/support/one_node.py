@@ -12,6 +12,8 @@ import orjson
 
 from stator_core.tables.table import Table
 from stator_node.archive.wiring import local_keeper
+from stator_node.backups.item_sinks import LocalSink
+from stator_node.backups.service import BackupService
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
 from stator_node.doors import Caller
@@ -62,8 +64,15 @@ class Node:
         parts = self.catalog, self.commit, self.streams, self.object_store.archive, self.clock
         self.keeper = local_keeper(*parts, lambda: self.free_bytes)
         self.keeping = loop.create_task(self.keeper.run())
+        parts = self.store, self.catalog, self.life, LocalSink(self.replica), self.keeper
+        self.backups = BackupService(*parts, self.object_store, self.clock)
+        self.backing_up = loop.create_task(self.backups.run())
         self.router = Router(
-            self.catalog, self.replica, self.life, StreamOperations(self.streams, self.clock)
+            self.catalog,
+            self.replica,
+            self.life,
+            StreamOperations(self.streams, self.clock),
+            self.backups.operations(),
         )
         self.expiries = LocalExpiries(self.catalog, self.replica, self.clock)
         self.life.resume()
@@ -96,7 +105,9 @@ class Node:
         """End without a word; what was not synced is lost. Returns the store for the next start."""
         self.store.release()
         self.keeping.cancel()
-        await asyncio.wait([self.keeping])
+        self.backing_up.cancel()
+        self.backups.jobs.stop()
+        await asyncio.wait([self.keeping, self.backing_up])
         await self.life.stop()
         self.commit.close()
         self.store.lose_power()

@@ -19,6 +19,8 @@ import orjson
 from stator_core.placement.types import Configuration
 from stator_core.raft.settings import Settings
 from stator_node.archive.wiring import cluster_keeper
+from stator_node.backups.item_sinks import ClusterSink
+from stator_node.backups.service import BackupService
 from stator_node.buckets.bucket import Objects
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.operation_codes import OperationCode
@@ -152,6 +154,10 @@ class SmallCluster:
             ClusterStreams(self.view, self.errands, self.catalog), clock
         )
         operations = {**self.tables.operations(), **self.streams.operations()}
+        parts = self.store, self.catalog, self.tables, ClusterSink(self.errands), self.keeper
+        self.backups = BackupService(*parts, self.object_store, clock)
+        self.backing_up = asyncio.get_running_loop().create_task(self.backups.run())
+        operations |= self.backups.operations()
         self.router = ClusterRouter(self.view, self.errands, operations)
 
     async def begin_supervisor_anew(self) -> None:
@@ -186,6 +192,7 @@ class SmallCluster:
     async def _end_supervisor(self) -> None:
         self.supervising.cancel()
         self.keeping.cancel()
+        self.backing_up.cancel()
         await self.supervisor.stop()
         await self.tables.stop()
 

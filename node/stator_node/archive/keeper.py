@@ -104,6 +104,9 @@ class Keeper:
     async def until_whole(self, name: str) -> Pin:
         return await self._pins.until_whole(name)
 
+    def failure_of(self, name: str) -> str | None:
+        return self._pins.failure_of(name)
+
     def unpin(self, name: str) -> None:
         if (pin := self.pins.get(name)) is not None:
             self._pins.remove(name)

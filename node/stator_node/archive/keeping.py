@@ -40,6 +40,9 @@ class Keeping(Protocol):
     async def until_whole(self, name: str) -> Pin:
         """Wait until the store alone can give a pin. Raises NotRestorable where it never will."""
 
+    def failure_of(self, name: str) -> str | None:
+        """Why a pin will never be whole."""
+
     def unpin(self, name: str) -> None:
         """Safe to do twice."""
 

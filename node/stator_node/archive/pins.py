@@ -29,6 +29,9 @@ class Pins:
         self._copying = asyncio.Lock()
         self.are_found = not record.owner
 
+    def failure_of(self, name: str) -> str | None:
+        return self._failed.get(name)
+
     def waiting_on(self, line: str | None) -> list[Pin]:
         return [each for each in self.waiting.values() if each.moment.line == line]
 

@@ -63,6 +63,11 @@ class Reader:
         began, ended = await self._base_for(moment)
         return max(each.until for each in await self._whole(moment, began, ended))
 
+    async def try_base(self, moment: Moment) -> None:
+        """Open the first and the last object of a moment's base: keys may have changed between."""
+        name = objects.base_name(moment.line, *await self._base_for(moment))
+        await _get(self._store, objects.read_base(name, await _get(self._store, name))[0].name)
+
     @asynccontextmanager
     async def state(self, moment: Moment) -> AsyncIterator[State]:
         """The table at a moment."""

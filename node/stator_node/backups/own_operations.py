@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import uuid
 
-from stator_core.errors import IdempotentParameterMismatchException, ServiceUnavailable
+from stator_core.errors import (
+    IdempotentParameterMismatchException,
+    ServiceUnavailable,
+    ValidationException,
+)
 from stator_core.requests.backups import backup, recovery, restore
 from stator_core.requests.backups.members import invalid, only
 from stator_core.requests.members.constraints import Violations
@@ -59,6 +63,11 @@ class OwnOperations:
         ended = [job for job in jobs if job.ended is not None][-ENDED_SHOWN_MAX:]
         shown = [*ended, *(job for job in jobs if job.ended is None)]
         answer: Members = {"Configured": True, "Tables": tables}
+        answer["FailedBackups"] = [
+            {"BackupArn": each.arn, "Message": why}
+            for each in self._backups.all()
+            if (why := keeper.failure_of(each.pin.name))
+        ]
         if trouble := status["trouble"]:
             answer["Trouble"] = {"Reason": trouble["reason"], "Message": trouble["message"]}
         return answer | {"Restores": [*map(progress, shown)]}
@@ -98,6 +107,8 @@ class OwnOperations:
                 self._making.remove(token)
         if (made.pin.table.name, made["BackupName"]) != names:
             raise IdempotentParameterMismatchException(OTHER_REQUEST)
+        if why := self._parts.keeper.failure_of(made.pin.name):
+            raise ValidationException(f"The backup {made.arn} cannot be completed: {why}")
         return {"BackupDetails": made.details()}
 
     async def _restore(self, body: Members, caller: Caller) -> Members:

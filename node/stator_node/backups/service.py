@@ -38,6 +38,7 @@ from stator_node.tables.life import TableLife
 logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 10.0
+SCRATCH = "archive-scratch"  # in the data folder; emptied at every start
 OPERATIONS = (
     "CreateBackup",
     "DescribeBackup",

@@ -123,6 +123,7 @@ class Sources:
 
     async def _checked(self, source: Source) -> Source:
         try:
+            await self._reader.try_base(source.moment)
             await self._reader.whole_at(source.moment)
         except NotRestorable as error:
             _refuse_unreadable([str(error)])

@@ -23,6 +23,7 @@ from stator_node.doors import Caller
 
 logger = logging.getLogger(__name__)
 AGAIN_SECONDS = 2.0
+HIDDEN_SECONDS = 86_400  # before an expired backup is removed: the wall clock may have jumped
 
 
 class TableBackups:
@@ -33,6 +34,7 @@ class TableBackups:
         # Identifiers of the tables that are past keeping, and of those that requests are keeping.
         self._leaving = {t.identifier for t in self._tables.values() if t.status == "DELETING"}
         self._held: list[int] = []
+        self._expired_at: dict[str, float] = {}  # by ARN: loop time
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -77,11 +79,16 @@ class TableBackups:
             await asyncio.sleep(AGAIN_SECONDS)
 
     async def expire(self) -> None:
-        for each in self.all():
-            if each.has_expired(self._parts.clock.now()) and not self.is_in_use(each.arn):
+        now = asyncio.get_running_loop().time()
+        expired = [each for each in self.all() if each.has_expired(self._parts.clock.now())]
+        self._expired_at = {each.arn: self._expired_at.get(each.arn, now) for each in expired}
+        for each in expired:
+            if now - self._expired_at[each.arn] >= HIDDEN_SECONDS and not self.is_in_use(each.arn):
                 self._keeper.unpin(each.pin.name)
 
     async def _keep_last_state(self, table: Table) -> None:
+        if (last := self._last_backup(table)) and self._keeper.failure_of(last.pin.name):
+            self._keeper.unpin(last.pin.name)
         if self._keeper.window(table) is not None and self._last_backup(table) is None:
             statistics, now = self._parts.life.statistics(table), self._parts.clock.now()
             await self._pin(table, backup.described_at_deletion(table, statistics, now))

@@ -15,6 +15,8 @@ import shutil
 from stator_core.formats.item_format import Damaged
 from stator_node.archive.keeper import Keeper
 from stator_node.archive.wiring import local_keeper
+from stator_node.backups.item_sinks import LocalSink
+from stator_node.backups.service import SCRATCH, BackupService
 from stator_node.buckets.bucket import Store
 from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
@@ -88,7 +90,11 @@ async def _serve_store(
         delay_seconds=settings.table_delay_seconds,
         account=settings.account,
     )
-    router = Router(catalog, replica, tables, StreamOperations(streams, lasting))
+    sink, scratch = LocalSink(replica), settings.folder / SCRATCH
+    backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scratch)
+    router = Router(
+        catalog, replica, tables, StreamOperations(streams, lasting), backups.operations()
+    )
     expiries = LocalExpiries(catalog, replica, lasting, round_seconds=settings.ttl_round_seconds)
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake
@@ -101,6 +107,7 @@ async def _serve_store(
         loop.create_task(expiries.run()),
         loop.create_task(streams.run()),
         loop.create_task(keeper.run()),
+        loop.create_task(backups.run()),
         loop.create_task(memo_sweep.run_alone(commit, lasting)),
     ]
     process.settle()

@@ -20,6 +20,8 @@ from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
 from stator_core.placement.types import Configuration
 from stator_node.archive.wiring import cluster_keeper
+from stator_node.backups.item_sinks import ClusterSink
+from stator_node.backups.service import SCRATCH, BackupService
 from stator_node.buckets.keyring import make_keys
 from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
@@ -37,7 +39,7 @@ from stator_node.doors import Clock, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
-from stator_node.operations.streams import StreamOperations
+from stator_node.operations.streams import StreamOperation, StreamOperations
 from stator_node.routing.router import ClusterRouter
 from stator_node.routing.streams import ClusterStreams
 from stator_node.storage import node_identity
@@ -138,11 +140,15 @@ class ClusterRecord:
 
 
 def _router(
-    view: ClusterView, errands: Errands, tables: TableLife, catalog: Catalog, clock: Clock
+    view: ClusterView,
+    errands: Errands,
+    tables: dict[str, StreamOperation],
+    catalog: Catalog,
+    clock: Clock,
 ) -> ClusterRouter:
     """What answers the doors' operations."""
     streams = StreamOperations(ClusterStreams(view, errands, catalog), clock)
-    return ClusterRouter(view, errands, {**tables.operations(), **streams.operations()})
+    return ClusterRouter(view, errands, {**tables, **streams.operations()})
 
 
 def _node_options(settings: LocalSettings) -> tuple[str, ...]:
@@ -267,14 +273,18 @@ async def _serve_clients(
         delay_seconds=settings.table_delay_seconds,
         account=settings.account,
     )
-    requests = SupervisorRequests(hello.cluster_id, view, supervisor, lasting, tables.operations())
-    router = _router(view, Errands(view, clock, chance.random), tables, catalog, lasting)
+    errands = Errands(view, clock, chance.random)
+    sink, scratch = ClusterSink(errands), settings.folder / SCRATCH
+    backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scratch)
+    operations = tables.operations() | backups.operations()
+    requests = SupervisorRequests(hello.cluster_id, view, supervisor, lasting, operations)
+    router = _router(view, errands, operations, catalog, lasting)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     await record.serve(server)
     doors = await FrontDoors.open(settings, router, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
-    background = [asyncio.create_task(supervisor.run()), asyncio.create_task(keeper.run())]
+    background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]
     background += renewing(settings.tls, view.links, server)
     background += following(lasting, view)
     tables.resume()

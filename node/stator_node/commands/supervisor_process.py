@@ -19,8 +19,11 @@ from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
 from stator_core.placement.types import Configuration
 from stator_node.archive.wiring import cluster_keeper
+from stator_node.backups.item_sinks import ClusterSink
+from stator_node.backups.service import SCRATCH, BackupService
 from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
+from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, Place
@@ -129,6 +132,8 @@ async def _steer_on(
         delay_seconds=settings.table_delay_seconds,
         account=settings.account,
     )
+    sink, scratch = ClusterSink(Errands(view, clock, random.random)), settings.folder / SCRATCH
+    backups = BackupService(store, catalog, tables, sink, keeper, objects, clock, scratch)
     operations: Mapping[str, StreamOperation] = tables.operations()
     kept: OperatorTables | None = None
     if settings.tables_by_operator:
@@ -137,6 +142,7 @@ async def _steer_on(
         wanted = WantedTables(store, catalog, tables, clock, caller, asks.is_open)
         kept = OperatorTables(catalog, view, supervisor, work, wanted, asks, clock)
         operations = asks.operations()
+    operations = {**operations, **backups.operations()}
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     asked = OperatorRequests(settings.cluster_id, view, supervisor, clock, kept, server.senders)
@@ -147,6 +153,7 @@ async def _steer_on(
     background = [
         asyncio.create_task(supervisor.run()),
         asyncio.create_task(keeper.run()),
+        asyncio.create_task(backups.run()),
         *renewing(settings.tls, view.links, *listeners),
     ]
     tables.resume()
