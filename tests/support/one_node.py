@@ -64,7 +64,8 @@ class Node:
         parts = self.catalog, self.commit, self.streams, self.object_store.archive, self.clock
         self.keeper = local_keeper(*parts, lambda: self.free_bytes)
         self.keeping = loop.create_task(self.keeper.run())
-        parts = self.store, self.catalog, self.life, LocalSink(self.replica), self.keeper
+        sink = LocalSink(self.replica, lambda: self.free_bytes)
+        parts = self.store, self.catalog, self.life, sink, self.keeper
         self.backups = BackupService(*parts, self.object_store, self.clock)
         self.backing_up = loop.create_task(self.backups.run())
         self.router = Router(

@@ -9,14 +9,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from operator import itemgetter
 from typing import Protocol
 
 import orjson
 
 from stator_core.archive.objects import Entry
-from stator_core.errors import DynamoDBError
+from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES
 from stator_core.requests.items.put_item import PutItem
 from stator_core.tables.table import Table
@@ -26,6 +26,8 @@ from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commit.replica import Replica
 from stator_node.pending import Pending, wait
 from stator_node.transactions.parts import send_parts
+
+SPARED_MEBIBYTES = 256  # of a disk, for the tables that serve
 
 
 class ItemSink(Protocol):
@@ -39,10 +41,12 @@ class ItemSink(Protocol):
 
 
 class LocalSink:
-    def __init__(self, replica: Replica) -> None:
+    def __init__(self, replica: Replica, free_bytes: Callable[[], int]) -> None:
+        self._free_bytes = free_bytes
         self._replica = replica
 
     async def write(self, table: Table, entries: Sequence[Entry]) -> None:
+        check_room(self._free_bytes())
         await wait(put_all(self._replica, table, orjson.loads(_listed(entries))))
 
     async def is_indexed(self, table: Table) -> bool:
@@ -71,6 +75,11 @@ class ClusterSink:
                 return False
             place = int(end, 16)
         return True
+
+
+def check_room(free_bytes: int) -> None:
+    if free_bytes < SPARED_MEBIBYTES << 20:
+        raise ServiceUnavailable(f"A disk has less than {SPARED_MEBIBYTES} MiB left: make room.")
 
 
 def put_all(replica: Replica, table: Table, items: list[Item]) -> Pending[list[bytes]]:

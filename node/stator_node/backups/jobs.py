@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
 import orjson
@@ -25,7 +25,6 @@ from stator_core.errors import (
 from stator_core.formats import item_format
 from stator_node.buckets.bucket import StoreFailed
 from stator_node.doors import Clock, ItemStore, StorageFailed
-from stator_node.pending import Tasks
 
 logger = logging.getLogger(__name__)
 
@@ -86,7 +85,7 @@ class Jobs:
         self._clock = clock
         self._storage_failed = storage_failed
         self._works: dict[str, Work] = {}
-        self._tasks = Tasks()
+        self._tasks: dict[asyncio.Task[None], Job] = {}
         self._jobs: dict[tuple[str, str], Job] = {}
         self._interrupted: list[Job] = []
         for key, stored in store.cursor("meta", b"job/", b"job0"):
@@ -121,7 +120,7 @@ class Jobs:
         job = Job(kind, name, facts, round(self._clock.now(), 3))
         self.save(job)
         self._jobs[kind, name] = job
-        self._tasks.start(self._run(job))
+        self._begin(job)
         return job
 
     def save(self, job: Job) -> None:
@@ -138,10 +137,24 @@ class Jobs:
 
     def resume(self) -> None:
         while self._interrupted:
-            self._tasks.start(self._run(self._interrupted.pop()))
+            self._begin(self._interrupted.pop())
 
     def stop(self) -> None:
-        self._tasks.cancel()
+        for task in self._tasks:
+            task.cancel()
+
+    def fail(self, job: Job, why: str) -> None:
+        """Break its work off, and begin it again to clear up. Raises StorageFailed."""
+        self.save(replace(job, failure=why))
+        job.failure = why
+        for task in [task for task, its in self._tasks.items() if its is job]:
+            task.cancel()
+            self._begin(job)
+
+    def _begin(self, job: Job) -> None:
+        task = asyncio.get_running_loop().create_task(self._run(job))
+        self._tasks[task] = job
+        task.add_done_callback(self._tasks.pop)
 
     async def _run(self, job: Job) -> None:
         try:

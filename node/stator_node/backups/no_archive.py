@@ -8,20 +8,19 @@ from __future__ import annotations
 from stator_core.errors import ValidationException
 from stator_core.requests.backups import list_backups, recovery
 from stator_core.requests.backups.members import source_table
+from stator_core.requests.transfers import lookups
 from stator_node.backups.parts import Members
 from stator_node.doors import Caller
 from stator_node.tables.catalog import Catalog
 
-EMPTY: dict[str, Members] = {
-    "ListExports": {"ExportSummaries": []},
-    "ListImports": {"ImportSummaryList": []},
-    "StatorDescribeArchive": {"Configured": False, "Tables": [], "Restores": []},
-}
-
 
 async def answer(catalog: Catalog, operation: str, body: Members, caller: Caller) -> Members:
-    if operation in EMPTY:
-        return EMPTY[operation]
+    if operation == "StatorDescribeArchive":
+        return {"Configured": False, "Tables": [], "FailedBackups": [], "Restores": []}
+    if operation == "ListExports":
+        return lookups.list_exports(body, (), catalog.tables, caller.account)
+    if operation == "ListImports":
+        return lookups.list_imports(body, (), caller.account)
     if operation == "ListBackups":
         return list_backups.answer(body, (), caller.account, caller.region)
     is_off = operation == "UpdateContinuousBackups" and not recovery.parse_update(body)[1]

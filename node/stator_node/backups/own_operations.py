@@ -45,6 +45,7 @@ class OwnOperations:
             "StatorListArchive": self._list,
             "StatorCreateBackup": self._create_backup,
             "StatorRestore": self._restore,
+            "StatorCancelRestore": self._cancel,
         }
 
     async def _describe(self, _body: Members, _caller: Caller) -> Members:
@@ -127,6 +128,10 @@ class OwnOperations:
         if any(begun[name] != member for name, member in only(body, *named).items()):
             raise IdempotentParameterMismatchException(OTHER_REQUEST)
         return {"Restore": shown}
+
+    async def _cancel(self, body: Members, _: Caller) -> Members:
+        check(body, SHAPE)
+        return {"Restore": progress(self._restores.cancel(read_table_name(body)))}
 
     async def _source(self, body: Members, caller: Caller) -> Source:
         if "BackupArn" not in body:

@@ -17,6 +17,7 @@ from stator_core.errors import (
     BackupInUseException,
     ItemCollectionSizeLimitExceededException,
     ResourceInUseException,
+    TableNotFoundException,
 )
 from stator_core.requests.backups import backup, overrides, restore
 from stator_core.tables.description import description
@@ -84,6 +85,16 @@ class Restores:
         logger.info("table %s is restored from %s", body["TargetTableName"], source.table.name)
         return job, self._begin(job)
 
+    def cancel(self, table_name: str) -> Job:
+        """Raises DynamoDBError, StorageFailed."""
+        table = self._parts.catalog.tables.get(table_name)
+        for job in self._parts.jobs.of(KIND):
+            if table and table.is_being_filled and job.facts["table_id"] == table.table_id:
+                if job.failure is None:
+                    self._parts.jobs.fail(job, "it was cancelled")
+                return job
+        raise TableNotFoundException(f"No restore is filling the table {table_name}")
+
     async def unpin_ended(self) -> None:
         needed = {job.facts["pin"] for job in self._parts.jobs.running() if job.kind == KIND}
         for name, pin in list(self._parts.keeper.pins.items()):
@@ -133,7 +144,7 @@ class Restores:
                 logger.error("the restore of table %s has failed: %s", name, error)
         self._parts.jobs.save(job)
         await asyncio.sleep(shown_until - loop.time())
-        await (self._filling.finish if facts["is_filled"] else self._filling.abandon)(job)
+        await (self._filling.finish if job.failure is None else self._filling.abandon)(job)
 
     async def _fill(self, job: Job, table: Table) -> None:
         facts = job.facts

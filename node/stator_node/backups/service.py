@@ -58,6 +58,7 @@ OPERATIONS = (
     "StatorListArchive",
     "StatorCreateBackup",
     "StatorRestore",
+    "StatorCancelRestore",
     "StatorRehearse",
 )
 
@@ -116,6 +117,8 @@ class BackupService:
                         await chore()
                 except StorageFailed as error:
                     self._life.storage_failed(error)
+                except Exception:
+                    logger.exception("clearing up after jobs has met a bug")
                 await asyncio.sleep(ROUND_SECONDS)
         finally:
             self.jobs.stop()

@@ -90,7 +90,8 @@ async def _serve_store(
         delay_seconds=settings.table_delay_seconds,
         account=settings.account,
     )
-    sink, scratch = LocalSink(replica), settings.folder / SCRATCH
+    sink = LocalSink(replica, lambda: shutil.disk_usage(settings.folder).free)
+    scratch = settings.folder / SCRATCH
     backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scratch)
     router = Router(
         catalog, replica, tables, StreamOperations(streams, lasting), backups.operations()

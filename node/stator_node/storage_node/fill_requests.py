@@ -5,12 +5,15 @@ Invariant: once the table serves clients, a late copy of a batch is refused.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
+
 import orjson
 
 from stator_core.errors import ResourceNotFoundException
 from stator_core.keys import keys
 from stator_core.partitions.state import PartitionState, place_key
-from stator_node.backups.item_sinks import put_all
+from stator_node.backups.item_sinks import check_room, put_all
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commit.replica import Replica
 from stator_node.followers.feed_keeper import has_delivered
@@ -21,13 +24,22 @@ from stator_node.pending import then
 from stator_node.storage_node.partition_requests import OfBytes, RequestKinds
 
 
-def _of(hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+def kinds(free_bytes: Callable[[], int]) -> RequestKinds:
+    """For `PartitionRequests.dock`."""
+    reads, writes = (OperationCode.IS_INDEXED,), (OperationCode.FILL,)
+    return RequestKinds(partial(_of, free_bytes), reads, writes, in_steps=writes)
+
+
+def _of(
+    free_bytes: Callable[[], int], hosted: HostedPartition, replica: Replica, fence: Fence
+) -> dict[int, OfBytes]:
     def state() -> PartitionState:
         if hosted.state is None or not hosted.state.table.is_being_filled:
             raise ResourceNotFoundException("The table is not being filled")
         return hosted.state
 
     def fill(body: bytes) -> Answer:
+        check_room(free_bytes())
         table, items = state().table, orjson.loads(body)
         for item in items:
             fence.check_held(keys.item_key(table, item))
@@ -41,8 +53,3 @@ def _of(hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, Of
         return b"%x" % held.descriptor.range.end if is_so else b""
 
     return {OperationCode.FILL: fill, OperationCode.IS_INDEXED: is_indexed}
-
-
-KINDS = RequestKinds(
-    _of, (OperationCode.IS_INDEXED,), (OperationCode.FILL,), in_steps=(OperationCode.FILL,)
-)

@@ -154,7 +154,7 @@ def build(
     expiries = ClusterExpiries(host, feeder, items.writes, clock, round_seconds=ttl_round_seconds)
     requests = NodeRequests(host, items, loads, members, feeder, expiries)
     items.dock(ItemRequests(host, items.writes, items.read_positions).kinds())
-    items.dock(fill_requests.KINDS)
+    items.dock(fill_requests.kinds(loads.free_bytes))
     requests.dock(replica_requests.handlers(host))
     requests.dock(member_requests.handlers(host))
     requests.dock(range_requests.handlers(host))

@@ -1,0 +1,47 @@
+"""The records of jobs: after a power cut, a bug, damage and ninety days."""
+
+from __future__ import annotations
+
+import asyncio
+
+from stator_node.backups.jobs import KEPT_SECONDS, Jobs
+from stator_node.memory import ManualClock, MemoryItemStore
+from support import virtual_time
+
+
+def test_a_job_goes_on_from_its_saved_facts_and_is_kept_for_its_time(caplog):
+    store, clock, steps = MemoryItemStore(), ManualClock(), []
+
+    def started():
+        jobs = Jobs(store, clock, steps.append)
+
+        async def work(job):
+            while job.facts["left"]:
+                await asyncio.sleep(1)
+                steps.append(job.facts["left"].pop())
+                jobs.save(job)
+
+        jobs.dock("count", work)
+        jobs.resume()
+        return jobs
+
+    async def main():
+        jobs = started()
+        jobs.start("count", "good", {"left": [3, 2, 1]})
+        jobs.start("count", "bug", {})
+        await asyncio.sleep(1.5)
+        jobs.stop()
+        store.lose_power()
+        store.write([("meta", b"job/count/torn", b"?" * 40)], sync=True)
+        jobs = started()
+        await asyncio.sleep(10)
+        jobs.forget_old()
+
+        assert steps == [1, 2, 3] and jobs.running() == []
+        assert {j.name: j.failure for j in started().of("count")} == {"good": None, "bug": "'left'"}
+        assert "job/count/torn" in caplog.text
+        clock.advance(KEPT_SECONDS + 1)
+        jobs.forget_old()
+        assert started().of("count") == []
+
+    virtual_time.run(main())
