@@ -13,7 +13,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from stator_node.commands import arguments
+from stator_node.commands.archive import arguments as archive_arguments
 from stator_node.commands.settings import (
+    ArchiveSettings,
     ClusterSettings,
     DrainSettings,
     GatewaySettings,
@@ -107,6 +109,12 @@ def _cluster(settings: ClusterSettings) -> int:
     return cluster.run(settings, sys.stdout)
 
 
+def _archive(settings: ArchiveSettings) -> int:
+    from stator_node.commands.archive import actions
+
+    return actions.run(settings)
+
+
 COMMANDS = {
     "local": Command(
         "serve DynamoDB's API from one folder",
@@ -149,5 +157,17 @@ COMMANDS = {
         arguments.add_cluster,
         arguments.cluster_settings,
         _cluster,
+    ),
+    "archive": Command(
+        "look at the archive, and restore a table from it",
+        archive_arguments.add_archive,
+        archive_arguments.settings,
+        _archive,
+    ),
+    "rehearse": Command(
+        "restore a table into a scratch table, and compare the two",
+        archive_arguments.add_rehearse,
+        archive_arguments.settings,
+        _archive,
     ),
 }

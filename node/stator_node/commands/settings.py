@@ -124,6 +124,22 @@ class ClusterSettings:
     cancel: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class ArchiveSettings:
+    """What `stator archive` and `stator rehearse` ask a gateway for. Times are in seconds."""
+
+    endpoint_url: str
+    action: str  # "status", "list", "restore" or "rehearse"
+    output: str
+    table: str | None = None
+    table_id: str | None = None
+    backup: str | None = None
+    target: str | None = None
+    time: float | None = None
+    dry_run: bool = False
+    every: float | None = None
+
+
 Settings = (
     LocalSettings
     | VerifySettings
@@ -132,4 +148,5 @@ Settings = (
     | SupervisorSettings
     | DrainSettings
     | ClusterSettings
+    | ArchiveSettings
 )

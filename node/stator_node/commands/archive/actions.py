@@ -1,0 +1,177 @@
+"""`stator archive status|list|restore` and `stator rehearse`: Stator's own operations, for people.
+
+They ask a gateway (`endpoint.py`), so they run wherever a client does. The server does the work,
+and goes on when the command is interrupted. Progress and reasons go to standard error.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import time
+import uuid
+from collections.abc import Callable, Sequence
+from datetime import UTC, datetime
+from typing import Any
+
+from stator_node.commands.archive.endpoint import Endpoint, Refused, Unanswered
+from stator_node.commands.cluster import aligned, size
+from stator_node.commands.settings import ArchiveSettings
+
+Json = dict[str, Any]
+PAUSE_SECONDS_MIN = 0.05
+PAUSE_SECONDS_MAX = 2.0
+PATIENCE_SECONDS = 600.0  # with a server that restarts, or still reads the store
+
+
+def run(settings: ArchiveSettings) -> int:
+    """Returns the exit code."""
+    return ArchiveCommand(settings, Endpoint(settings.endpoint_url, os.environ).call).run()
+
+
+class ArchiveCommand:
+    def __init__(
+        self,
+        settings: ArchiveSettings,
+        call: Callable[[str, Json], Json],
+        sleep: Callable[[float], None] = time.sleep,
+        now: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._settings = settings
+        self._call = call
+        self._sleep = sleep
+        self._now = now
+        self._said = ""
+
+    def run(self) -> int:
+        actions = {
+            "status": self._status,
+            "list": self._list,
+            "restore": self._restore,
+            "rehearse": self._rehearse,
+        }
+        try:
+            # A wrong endpoint is said at once. Later, a silent server is waited for.
+            archive = self._call("StatorDescribeArchive", {})
+            if not archive["Configured"]:
+                raise Refused("this pool has no archive")
+            actions[self._settings.action]()
+        except Refused as error:
+            self._say(str(error))
+            return 1
+        except KeyboardInterrupt:
+            self._say("interrupted; the server goes on with what it has begun")
+            return 1
+        return 0
+
+    def _status(self) -> None:
+        answer = self._ask("StatorDescribeArchive")
+        tables = [
+            (t["TableName"], t["RecoveryPeriodInDays"], *_window(t), f"{t['LagSeconds']:.1f} s")
+            for t in answer["Tables"]
+        ]
+        restores = [
+            (r["TargetTableName"], r["SourceTableName"], r["Status"], _progress(r))
+            for r in answer["Restores"]
+        ]
+        text = _table("TABLE DAYS EARLIEST LATEST LAG", tables)
+        text += _table("RESTORE FROM STATUS PROGRESS", restores)
+        for each in answer["FailedBackups"]:
+            text += f"The backup {each['BackupArn']} has failed: {each['Message']}\n"
+        self._print(answer, text or "No table has point-in-time recovery.")
+        if trouble := answer.get("Trouble"):
+            raise Refused(f"{trouble['Reason']}: {trouble['Message']}")
+
+    def _list(self) -> None:
+        answer = self._ask("StatorListArchive", TableName=self._settings.table)
+        tables = [(t["TableName"], *_window(t), t["TableId"], t["Owner"]) for t in answer["Tables"]]
+        backups = [
+            (b["BackupName"], b["TableName"], _time(b["BackupCreationDateTime"]), b["BackupArn"])
+            for b in answer["Backups"]
+        ]
+        text = _table("TABLE EARLIEST LATEST ID OWNER", tables)
+        text += _table("BACKUP TABLE TIME ARN", backups)
+        self._print(answer, text or "Nothing that can be restored was found.")
+        if answer["Unreadable"]:
+            raise Refused("\n  ".join(["some objects cannot be read:", *answer["Unreadable"]]))
+
+    def _restore(self) -> None:
+        given = self._settings
+        ended = self._until_ended(
+            "StatorRestore",
+            TargetTableName=given.target,
+            BackupArn=given.backup,
+            SourceTableName=given.table,
+            SourceTableId=given.table_id,
+            RestoreDateTime=given.time,
+            UseLatestRestorableTime=(given.backup is None and given.time is None) or None,
+            DryRun=given.dry_run,
+        )
+        source = f"{ended['SourceTableName']} as of {_time(ended['RestoreDateTime'])}"
+        if given.dry_run:
+            self._print(ended, f"{source} can be restored into {given.target}.")
+        else:
+            self._print(ended, f"{given.target} is {source}: {ended['Items']:,} items.")
+
+    def _rehearse(self) -> None:
+        while True:
+            began = self._now()
+            ended = self._until_ended("StatorRehearse", TableName=self._settings.table)
+            self._print(ended, f"{self._settings.table} passed. {ended['Message']}")
+            if self._settings.every is None:
+                return
+            self._sleep(max(0.0, began + self._settings.every - self._now()))
+
+    def _until_ended(self, operation: str, **members: Any) -> Json:
+        """Begin a job and ask after it, by one token. Raises Refused where it fails."""
+        token, pause = str(uuid.uuid4()), PAUSE_SECONDS_MIN
+        while True:
+            answer = self._ask(operation, ClientToken=token, **members)
+            job: Json = answer.get("Restore", answer)
+            if job["Status"] == "FAILED":
+                self._print(job, "")
+                raise Refused(f"failed: {job['Message']}")
+            if job["Status"] != "IN_PROGRESS":
+                return job
+            if pause == PAUSE_SECONDS_MAX:
+                self._say(_progress(job) if "Restore" in answer else job["Message"])
+            self._sleep(pause)
+            pause = min(1.5 * pause, PAUSE_SECONDS_MAX)
+
+    def _ask(self, operation: str, **members: Any) -> Json:
+        deadline = self._now() + PATIENCE_SECONDS
+        while True:
+            try:
+                return self._call(operation, {k: v for k, v in members.items() if v is not None})
+            except Unanswered as error:
+                if self._now() > deadline:
+                    raise
+                self._say(f"waiting: {error}")
+                self._sleep(PAUSE_SECONDS_MAX)
+
+    def _print(self, answer: Json, text: str) -> None:
+        if shown := json.dumps(answer) if self._settings.output == "json" else text.rstrip():
+            print(shown, flush=True)
+
+    def _say(self, text: str) -> None:
+        if text != self._said:
+            print(f"stator: {text}", file=sys.stderr)
+        self._said = text
+
+
+def _table(head: str, rows: Sequence[Sequence[object]]) -> str:
+    return aligned([head.split(), *([*map(str, row)] for row in rows)]) + "\n" if rows else ""
+
+
+def _window(table: Json) -> tuple[str, str]:
+    return _time(table["EarliestRestorableDateTime"]), _time(table["LatestRestorableDateTime"])
+
+
+def _time(seconds: float) -> str:
+    return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%dT%H:%M:%SZ}"
+
+
+def _progress(restore: Json) -> str:
+    done = f"{restore['Percent']:.0f}%, {restore['Items']:,} items, {size(restore['Bytes'])}"
+    return f"{done}: {restore['Message']}" if restore.get("Message") else done
