@@ -66,7 +66,8 @@ class Node:
         self.keeping = loop.create_task(self.keeper.run())
         sink = LocalSink(self.replica, lambda: self.free_bytes)
         parts = self.store, self.catalog, self.life, sink, self.keeper
-        self.backups = BackupService(*parts, self.object_store, self.clock)
+        scan = lambda body, caller: self.router.execute("Scan", body, caller)
+        self.backups = BackupService(*parts, self.object_store, self.clock, scan)
         self.backing_up = loop.create_task(self.backups.run())
         self.router = Router(
             self.catalog,

@@ -155,7 +155,8 @@ class SmallCluster:
         )
         operations = {**self.tables.operations(), **self.streams.operations()}
         parts = self.store, self.catalog, self.tables, ClusterSink(self.errands), self.keeper
-        self.backups = BackupService(*parts, self.object_store, clock)
+        scan = lambda body, caller: self.router.execute("Scan", body, caller)
+        self.backups = BackupService(*parts, self.object_store, clock, scan)
         self.backing_up = asyncio.get_running_loop().create_task(self.backups.run())
         operations |= self.backups.operations()
         self.router = ClusterRouter(self.view, self.errands, operations)

@@ -11,12 +11,13 @@ from __future__ import annotations
 
 import asyncio
 import heapq
+import io
 import itertools
 import tempfile
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from contextlib import ExitStack, asynccontextmanager, closing, contextmanager
 from pathlib import Path
-from typing import TypeVar
+from typing import IO, TypeVar
 
 from stator_core.archive import needs, objects
 from stator_core.archive.coverage import Cover, reach
@@ -93,6 +94,13 @@ class Reader:
 
             await self._whole(moment, since, since, take)
             yield changed.between(b"", b"\xff" * 5)
+
+    def scratch_file(self) -> IO[bytes]:
+        """For what a caller cannot hold in memory. It is gone when it is closed."""
+        if self._scratch is None:
+            return io.BytesIO()
+        self._scratch.mkdir(parents=True, exist_ok=True)
+        return tempfile.TemporaryFile(dir=self._scratch)
 
     async def _base_for(self, moment: Moment) -> needs.Base:
         base = needs.base_for(await self._numbers(objects.bases_of(moment.line)), moment.stamp)

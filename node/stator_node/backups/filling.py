@@ -73,7 +73,7 @@ class Filling:
         """Return when the table is gone. One that was finished stays."""
         while (table := self.table_of(job)) is not None:
             if table.is_being_filled:
-                self._delete(table)
+                self.delete(table)
             elif table.status != "DELETING":
                 return
             await asyncio.sleep(LOOK_SECONDS)
@@ -87,7 +87,7 @@ class Filling:
                 with contextlib.suppress(DynamoDBError):
                     if await self._sink.is_indexed(table):
                         logger.error("table %s is deleted: the job to fill it is gone", table.name)
-                        self._delete(table)
+                        self.delete(table)
 
-    def _delete(self, table: Table) -> None:
+    def delete(self, table: Table) -> None:
         self._life.save(table.changed(status="DELETING", fill=None))

@@ -96,7 +96,7 @@ class OwnOperations:
         }
 
     async def _create_backup(self, body: Members, _: Caller) -> Members:
-        names, token = backup.parse_create(body), _token_of(body)
+        names, token = backup.parse_create(body), token_of(body)
         if token in self._making:
             raise ServiceUnavailable("The backup of this ClientToken is being made: ask again.")
         made = next((each for each in self._backups.all() if each.pin.note["token"] == token), None)
@@ -113,7 +113,7 @@ class OwnOperations:
         return {"BackupDetails": made.details()}
 
     async def _restore(self, body: Members, caller: Caller) -> Members:
-        token, jobs = _token_of(body), self._parts.jobs
+        token, jobs = token_of(body), self._parts.jobs
         if (job := jobs.get(KIND, token)) is None:
             source = await self._source(body, caller)
             if body.get("DryRun"):
@@ -144,7 +144,7 @@ class OwnOperations:
         return await self._lookups.result(self._sources.backup_anywhere, arn)
 
 
-def _token_of(body: Members) -> str:
+def token_of(body: Members) -> str:
     check(body, SHAPE)
     violations = Violations()
     violations.length("clientToken", body.get("ClientToken"), 1, TOKEN_CHARACTERS_MAX)

@@ -137,7 +137,7 @@ class Restores:
         shown_until = loop.time() + facts["shown_seconds"]
         if not facts["is_filled"] and job.failure is None:
             try:
-                await self._fill(job, self._filling.table_of(job) or self._begin(job))
+                await self.fill(job, self._filling.table_of(job) or self._begin(job))
                 facts["is_filled"] = True
             except FINAL as error:
                 name, job.failure = facts["definition"]["TableName"], str(error)
@@ -146,7 +146,8 @@ class Restores:
         await asyncio.sleep(shown_until - loop.time())
         await (self._filling.finish if job.failure is None else self._filling.abandon)(job)
 
-    async def _fill(self, job: Job, table: Table) -> None:
+    async def fill(self, job: Job, table: Table) -> None:
+        """By the facts `moment`, `pin` and `shares`, which a rehearsal's job has too."""
         facts = job.facts
         if facts["pin"] is not None:
             job.waits_for = "the archive does not have all of that moment yet"

@@ -25,6 +25,7 @@ from stator_node.backups.item_sinks import ItemSink
 from stator_node.backups.jobs import Jobs
 from stator_node.backups.own_operations import OwnOperations
 from stator_node.backups.parts import Members, Operation, Parts
+from stator_node.backups.rehearsals import Rehearsals
 from stator_node.backups.restores import Restores
 from stator_node.backups.table_backups import TableBackups
 from stator_node.buckets.bucket import Store, StoreFailed
@@ -73,10 +74,12 @@ class BackupService:
         keeper: Keeping | None,
         store: Store | None,
         clock: Clock,
+        scan: StreamOperation,
         scratch: Path | None = None,
     ) -> None:
         """Before `life.resume`. `records` holds the catalog. `store` None: there is no archive."""
         self._life = life
+        self._scan = scan
         self._requests = Tasks()
         self.jobs = Jobs(records, clock, life.storage_failed)
         filling = Filling(catalog, life, sink)
@@ -99,6 +102,9 @@ class BackupService:
         exports = Exports(parts)
         self._operations |= exports.operations() | Imports(parts).operations()
         self._chores += (backups.expire, restores.unpin_ended, exports.clear_pins)
+        rehearsals = Rehearsals(parts, restores, self._scan)
+        self._operations |= rehearsals.operations()
+        self._chores.append(rehearsals.clear_away)
         self._chores.append(partial(parts.filling.clear_orphans, parts.jobs))
 
     def operations(self) -> dict[str, StreamOperation]:

@@ -9,11 +9,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from stator_core.archive.lines import Moment, NotRestorable, Window
-from stator_core.clock import milliseconds_of
+from stator_core.clock import milliseconds_of, stamp_at
 from stator_core.errors import BackupNotFoundException, TableNotFoundException, ValidationException
 from stator_core.requests.backups import backup, recovery
 from stator_core.requests.backups.backup import Backup
-from stator_core.requests.backups.members import shown_time, source_table
+from stator_core.requests.backups.members import in_milliseconds, shown_time, source_table
 from stator_core.tables.table import Table
 from stator_node.backups.parts import Parts
 
@@ -68,7 +68,7 @@ class Sources:
             # An earlier time may be in a line from before a gap.
             if live is None or seconds is None or recovery.holds(live, seconds):
                 return self.of_table(name, seconds)
-        found, unreadable = await self.windows(name, table_id)
+        found, unreadable = await self.windows(name, table_id, seconds)
         fitting = [each for each in found if seconds is None or recovery.holds(each[1], seconds)]
         _refuse_several(name, {t.table_id: recovery.times_of(w)[1] for t, w in fitting})
         if fitting:
@@ -86,9 +86,12 @@ class Sources:
         return await self._deleted(name, table_id, seconds)
 
     async def windows(
-        self, name: str | None, table_id: str | None = None
+        self, name: str | None, table_id: str | None = None, seconds: float | None = None
     ) -> tuple[list[tuple[Table, Window]], list[str]]:
-        """The tables with recovery, here and in the store, and why others cannot be read."""
+        """The tables with recovery, here and in the store, and why others cannot be read.
+
+        A line whose end cannot be read may still be whole at `seconds`: `_checked` finds out.
+        """
         lines, unreadable = await self._reader.lines()
         found = [
             (table, window)
@@ -103,6 +106,8 @@ class Sources:
                         found.append((line.table, window))
                 except NotRestorable as error:
                     unreadable.append(str(error))
+                    if (end := stamp_at(in_milliseconds(seconds or 0) + 1) - 1) >= line.earliest:
+                        found.append((line.table, Window(line.name, line.earliest, end, line.days)))
         return found, unreadable
 
     async def _deleted(self, name: str, table_id: str | None, seconds: float | None) -> Source:

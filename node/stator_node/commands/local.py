@@ -30,7 +30,7 @@ from stator_node.doors import Clock, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
-from stator_node.operations.streams import StreamOperations
+from stator_node.operations.streams import StreamOperation, StreamOperations
 from stator_node.single.expiries import LocalExpiries
 from stator_node.single.router import Router
 from stator_node.single.streams import LocalStreams
@@ -92,7 +92,8 @@ async def _serve_store(
     )
     sink = LocalSink(replica, lambda: shutil.disk_usage(settings.folder).free)
     scratch = settings.folder / SCRATCH
-    backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scratch)
+    scan: StreamOperation = lambda body, caller: router.execute("Scan", body, caller)
+    backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scan, scratch)
     router = Router(
         catalog, replica, tables, StreamOperations(streams, lasting), backups.operations()
     )

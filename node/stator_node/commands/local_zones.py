@@ -275,7 +275,8 @@ async def _serve_clients(
     )
     errands = Errands(view, clock, chance.random)
     sink, scratch = ClusterSink(errands), settings.folder / SCRATCH
-    backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scratch)
+    scan: StreamOperation = lambda body, caller: router.execute("Scan", body, caller)
+    backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scan, scratch)
     operations = tables.operations() | backups.operations()
     requests = SupervisorRequests(hello.cluster_id, view, supervisor, lasting, operations)
     router = _router(view, errands, operations, catalog, lasting)

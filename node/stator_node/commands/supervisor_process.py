@@ -14,6 +14,7 @@ import asyncio
 import logging
 import random
 from collections.abc import Mapping
+from functools import partial
 
 from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
@@ -33,6 +34,7 @@ from stator_node.doors import Caller, StorageFailed
 from stator_node.health import Health
 from stator_node.operations.streams import StreamOperation
 from stator_node.printing import announce, host_and_port
+from stator_node.routing.router import ClusterRouter
 from stator_node.storage.control_store import ControlStore
 from stator_node.storage.folder import DataFolder, FolderRefused
 from stator_node.supervisor.found_cluster import FoundCluster
@@ -132,8 +134,10 @@ async def _steer_on(
         delay_seconds=settings.table_delay_seconds,
         account=settings.account,
     )
-    sink, scratch = ClusterSink(Errands(view, clock, random.random)), settings.folder / SCRATCH
-    backups = BackupService(store, catalog, tables, sink, keeper, objects, clock, scratch)
+    errands = Errands(view, clock, random.random)
+    sink, scratch = ClusterSink(errands), settings.folder / SCRATCH
+    scan = partial(ClusterRouter(view, errands, {}).execute, "Scan")
+    backups = BackupService(store, catalog, tables, sink, keeper, objects, clock, scan, scratch)
     operations: Mapping[str, StreamOperation] = tables.operations()
     kept: OperatorTables | None = None
     if settings.tables_by_operator:

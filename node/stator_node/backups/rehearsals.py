@@ -1,0 +1,185 @@
+"""Rehearsals: a job restores a table's newest state into a scratch table, and compares the two.
+
+Their operation, StatorRehearse, is in docs/reference/archive-operations.md.
+One runs at a time. After a restart it begins anew, so that its time is that of a whole restore.
+Invariants: it ends only when its scratch table is gone; it writes to no other table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from functools import partial
+
+import orjson
+
+from stator_core.archive.lines import Moment, NotRestorable
+from stator_core.errors import DynamoDBError, IdempotentParameterMismatchException
+from stator_core.requests.backups import overrides, recovery, restore
+from stator_core.requests.backups.members import source_table
+from stator_core.requests.tables.members import read_table_name
+from stator_core.tables.table import Table
+from stator_node.backups.comparison import Comparison, Items, Tally
+from stator_node.backups.jobs import Job, patiently
+from stator_node.backups.own_operations import OTHER_REQUEST, token_of
+from stator_node.backups.parts import Members, Operation, Parts
+from stator_node.backups.restores import Restores
+from stator_node.doors import Caller
+from stator_node.operations.streams import StreamOperation
+from stator_node.pending import as_pending, wait
+
+logger = logging.getLogger(__name__)
+
+KIND = "rehearsal"
+# A scratch table is named by this and its own TableId, which no client can choose.
+SCRATCH = "stator-rehearsal-"
+WAITING_SECONDS_MAX = 300
+LOOK_SECONDS = 0.05
+PAGE_ITEMS = 1_000
+
+
+class Rehearsals:
+    def __init__(self, parts: Parts, restores: Restores, scan: StreamOperation) -> None:
+        self._parts = parts
+        self._keeper = parts.keeper
+        self._restores = restores
+        self._scan = scan
+        self._turn = asyncio.Lock()
+        self._table_id: str | None = None  # of the scratch table that is in use
+        parts.jobs.dock(KIND, self._work)
+
+    def operations(self) -> dict[str, Operation]:
+        return {"StatorRehearse": self._answer}
+
+    async def clear_away(self) -> None:
+        """Scratch tables and pins that are not in use, also where their job's record is lost."""
+        for name, pin in list(self._keeper.pins.items()):
+            if KIND in pin.note and pin.note[KIND] != self._table_id:
+                self._keeper.unpin(name)
+        for table in list(self._parts.catalog.tables.values()):
+            if table.name == SCRATCH + table.table_id and table.table_id != self._table_id:
+                if table.is_being_filled or table.status == "ACTIVE":
+                    self._parts.filling.delete(table)
+
+    async def _answer(self, body: Members, caller: Caller) -> Members:
+        token, name, jobs = token_of(body), read_table_name(body), self._parts.jobs
+        if (job := jobs.get(KIND, token)) is None:
+            self._source(name)
+            restore.check_target(None, sum(each.kind == KIND for each in jobs.running()))
+            facts = {"source": name, "caller": [caller.account, caller.region], "table_id": None}
+            job = jobs.start(KIND, token, {**facts, "said": "waits for its turn", "found": {}})
+        if job.facts["source"] != name:
+            raise IdempotentParameterMismatchException(OTHER_REQUEST)
+        return {
+            "Status": "IN_PROGRESS" if job.ended is None else "FAILED" if job.failure else "PASSED",
+            "Message": job.failure or job.waits_for or job.facts["said"],
+            "Seconds": round(max(0.0, (job.ended or self._parts.clock.now()) - job.started), 3),
+            **job.facts["found"],
+        }
+
+    def _source(self, name: str) -> Table:
+        """Raises DynamoDBError, also where recovery is off."""
+        table = source_table(self._parts.catalog.tables, name)
+        recovery.moment_in(self._keeper.window(table), None, name)
+        return table
+
+    async def _work(self, job: Job) -> None:
+        async with self._turn:
+            await self._until_cleared(job)
+            if job.failure or job.facts["found"]:
+                return
+            self._table_id = job.facts["table_id"] = str(uuid.uuid4())
+            try:
+                await self._watched(job, asyncio.create_task(self._rehearse(job)))
+            except (NotRestorable, DynamoDBError, OSError) as error:
+                job.failure = str(error)
+                logger.error("the rehearsal of %s has failed: %s", job.facts["source"], error)
+            finally:
+                self._table_id = None
+            self._parts.jobs.save(job)
+            await self._until_cleared(job)
+
+    async def _until_cleared(self, job: Job) -> None:
+        await self.clear_away()
+        while self._parts.filling.table_of(job) is not None:
+            await asyncio.sleep(LOOK_SECONDS)
+            await self.clear_away()
+
+    async def _watched(self, job: Job, work: asyncio.Task[None]) -> None:
+        """A restore would wait for ever. Who rehearses wants to hear of it."""
+        waited = 0
+        try:
+            while not work.done():
+                waited = waited + 1 if job.waits_for else 0
+                if waited > WAITING_SECONDS_MAX:
+                    why = (self._keeper.status()["trouble"] or {}).get("message", job.waits_for)
+                    raise NotRestorable(f"no progress for {WAITING_SECONDS_MAX} seconds: {why}")
+                await asyncio.wait([work], timeout=1.0)
+        finally:
+            work.cancel()
+        work.result()
+
+    async def _rehearse(self, job: Job) -> None:
+        facts, parts, now = job.facts, self._parts, asyncio.get_running_loop().time
+        source = self._source(facts["source"])
+        moment = await self._archived_now(job, source, "begin")
+        facts |= {"said": "restoring", "moment": list(moment), "pin": None, "shares": []}
+        parts.jobs.save(job)
+        began, target = now(), {"TargetTableName": SCRATCH + facts["table_id"]}
+        scratch = parts.filling.begin(job, overrides.definition(source, target), _caller(job))
+        await patiently(job, partial(self._restores.fill, job, scratch))
+        await parts.filling.finish(job)
+        seconds, facts["said"] = now() - began, "comparing"
+        tally = await self._compare(job, source, scratch, moment)
+        facts["found"] = {
+            "RestoreSeconds": round(seconds, 3),
+            "Items": tally.items,
+            "ItemsWrittenSince": tally.written_since,
+            "SourceDigest": f"{tally.source:032x}",
+            "RestoredDigest": f"{tally.restored:032x}",
+        }
+        if tally.differing:
+            raise NotRestorable(f"items that differ between table and archive: {tally.differing:,}")
+        facts["said"] = (
+            f"{tally.items:,} items were restored in {seconds:.1f} s and equal the table's "
+            f"({tally.written_since:,} were written meanwhile, and compared as they had been)."
+        )
+
+    async def _compare(self, job: Job, source: Table, scratch: Table, moment: Moment) -> Tally:
+        reader = self._parts.reader
+        with reader.scratch_file() as aside:
+            comparison = Comparison(source, aside)
+            await comparison.scan(self._items(job, source), self._items(job, scratch))
+            end = await self._archived_now(job, source, "end")
+            if end.line != moment.line:
+                raise NotRestorable("the table's archive has ended or begun anew meanwhile")
+
+            async def judge() -> Tally:
+                async with reader.changes(moment.stamp, end) as changes:
+                    return await comparison.judge(changes)
+
+            return await patiently(job, judge)
+
+    async def _archived_now(self, job: Job, table: Table, which: str) -> Moment:
+        name, note = f"{KIND}-{self._table_id}-{which}", {KIND: self._table_id}
+        await patiently(job, partial(self._keeper.pin_now, name, table, note))
+        job.waits_for = "the archive does not have the newest state yet"
+        pin = await self._keeper.until_whole(name)
+        job.waits_for = None
+        return pin.moment
+
+    async def _items(self, job: Job, table: Table) -> Items:
+        body = {"TableName": table.name, "ConsistentRead": True, "Limit": PAGE_ITEMS}
+        ask = lambda: wait(as_pending(self._scan(dict(body), _caller(job))))
+        while True:
+            page = orjson.loads(await patiently(job, ask))
+            for item in page["Items"]:
+                yield item
+            if "LastEvaluatedKey" not in page:
+                return
+            body["ExclusiveStartKey"] = page["LastEvaluatedKey"]
+
+
+def _caller(job: Job) -> Caller:
+    return Caller("", *job.facts["caller"])
