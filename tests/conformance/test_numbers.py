@@ -27,7 +27,7 @@ def sent(table: ItemTable, value: Any) -> dict[str, Any]:
     key = table.new_key()
     answer = table.send("PutItem", Item=key | {"a": value})
     assert answer.error is None, answer.body
-    return dict(table.send("GetItem", Key=key).body["Item"]["a"])
+    return dict(table.send("GetItem", Key=key, ConsistentRead=True).body["Item"]["a"])
 
 
 def refusal(table: ItemTable, value: Any) -> str:
