@@ -51,7 +51,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Transactions and statements beside their peers")
     parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
     parser.add_argument("--quick", action="store_true", help="16 clients alone, printed only")
-    parser.add_argument("--seconds", type=float, default=0.7, help="length of one turn, at most")
+    parser.add_argument("--seconds", type=float, default=0.5, help="length of one turn, at most")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     lines = foreword(options.zones)
@@ -84,11 +84,10 @@ def one_process(parent: Path, stack: contextlib.ExitStack) -> Tables:
         fill_and_check(server)
     # First, while the two have the same past.
     tables = cost_of_deduplicating(stator, once)
-    for server in compared:
-        tables[f"SELECT by key, 1 KB: {server.name}"] = {
-            "GetItem": row(server, asked.singles(get_item)),
-            "ExecuteStatement": row(server, asked.singles(asked.select)),
-        }
+    tables["SELECT by key, 1 KB"] = {
+        "GetItem": row(stator, asked.singles(get_item)),
+        "ExecuteStatement": row(stator, asked.singles(asked.select)),
+    }
     for size in (2, 10):
         requests = asked.transactions([range(first, ITEMS, size) for first in range(size)])
         rows = {server.name: row(server, requests) for server in compared}
