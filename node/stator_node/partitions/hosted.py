@@ -266,6 +266,11 @@ class HostedPartition:
         self.commit.stand_still()
         self._reading.fail()
 
+    def end(self) -> None:
+        """It is no more. A snapshot that is taken over now would write over its tombstone."""
+        self._arrived = None
+        self.commit.stand_still()
+
     def stop(self, record: ReplicaRecord) -> None:
         """Do nothing more. What was not applied is undone: `record` is what the disk holds."""
         self.resign()

@@ -166,7 +166,7 @@ class Lives:
         partition_id = hosted.partition_id
         self._host.drop(partition_id)
         self._destroyed[partition_id] = tombstone.replica_id
-        hosted.commit.stand_still()
+        hosted.end()
 
     def end(self, hosted: HostedPartition) -> None:
         """The tombstone is written of a partition that is in another one now."""

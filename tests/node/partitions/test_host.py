@@ -14,7 +14,7 @@ from stator_core.formats.entry_format import EntryKind, EntryRefused, encode_cha
 from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.partitions.state import PartitionState
 from stator_core.raft.log import BOOTSTRAP_INDEX
-from stator_core.raft.messages import HardState, Heartbeat, RequestVote
+from stator_core.raft.messages import HardState, Heartbeat, RequestVote, TimeoutNow
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.snapshot_transfer import Chunk, ChunkRefused
@@ -149,6 +149,30 @@ def test_a_replica_that_is_asked_for_its_vote_before_it_is_made_votes_and_stands
             host.lives.create(state, lambda: None)
             assert host.partitions[2].state == state
             assert host.partitions[2].log.hard_state() == HardState(9, candidate, BOOTSTRAP_INDEX)
+
+    virtual_hosts.run(run())
+
+
+def test_a_snapshot_that_waits_for_the_disk_does_not_bring_an_ended_replica_back() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await with_table(cluster)
+            pod = follower_of(cluster)
+            host, hosted = host_of(pod), pod.partitions[1]
+            await cluster.until(lambda: content(pod) == content(cluster.leader()))
+            snapshot = hosted.log.snapshot()
+            hosted.step(TimeoutNow(hosted.raft.leader, hosted.replica_id, hosted.raft.term))
+            hosted.process()  # Its vote is on the way to the disk.
+            host.rebuild(hosted)
+            hosted.take_over(hosted.state, snapshot, hosted.log.newest_timestamp)
+            assert hosted.rebuilding
+
+            host.lives.end(hosted)
+            await cluster.until(lambda: not hosted.writing)
+            await pod.kill()
+            await pod.start()
+
+            assert 1 not in pod.partitions
 
     virtual_hosts.run(run())
 
