@@ -18,7 +18,7 @@ from simulation.history import operations_of
 from simulation.no_lost_write_checker import NoLostWriteChecker
 from simulation.promise import PromiseBroken
 from simulation.stream_checker import PartitionFeed, check_stream
-from simulation.workloads import TABLES, Workload, item_of
+from simulation.workloads import TABLES, Key, Workload, item_of
 from simulation.world import Node
 from stator_core.followers.indexes import index_changes
 from stator_core.formats import change_format, item_format
@@ -114,10 +114,15 @@ def may_lose(cluster: ClusterWorld, name: str) -> bool:
 def check(cluster: ClusterWorld, workload: Workload, items: dict[str, Any]) -> None:
     """`items`: the stored item of every key, and "scan NAME": what a walk of the table found."""
     _check_history(workload, items)
-    _check_scans(workload, items)
+    check_stored(cluster, workload.keys, items)
+
+
+def check_stored(cluster: ClusterWorld, used: list[Key], items: dict[str, Any]) -> None:
+    """All but the history."""
+    _check_scans(used, items)
     found = replicas_of(cluster)
     _check_equal(found)
-    _check_once(cluster, workload, items, found)
+    _check_once(cluster, used, items, found)
     _check_indexes(found)
 
 
@@ -153,13 +158,13 @@ def _check_history(workload: Workload, items: dict[str, Any]) -> None:
     checker.finish({name: item for name, item in there.items() if item or name in touched})
 
 
-def _check_scans(workload: Workload, items: dict[str, Any]) -> None:
+def _check_scans(used: list[Key], items: dict[str, Any]) -> None:
     """A walk over a table finds what the reads of its keys find."""
     for table in TABLES:
         scanned = {item["sk"]["S"]: item for item in items[f"scan {table.name}"]}
         read = {
             key.name: items[key.name]
-            for key in workload.keys
+            for key in used
             if key.table is table and items[key.name] is not None
         }
         if scanned != read or len(scanned) != len(items[f"scan {table.name}"]):
@@ -188,7 +193,7 @@ def _check_equal(found: Replicas) -> None:
 
 
 def _check_once(
-    cluster: ClusterWorld, workload: Workload, items: dict[str, Any], found: Replicas
+    cluster: ClusterWorld, used: list[Key], items: dict[str, Any], found: Replicas
 ) -> None:
     """Every item in one partition's range and on its replicas alone, and nothing else anywhere."""
     for table in TABLES:
@@ -212,7 +217,7 @@ def _check_once(
                     )
         present = [
             _placed(keys.item_key(table, key.attributes))
-            for key in workload.keys
+            for key in used
             if key.table is table and items[key.name] is not None
         ]
         cluster.observer.maps[table.identifier].finish(dumps, present)
@@ -233,7 +238,7 @@ def _check_nothing_else(cluster: ClusterWorld, found: Replicas) -> None:
             if holder is node and hosted.state is not None
             for family, key, _ in owned_content(node.disk, hosted.state)
         }
-        families: tuple[Any, ...] = ("items", "indexes", "changes", "expiries")
+        families: tuple[Any, ...] = ("items", "indexes", "changes", "expiries", "transactions")
         left = [
             (family, key)
             for family in families

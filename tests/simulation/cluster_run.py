@@ -9,7 +9,8 @@ or AssertionError with the seed in it, or gives a `Report`. Called by `test_clus
 from __future__ import annotations
 
 import random
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
@@ -31,8 +32,16 @@ from simulation.endings import (
 from simulation.faults import EVERYTHING, Faults, Rhythm
 from simulation.promise import PromiseBroken
 from simulation.stream_consumer import StreamConsumers
-from simulation.workloads import SPREAD, STREAMED, TABLES, Workload, execute_until_done, keys_of
-from simulation.world import SimulationFailed
+from simulation.workloads import (
+    SPREAD,
+    STREAMED,
+    TABLES,
+    Key,
+    Workload,
+    execute_until_done,
+    keys_of,
+)
+from simulation.world import SimulationFailed, World
 from stator_core.raft.settings import Settings
 from stator_core.tables.table import Table, TimeToLive
 
@@ -216,7 +225,9 @@ class Run:
 
     def __call__(self) -> Report:
         self.commands.begin()
-        self._need(WARM_UP_SECONDS, self._is_served, "the cluster did not begin to serve")
+        self._need(
+            WARM_UP_SECONDS, lambda: is_served(self.cluster), "the cluster did not begin to serve"
+        )
         self.workload.begin(self.cluster.gateways)
         if has_stream(self.seed):
             self.consumers.begin(self.cluster.gateways)
@@ -237,7 +248,7 @@ class Run:
         self.workload.end()
         self.endings.end()
         self._need(CALM_SECONDS, self._is_calm, "it did not calm down")
-        items = self._read_everything()
+        items = read_everything(self.cluster, self.workload.keys)
         # A supervisor, or a feed's trimming, may have gone on meanwhile.
         self._need(CALM_SECONDS, self._is_calm, "it did not calm down again")
         cluster_checks.check(self.cluster, self.workload, items)
@@ -288,15 +299,6 @@ class Run:
         self.world.record("faults", "lose volume", name)
         self.cluster.lose_volume(name)
 
-    def _is_served(self) -> bool:
-        view = self.cluster.console.view if CONSOLE in self.cluster.gateways else None
-        return view is not None and all(
-            table.name in view.tables
-            and (known := view.maps.get(table.identifier)) is not None
-            and all(view.leader(partition) for partition in known.partitions)
-            for table in self.cluster.tables
-        )
-
     def _is_calm(self) -> bool:
         return self.workload.idle and not self._why_not_calm()
 
@@ -312,31 +314,43 @@ class Run:
             self.world.fail("run", f"{what}: {self._why_not_calm()}", None)
             self.cluster.run(1.0)
 
-    def _read_everything(self) -> dict[str, Any]:
-        """Every key's item by a strong read, and every table and index by a walk."""
-        node = self.world.nodes[CONSOLE]
-        gateway = self.cluster.console
-        found: dict[str, Any] = {}
 
-        async def read() -> None:
-            for key in self.workload.keys:
-                body = {
-                    "TableName": key.table.name,
-                    "Key": key.attributes,
-                    "ConsistentRead": True,
-                }
-                answer = await execute_until_done(gateway, "GetItem", body)
-                found[key.name] = answer.get("Item")
-            for table in TABLES:
-                body = {"TableName": table.name, "ConsistentRead": True}
-                answer = await execute_until_done(gateway, "Scan", body)
-                found[f"scan {table.name}"] = answer["Items"]
-            found["done"] = True
+def is_served(cluster: ClusterWorld) -> bool:
+    view = cluster.console.view if CONSOLE in cluster.gateways else None
+    return view is not None and all(
+        table.name in view.tables
+        and (known := view.maps.get(table.identifier)) is not None
+        and all(view.leader(partition) for partition in known.partitions)
+        for table in cluster.tables
+    )
 
-        node.loop.call_soon(lambda: node.loop.create_task(read()))
-        self._need(READ_SECONDS, lambda: "done" in found, "the end cannot be read")
-        del found["done"]
-        return found
+
+def read_everything(cluster: ClusterWorld, keys: list[Key]) -> dict[str, Any]:
+    """Every key's item by a strong read, and every table and index by a walk."""
+    node = cluster.world.nodes[CONSOLE]
+    gateway = cluster.console
+    found: dict[str, Any] = {}
+
+    async def read() -> None:
+        for key in keys:
+            body = {
+                "TableName": key.table.name,
+                "Key": key.attributes,
+                "ConsistentRead": True,
+            }
+            answer = await execute_until_done(gateway, "GetItem", body)
+            found[key.name] = answer.get("Item")
+        for table in TABLES:
+            body = {"TableName": table.name, "ConsistentRead": True}
+            answer = await execute_until_done(gateway, "Scan", body)
+            found[f"scan {table.name}"] = answer["Items"]
+        found["done"] = True
+
+    node.loop.call_soon(lambda: node.loop.create_task(read()))
+    if not cluster.run(READ_SECONDS, until=_seldom(lambda: "done" in found)):
+        raise PromiseBroken(f"the end cannot be read: {cluster_checks.why_not_calm(cluster)}")
+    del found["done"]
+    return found
 
 
 def _seldom(until: Any) -> Any:
@@ -354,14 +368,21 @@ def _seldom(until: Any) -> Any:
 def run(seed: int) -> Report:
     """Run one seed. Whatever it raises tells the seed."""
     one = Run(seed)
-    try:
+    with ending(one.world):
         return one()
+
+
+@contextmanager
+def ending(world: World) -> Iterator[None]:
+    """The world ends with this block, and what fails in it tells the seed."""
+    try:
+        yield
     except SimulationFailed:
         raise
     except AssertionError as error:
-        raise SimulationFailed(f"seed {seed}: {error}") from error
+        raise SimulationFailed(f"seed {world.seed}: {error}") from error
     finally:
-        one.world.end()
+        world.end()
 
 
 def to_json(report: Report) -> bytes:

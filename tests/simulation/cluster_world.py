@@ -63,6 +63,7 @@ class Shape:
     nodes: int = 3
     gateways: int = 1
     supervised: bool = False
+    parts: int = 1  # of each table at first, where there is no supervisor
     merges: bool = False  # the supervisor merges small neighbours
     wild: bool = True  # the console changes members, even against the supervisor
     # How often gateways ask the nodes: each in turn has one of these rhythms.
@@ -92,9 +93,9 @@ class ClusterWorld:
         self.identities: dict[str, str] = {}  # of each machine's volume
         self.gone: list[str] = []  # identities whose volume is lost
         self.gateways: dict[str, Gateway] = {}
-        self.polled: dict[str, int] = {}  # by gateway: which of the shape's rhythms it has
         self.supervisor: Supervisor | None = None
         self.on_gateway: Any = lambda _: None
+        self.on_storage: Any = lambda _node, _product: None
         names = [f"n{number}" for number in range(1, shape.nodes + 1)]
         for number, name in enumerate(names):
             self.identities[name] = f"{name}.1"
@@ -173,6 +174,7 @@ class ClusterWorld:
             ttl_round_seconds=TTL_ROUND_SECONDS,
         )
         product.host.on_changed = self.observer.changed
+        self.on_storage(node, product)
         node.loop.create_task(self._serve(node, product))
         return product
 
@@ -223,8 +225,7 @@ class ClusterWorld:
         streams = StreamOperations(ClusterStreams(view, errands, view), node.clock)
         router = ClusterRouter(view, errands, streams.operations())
         polls = self.shape.poll_seconds
-        number = len(self.gateways) if node.name not in self.gateways else self.polled[node.name]
-        self.polled[node.name] = number
+        number = list(self.world.nodes).index(node.name) - self.shape.nodes
         node.loop.create_task(_poll(view, polls[number % len(polls)]))
         gateway = self.gateways[node.name] = Gateway(node.name, view, router, node.clock)
         self.on_gateway(gateway)
@@ -276,16 +277,21 @@ class ClusterWorld:
     # The beginning without a supervisor.
 
     def first_partitions(self) -> list[tuple[PartitionDescriptor, Table]]:
-        """One partition for each table and each global index, on the first three nodes."""
+        """Those of the tables and global indexes, on the first three nodes.
+
+        Where tables have several, the nodes lead them in turn.
+        """
         nodes = tuple(self.identities.values())[:3]
-        whole = HashRange(0, HASH_SPACE)
-        wanted = [
-            (identifier, table) for table in self.tables for identifier in identifiers_of(table)
-        ]
-        return [
-            (new_partition(number, table.name, identifier, whole, nodes), table)
-            for number, (identifier, table) in enumerate(wanted, 1)
-        ]
+        found: list[tuple[PartitionDescriptor, Table]] = []
+        for table in self.tables:
+            for identifier in identifiers_of(table):
+                parts = self.shape.parts if identifier == table.identifier else 1
+                for part in range(parts):
+                    held = HashRange(HASH_SPACE * part // parts, HASH_SPACE * (part + 1) // parts)
+                    made = new_partition(len(found) + 1, table.name, identifier, held, nodes)
+                    found.append((made, table))
+                    nodes = (*nodes[1:], nodes[0]) if parts > 1 else nodes
+        return found
 
 
 async def _poll(view: ClusterView, seconds: float) -> None:

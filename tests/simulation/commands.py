@@ -59,6 +59,8 @@ class Commands:
         self.cluster = cluster
         self.done: dict[str, int] = {}
         self.weights: Mapping[str, float] = WEIGHTS
+        self.haste = 1  # rounds in the time of one
+        self.partitions_max = PARTITIONS_MAX
         self._borders = border_places
         self._chance = cluster.world.random
         self._calm = False
@@ -81,10 +83,12 @@ class Commands:
 
     async def _run(self) -> None:
         if not self.cluster.shape.supervised:
-            await self._join()
+            while len(self._joined) < len(self.cluster.identities):  # Or no campaign is heard.
+                await self._join()
+                await asyncio.sleep(0.01)
             await self._create()
         while True:
-            await asyncio.sleep(ROUND_SECONDS * (0.5 + self._chance.random()))
+            await asyncio.sleep(ROUND_SECONDS / self.haste * (0.5 + self._chance.random()))
             if not self.cluster.shape.supervised:
                 await self._join()
                 await self._clear_strays()
@@ -167,7 +171,7 @@ class Commands:
 
     async def _split(self, replica: dict[str, Any], descriptor: PartitionDescriptor) -> None:
         known = self.cluster.console.view.maps.values()
-        if sum(len(each.partitions) for each in known) >= PARTITIONS_MAX:
+        if sum(len(each.partitions) for each in known) >= self.partitions_max:
             return
         held = descriptor.range
         inside = [place for place in self._borders if held.start < place < held.end]

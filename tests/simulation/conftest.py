@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pickle
+
 import pytest
 
 SEEDS = 500
@@ -11,15 +13,41 @@ QUICK_SEEDS = 6  # `make test` runs the first ones
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--seed", type=int, help="run this seed of the simulated cluster alone")
     parser.addoption("--seeds", type=int, default=SEEDS, help="run so many seeds")
+    parser.addoption("--every-crash", action="store_true", help="each fault at each crash point")
+
+
+@pytest.fixture(scope="session")
+def clean_run(tmp_path_factory: pytest.TempPathFactory, worker_id: str):
+    """Gives a seed's report. One that has passed in any worker of this session is not rerun."""
+    own = tmp_path_factory.getbasetemp()
+    folder = own.parent if worker_id.startswith("gw") else own
+
+    def report_of(kind, seed: int):
+        name = f"{kind.__name__}-{seed}"
+        if not (folder / name).exists():
+            (own / name).write_bytes(pickle.dumps(kind.run(seed)))
+            (own / name).replace(folder / name)
+        return pickle.loads((folder / name).read_bytes())
+
+    return report_of
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """A test that asks for `cluster_seed` gets the seeds of its module's parity."""
-    if "cluster_seed" not in metafunc.fixturenames:
-        return
+    """A test that asks for `cluster_seed` gets the seeds of its module's parity.
+
+    One that asks for `transaction_seed` gets the first half of all.
+    """
     only = metafunc.config.getoption("--seed", default=None)
     count = metafunc.config.getoption("--seeds", default=SEEDS)
+    if "transaction_seed" in metafunc.fixturenames:
+        _give(metafunc, "transaction_seed", range(count // 2) if only is None else [only])
+    if "cluster_seed" not in metafunc.fixturenames:
+        return
     begin = metafunc.module.FIRST_SEED
     chosen = list(range(begin, count, 2)) if only is None else [only] * (only % 2 == begin)
+    _give(metafunc, "cluster_seed", chosen)
+
+
+def _give(metafunc: pytest.Metafunc, name: str, chosen) -> None:
     each = [pytest.param(n, marks=() if n < QUICK_SEEDS else pytest.mark.long) for n in chosen]
-    metafunc.parametrize("cluster_seed", each)
+    metafunc.parametrize(name, each)

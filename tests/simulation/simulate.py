@@ -15,23 +15,26 @@ import os
 import sys
 import time
 import warnings
+from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from simulation import cluster_run
+from simulation import cluster_run, transaction_run
 
+RUNS = {"items": cluster_run.run, "transactions": transaction_run.run}
 SAY_SECONDS = 10.0
 REASON_CHARACTERS = 400
 
 
-def outcome(seed: int) -> tuple[int, str]:
+def outcome(runs: list[str], seed: int) -> tuple[int, str]:
     """The seed, and why it failed, empty if it did not."""
     # Coroutines of nodes that died in the simulation are never awaited, and that is right.
     warnings.simplefilter("ignore", RuntimeWarning)
     logging.disable(logging.NOTSET)
     try:
-        cluster_run.run(seed)
+        for name in runs:
+            RUNS[name](seed)
     except Exception as error:  # noqa: BLE001  # Whatever it is, the seed has failed.
         return seed, f"{type(error).__name__}: {error}"[:REASON_CHARACTERS]
     return seed, ""
@@ -44,12 +47,13 @@ def main() -> int:
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--workers", type=int, default=os.cpu_count() or 1)
     parser.add_argument("--seconds", type=float, default=float("inf"))
+    parser.add_argument("--runs", nargs="+", choices=RUNS, default=list(RUNS), help="of each seed")
     options = parser.parse_args()
     begin = said = time.monotonic()
     done, failed = 0, []
     with multiprocessing.Pool(options.workers, maxtasksperchild=200) as pool:
         seeds = range(options.first, options.first + options.seeds)
-        for seed, reason in pool.imap_unordered(outcome, seeds, chunksize=4):
+        for seed, reason in pool.imap_unordered(partial(outcome, options.runs), seeds, chunksize=4):
             done += 1
             if reason:
                 failed.append(seed)

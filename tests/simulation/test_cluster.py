@@ -32,15 +32,16 @@ CUTTING_STREAMED = [
 TESTS = Path(__file__).resolve().parents[1]
 
 
-def test_every_promise_holds_under_commands_and_faults(cluster_seed: int) -> None:
-    cluster_run.run(cluster_seed)
+def test_every_promise_holds_under_commands_and_faults(cluster_seed: int, clean_run) -> None:
+    clean_run(cluster_run, cluster_seed)
 
 
 @pytest.mark.long
 def test_a_seed_repeats_exactly_in_another_process() -> None:
     """Also where sets and dictionaries of strings are in another order."""
     program = "import sys; sys.path.insert(0, sys.argv[1]); from simulation import cluster_run; "
-    program += "print([cluster_run.run(seed).trace_hash for seed in (2, 3)])"
+    program += "print([cluster_run.run(seed).trace_hash for seed in (2, 3)]); "
+    program += "from simulation.transaction_run import run; print(run(1).trace_hash)"
     hashes = [
         subprocess.run(
             [sys.executable, "-c", program, str(TESTS)],
@@ -56,15 +57,15 @@ def test_a_seed_repeats_exactly_in_another_process() -> None:
 
 
 @pytest.mark.long
-def test_runs_are_rich_enough_to_prove_something() -> None:
+def test_runs_are_rich_enough_to_prove_something(clean_run) -> None:
     """A simulator in which nothing happens finds nothing."""
     wanted = ("ok", "unknown", "restarted", "restored", "forgotten", "split", "transfer", "learner")
     wanted += ("roll", "streamed", "consumed")
     wanted += ("change", "describe", "destroy", "repair", "power cut", "kill", "freeze", "cut off")
     wanted += ("swept", "stayed", "merge", "merged", "TakeOver", "Thaw")
     totals: dict[str, int] = {}
-    for seed in range(10_000, 10_030):
-        report = cluster_run.run(seed)
+    for seed in range(6, 36):  # The first of the long ones, which are run anyway.
+        report = clean_run(cluster_run, seed)
         for part in (report.operations, report.faults, report.commands, report.observed):
             for name, count in part.items():
                 totals[name] = totals.get(name, 0) + count

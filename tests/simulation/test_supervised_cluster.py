@@ -7,5 +7,5 @@ from simulation import cluster_run
 FIRST_SEED = 1
 
 
-def test_every_promise_holds_under_a_supervisor_and_faults(cluster_seed: int) -> None:
-    cluster_run.run(cluster_seed)
+def test_every_promise_holds_under_a_supervisor_and_faults(cluster_seed: int, clean_run) -> None:
+    clean_run(cluster_run, cluster_seed)

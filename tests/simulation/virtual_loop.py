@@ -73,7 +73,8 @@ def forget(task: asyncio.Task[Any]) -> None:
     task._log_destroy_pending = False  # type: ignore[attr-defined]
     body = task.get_coro()
     if inspect.iscoroutine(body) and inspect.getcoroutinestate(body) == inspect.CORO_CREATED:
-        body.close()  # Or Python warns that it was never awaited.
+        for each in filter(inspect.iscoroutine, (*inspect.getcoroutinelocals(body).values(), body)):
+            each.close()  # Or Python warns that it, or the work it was given, was never awaited.
 
 
 class NodeLoop(asyncio.AbstractEventLoop):

@@ -275,9 +275,11 @@ def item_of(stored: dict[str, Any] | None) -> dict[str, Any] | None:
     return item
 
 
-async def execute(gateway: Gateway, operation: str, body: dict[str, Any]) -> bytes:
+async def execute(
+    gateway: Gateway, operation: str, body: dict[str, Any], caller: Caller = CALLER
+) -> bytes:
     """One operation through a gateway. Raises DynamoDBError."""
-    answer = gateway.router.execute(operation, body, CALLER)
+    answer = gateway.router.execute(operation, body, caller)
     return await wait(answer) if isinstance(answer, Pending) else answer
 
 

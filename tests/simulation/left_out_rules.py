@@ -1,0 +1,196 @@
+"""The rules of the transactions' protocol, and the product's code without each of them.
+
+Each function takes the place of one of the product's, which it gets as its first argument.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from stator_core.formats.transaction_format import DECISION, MEMO, NO_DIGEST, Effect, read_lock
+from stator_core.transactions import steps
+from stator_core.transactions.messages import ABORTED, UNDECIDED
+from stator_node.commit.raft_commit import RaftCommit
+from stator_node.partitions import snapshots
+from stator_node.partitions.applying import Applying
+from stator_node.pending import as_pending
+from stator_node.storage_node.partition_requests import PartitionRequests
+from stator_node.transactions import reading
+from stator_node.transactions.coordinator import AttemptRun
+from stator_node.transactions.homes import Homes
+from stator_node.transactions.participant import Participant
+from stator_node.transactions.recovery import Recovery
+
+WRONG = "not serializable|money is made or lost|a repeat is answered"
+LEFT = "a lock or a decision is left"
+
+
+class Rule(NamedTuple):
+    """`plot` is likeliest to miss it, and `harm` is a pattern of the failure."""
+
+    owner: Any
+    member: str
+    instead: Callable[..., Any]
+    plot: str
+    harm: str
+
+
+RULES: dict[str, Rule] = {}
+
+
+def replaces(owner: Any, member: str, plot: str, harm: str = WRONG):
+    def register(instead):
+        RULES[instead.__name__] = Rule(owner, member, instead, plot, harm)
+
+    return register
+
+
+# Locks.
+
+
+@replaces(steps, "prepare", "crowd")
+def checked_items_are_not_locked(honest, *arguments):
+    locks, verdict = honest(*arguments)
+    return [each for each in locks if read_lock(*each[1:]).effect is not Effect.NONE], verdict
+
+
+@replaces(steps, "try_actions", "crowd")
+def transactions_pass_locks(honest, attempt, actions, ground, *more):
+    ground.locked = ()
+    return honest(attempt, actions, ground, *more)
+
+
+@replaces(PartitionRequests, "_guard", "laggard")
+def single_writes_pass_locks(honest, self, hosted, request, asked):
+    minds = request.operation in self._reads | self._give_reasons
+    return honest(self, hosted, request, asked) if minds else None
+
+
+@replaces(Applying, "_mind_transactions", "succession", f"{WRONG}|{LEFT}")
+def a_new_leader_takes_up_nothing(honest, self, *, anew):
+    honest(self, anew=False)
+
+
+@replaces(Applying, "_mind_transactions", "reshaping", f"{WRONG}|{LEFT}")
+def the_child_of_a_split_takes_up_nothing(honest, self, *, anew):
+    honest(self, anew=anew and self._hosted.state.descriptor.parent_id is None)
+
+
+@replaces(Applying, "_mind_transactions", "reshaping", f"{WRONG}|{LEFT}")
+def a_merge_takes_up_nothing(honest, self, *, anew):
+    honest(self, anew=anew and not self._hosted.state.absorbed)
+
+
+@replaces(snapshots, "content_of", "succession", f"{WRONG}|differ by")
+def snapshots_lack_the_records(honest, *arguments):
+    return ([each for each in of if each[0] != "transactions"] for of in honest(*arguments))
+
+
+# Decisions.
+
+
+@replaces(steps, "decide", "crowd")
+def a_refusal_is_outvoted(honest, attempt, actions, votes, ground):
+    agreed = votes._replace(all_agree=True, answers=[{}] * len(votes.answers))
+    return honest(attempt, actions, agreed, ground)
+
+
+@replaces(steps, "decide", "orphan")
+def a_decision_is_not_written(honest, *arguments):
+    writes, verdict = honest(*arguments)
+    return [each for each in writes if not each[1].startswith(DECISION)], verdict
+
+
+@replaces(steps, "abort", "sleeper")
+def an_abort_leaves_no_mark(honest, *arguments):
+    return [], honest(*arguments)[1]
+
+
+@replaces(steps, "is_late", "sleeper")
+def no_attempt_is_late(*_):
+    return False
+
+
+@replaces(Homes, "_fate", "crowd")
+async def undecided_counts_as_aborted(honest, *arguments):
+    fate = await honest(*arguments)
+    return ABORTED if fate == UNDECIDED else fate
+
+
+@replaces(AttemptRun, "to_verdict", "doubt")
+async def an_unknown_decision_counts_as_aborted(honest, self):
+    try:
+        return await honest(self)
+    except Exception:
+        await self.finish(ABORTED)
+        raise
+
+
+@replaces(Homes, "finish", "orphan")
+async def a_decision_is_forgotten_unconfirmed(honest, *arguments):
+    await honest(*arguments)
+    return []
+
+
+@replaces(Recovery, "_end_old_locks", "doubt", LEFT)
+def old_locks_stay(*_):
+    pass
+
+
+@replaces(Recovery, "_confirm_decisions", "orphan", LEFT)
+def decisions_stay(*_):
+    pass
+
+
+# Reads.
+
+
+@replaces(PartitionRequests, "_guard", "crowd")
+def strong_reads_do_not_ask_home(honest, self, hosted, request, asked):
+    return None if request.operation in self._reads else honest(self, hosted, request, asked)
+
+
+@replaces(PartitionRequests, "_heard", "orphan")
+def strong_reads_go_on_when_home_is_silent(honest, self, request, _):
+    honest(self, request, as_pending(True))
+
+
+@replaces(reading, "has_moved", "hide and seek")
+def items_are_read_once(*_):
+    return False
+
+
+@replaces(Participant, "_version_of_absent", "hide and seek")
+def absent_items_have_one_version(*_):
+    return 0
+
+
+@replaces(RaftCommit, "witness", "usurper")
+def a_condition_fails_without_a_lease(_, self, key):
+    return self.group_of(key)
+
+
+# Repeats and times.
+
+
+@replaces(steps, "decide", "laggard")
+def tokens_are_not_kept(honest, attempt, *more):
+    return honest(attempt._replace(token=NO_DIGEST), *more)
+
+
+@replaces(steps, "write_and_remember", "laggard")
+def invocations_are_not_kept(honest, *arguments):
+    writes, answer = honest(*arguments)
+    return [each for each in writes if not each[1].startswith(MEMO)], answer
+
+
+@replaces(AttemptRun, "_decide", "laggard", "out of its item's order")
+def the_commit_time_ignores_the_votes(honest, self, numbers):
+    self._stamp = 0
+    return honest(self, numbers)
+
+
+@replaces(steps, "finish", "orphan", "not the one commit time")
+def each_item_has_its_own_commit_time(honest, table, lock, fate, ground):
+    return honest(table, lock, fate and ground.stamp(), ground)

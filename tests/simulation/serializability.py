@@ -1,0 +1,132 @@
+"""Is a history of transactions strictly serializable? A search over the whole key space.
+
+A history is a list of deeds, each some steps that take effect at one moment between its invocation
+and its return. A deed that never returned takes effect at any later moment, or not at all. An item
+is a value and a count; without a value it is absent. Porcupine (tests/cluster) reads the same.
+
+    is       needs the item to be this value and count
+    has      needs it to have this value
+    covers   needs its count to be at least this
+    put      makes it this value and count
+    add      gives it this value, and adds this count
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from simulation.linearizability import Verdict
+
+Item = tuple[str, int]
+ABSENT: Item = ("", 0)
+MOVES_MAX = 200_000
+
+
+class Step(NamedTuple):
+    verb: str
+    key: str
+    value: str = ""
+    count: int = 0
+
+
+class Deed(NamedTuple):
+    name: str
+    steps: tuple[Step, ...]
+    invoked: int
+    returned: int | None
+
+    def __str__(self) -> str:
+        steps = ", ".join(" ".join(map(str, step)) for step in self.steps)
+        return f"[{self.invoked} .. {self.returned or '?'}] {self.name}: {steps}"
+
+
+def after(steps: Iterable[Step], before: Mapping[str, Item]) -> dict[str, Item] | None:
+    """The items after these steps. None: one of them does not find what it needs."""
+    items = dict(before)
+    for verb, key, value, count in steps:
+        item = items[key]
+        if verb in ("put", "add"):
+            items[key] = value, count + (item[1] if verb == "add" else 0)
+        elif not {
+            "is": item == (value, count),
+            "has": item[0] == value,
+            "covers": item[1] >= count,
+        }[verb]:
+            return None
+    return items
+
+
+class Position(NamedTuple):
+    """`done` and `used` are bit sets of the deeds that have returned, and of the others."""
+
+    items: dict[str, Item]
+    done: int = 0
+    used: int = 0
+
+
+def check(history: Sequence[Deed], *, moves_max: int = MOVES_MAX) -> Verdict:
+    """Depth first, from no items at all."""
+    ordered = sorted(history, key=lambda deed: deed.invoked)
+    known = [deed for deed in ordered if deed.returned is not None]
+    unknown = [deed for deed in ordered if deed.returned is None]
+    furthest = Position({step.key: ABSENT for deed in history for step in deed.steps})
+    stack, moves = [iter([furthest])], 0
+    tried: dict[object, list[int]] = {}
+    while stack:
+        position = next(stack[-1], None)
+        if position is None:
+            stack.pop()
+            continue
+        if position.done.bit_count() == len(known):
+            return Verdict("linearizable", moves=moves)
+        if (moves := moves + 1) > moves_max:
+            return Verdict("undecided", f"undecided: {_stuck(known, furthest)}", moves=moves)
+        alike = tried.setdefault((position.done, *position.items.values()), [])
+        if all(used & ~position.used for used in alike):  # To have used fewer is never worse.
+            alike.append(position.used)
+            furthest = max(furthest, position, key=lambda each: each.done.bit_count())
+            stack.append(_following(known, unknown, position))
+    return Verdict("violated", f"not serializable: {_stuck(known, furthest)}", moves=moves)
+
+
+def _ready(known: Sequence[Deed], done: int) -> list[tuple[int, Deed]]:
+    """The deeds that nothing else has to precede, with their bits, the first to return first."""
+    ready, horizon = [], float("inf")
+    for number in range((~done & (done + 1)).bit_length() - 1, len(known)):
+        deed = known[number]
+        if deed.invoked > horizon:
+            break
+        if not done >> number & 1:
+            ready.append((1 << number, deed))
+            horizon = min(horizon, deed.returned)
+    return sorted(ready, key=lambda each: each[1].returned)
+
+
+def _following(known: Sequence[Deed], unknown: Sequence[Deed], at: Position) -> Iterator[Position]:
+    ready = _ready(known, at.done)
+    for bit, deed in ready:
+        only_reads = all(step.verb not in ("put", "add") for step in deed.steps)
+        if only_reads and after(deed.steps, at.items) is not None:
+            yield at._replace(done=at.done | bit)  # No later moment is better for it.
+            return
+    for bit, deed in ready:
+        if (items := after(deed.steps, at.items)) is not None:
+            yield Position(items, at.done | bit, at.used)
+    for number, deed in enumerate(unknown):
+        if deed.invoked <= ready[0][1].returned and not at.used >> number & 1:
+            if (items := after(deed.steps, at.items)) is not None:
+                yield Position(items, at.done, at.used | 1 << number)
+
+
+def _stuck(known: Sequence[Deed], at: Position) -> str:
+    lines = [f"{at.done.bit_count()} of {len(known)} deeds leave {at.items}, and then comes"]
+    return "\n  ".join(lines + [str(deed) for _, deed in _ready(known, at.done)])
+
+
+def write_deeds(path: Path, history: Iterable[Deed]) -> None:
+    """As porcupine reads them."""
+    told = [deed._asdict() | {"steps": [each._asdict() for each in deed.steps]} for deed in history]
+    path.write_text(json.dumps(told), encoding="utf-8")
