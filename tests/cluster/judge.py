@@ -46,7 +46,7 @@ def go() -> str:
 
 def program() -> Path:
     """The built judge. Raises NoGo, JudgeFailed."""
-    sources = [SOURCE / name for name in ("go.sum", "main.go")]
+    sources = [SOURCE / "go.sum", *sorted(SOURCE.glob("*.go"))]
     digest = hashlib.sha256(b"".join(source.read_bytes() for source in sources)).hexdigest()[:16]
     built = CACHE / f"porcupine-{digest}" / "porcupine"
     if built.exists():
@@ -64,9 +64,13 @@ def program() -> Path:
     return built
 
 
-def verdict(history: Path, *, seconds: float = 60.0) -> Verdict:
-    """Judge a history file, with so long for each key. Raises NoGo, JudgeFailed."""
-    command = [str(program()), "-timeout", f"{int(seconds * 1000)}ms", str(history)]
+def verdict(history: Path, *, seconds: float = 60.0, transactions: bool = False) -> Verdict:
+    """Judge a history file, with so long for each key. Raises NoGo, JudgeFailed.
+
+    `transactions`: it is of `simulation/serializability.py`, and all keys are judged together.
+    """
+    command = [str(program()), "-timeout", f"{int(seconds * 1000)}ms"]
+    command += [f"-transactions={transactions}", str(history)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode not in ANSWERS:
         raise JudgeFailed(done.stderr or f"porcupine ended with {done.returncode}")

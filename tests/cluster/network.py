@@ -39,9 +39,7 @@ class Network:
 
     def __enter__(self) -> Network:
         for pair in itertools.permutations(ZONES, 2):
-            listener = socket.create_server(("127.0.0.1", 0))
-            self._listeners[pair] = listener
-            threading.Thread(target=self._accept, args=(pair, listener), daemon=True).start()
+            self.wire(*pair)
         self.refresh()
         return self
 
@@ -51,6 +49,12 @@ class Network:
         self._closed.set()
         for listener in self._listeners.values():
             listener.close()
+
+    def wire(self, own: str, zone: str) -> int:
+        """Lay a wire from a zone, or from a process of any other name. Gives its port."""
+        listener = self._listeners[own, zone] = socket.create_server(("127.0.0.1", 0))
+        threading.Thread(target=self._accept, args=((own, zone), listener), daemon=True).start()
+        return listener.getsockname()[1]
 
     @contextmanager
     def cut(self, *wires: tuple[str, str]) -> Iterator[None]:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from cluster import judge
+from simulation import example_deeds, serializability
 from simulation.example_histories import COUNTER, EVERYTHING, PLAIN, REGISTER, WRONGS, history
 from simulation.history import Operation, events_of, write_events
 from simulation.linearizability import check
@@ -53,6 +54,20 @@ def test_both_judges_agree(wrong: str | None, tmp_path: Path) -> None:
 
     expected = {"linearizable"} if wrong is None else {"linearizable", "violated"}
     assert set(answers) == expected
+
+
+def test_both_judges_agree_on_transactions(tmp_path: Path) -> None:
+    def answer(deeds: list[serializability.Deed]) -> str:
+        serializability.write_deeds(tmp_path / "deeds.json", deeds)
+        return judge.verdict(tmp_path / "deeds.json", transactions=True).answer
+
+    drawn = [example_deeds.drawn(seed, 30) for seed in range(40)]
+    ours = [serializability.check(each).answer for each in drawn]
+
+    assert set(map(answer, example_deeds.RIGHT.values())) == {"linearizable"}
+    assert set(map(answer, example_deeds.WRONG.values())) == {"violated"}
+    assert list(map(answer, drawn)) == ours
+    assert set(ours) == {"linearizable", "violated"}
 
 
 def test_porcupine_names_the_key(tmp_path: Path) -> None:

@@ -6,6 +6,7 @@ The disk is a file system in memory that the test mounts, so it needs to be root
 from __future__ import annotations
 
 import os
+import random
 import subprocess
 import time
 from collections.abc import Iterator
@@ -30,6 +31,7 @@ from support.stream_reader import StreamReader
 DISK_BYTES = 72 * 1024 * 1024
 BALLAST_BYTES = 52 * 1024 * 1024
 NOISE_BYTES = 100_000
+COUNTER = 30_000
 TABLE = "Filling"
 CREATE_TABLE = {
     "TableName": TABLE,
@@ -61,6 +63,28 @@ def put(connection: Connection, number: int, size: int = NOISE_BYTES) -> Answer:
     return connection.call("PutItem", {"TableName": TABLE, "Item": item})
 
 
+def put_two(connection: Connection, number: int) -> Answer:
+    """A transaction, the same each time: items `number` and `~number`, and a count of them."""
+    noise = {"S": random.Random(number).randbytes(NOISE_BYTES // 4).hex()}
+    items = [{"pk": {"N": f"{each}"}, "noise": noise} for each in (number, ~number)]
+    first, last = ({"Put": {"TableName": TABLE, "Item": item}} for item in items)
+    count = {
+        "TableName": TABLE,
+        "Key": {"pk": {"N": f"{COUNTER}"}},
+        "UpdateExpression": "ADD n :one",
+        "ExpressionAttributeValues": {":one": {"N": "1"}},
+    }
+    body = {"TransactItems": [first, {"Update": count}, last], "ClientRequestToken": f"{number}"}
+    return connection.call("TransactWriteItems", body)
+
+
+def assert_nothing_half(connection: Connection, refused: int) -> None:
+    """The transaction that met the full disk is there whole, or not at all."""
+    is_there = get(connection, refused) is not None
+    assert (get(connection, ~refused) is not None) is is_there
+    assert get(connection, COUNTER)["n"] == {"N": f"{refused + is_there}"}
+
+
 def get(connection: Connection, number: int) -> dict[str, Any] | None:
     body = {"TableName": TABLE, "Key": {"pk": {"N": f"{number}"}}}
     return call(connection, "GetItem", body).get("Item")
@@ -80,10 +104,10 @@ def create(connection: Connection, **members: Any) -> dict[str, Any]:
     return table
 
 
-def fill(connection: Connection) -> int:
+def fill(connection: Connection, write=put) -> int:
     """Put items until there is no room. How many were acknowledged."""
     acknowledged = 0
-    while (answer := put(connection, acknowledged)).status == 200:
+    while (answer := write(connection, acknowledged)).status == 200:
         acknowledged += 1
         assert acknowledged * NOISE_BYTES < DISK_BYTES, "the disk does not fill"
     assert (answer.status, answer.error) == (500, "InternalServerError")
@@ -98,12 +122,14 @@ def test_a_full_disk_refuses_writes_serves_reads_and_is_forgiven(
     server = start_stator(data=data)
     connection = Connection(server.url)
     create(connection)
-    acknowledged = fill(connection)
+    acknowledged = fill(connection, put_two)
 
     for _ in range(3):  # Reads go on, also while the server looks for a way back.
         for number in (0, acknowledged // 2, acknowledged - 1):
             assert get(connection, number) is not None
         assert put(connection, 10_000).status == 500
+        assert put_two(connection, acknowledged).status == 500
+        assert_nothing_half(connection, acknowledged)
         assert connection.call("CreateTable", CREATE_TABLE | {"TableName": "Another"}).status == 500
         time.sleep(REOPEN_SECONDS * 0.7)
     (disk / "ballast").unlink()
@@ -111,6 +137,8 @@ def test_a_full_disk_refuses_writes_serves_reads_and_is_forgiven(
 
     for number in range(acknowledged):
         assert get(connection, number) is not None, f"{number} was acknowledged and is lost"
+        assert get(connection, ~number) is not None
+    assert_nothing_half(connection, acknowledged)
     assert get(connection, 20_000) is not None
     assert call(connection, "ListTables", {})["TableNames"] in ([TABLE], ["Another", TABLE])
     connection.close()
@@ -123,6 +151,10 @@ def test_a_full_disk_refuses_writes_serves_reads_and_is_forgiven(
     again = Connection(start_stator(data=data).url)
     for number in (0, acknowledged - 1, 20_000):
         assert get(again, number) is not None
+    assert_nothing_half(again, acknowledged)
+    for number in (0, acknowledged - 1, acknowledged):  # Each counts once, by its token.
+        assert put_two(again, number).status == 200
+    assert get(again, COUNTER)["n"] == {"N": f"{acknowledged + 1}"}
     again.close()
 
 

@@ -3,7 +3,8 @@
 Imported by tests/faults. Each writer is a thread with one connection, one request at a time and a
 partition key of its own; all of them share one counter. What a writer knows of an item is a list of
 states that it may be in: one state once the server has acknowledged it, two while an answer is
-missing. After a crash `check` reads everything back and holds it against that.
+missing. After a crash `check` reads everything back and holds it against that. Each writer also
+moves money between two accounts of its own, by transactions with tokens.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from support.blackbox import Connection, wait_for
 
 TABLE = "Promises"
 SORT_KEYS = 12
+AMOUNTS = ("-1", "1")
 END_SECONDS_MAX = 30.0
 Item = dict[str, Any]
 State = Item | None
@@ -70,6 +72,7 @@ class Writer:
         self.shared_acknowledged = 0
         self.shared_in_flight = 0
         self.acknowledged = 0
+        self.transfers = 0  # acknowledged
         self.refused: str | None = None
         self._ended = threading.Event()
         self._thread: threading.Thread | None = None
@@ -93,6 +96,7 @@ class Writer:
     def _run(self, url: str) -> None:
         connection = OneTryConnection(url)
         actions = [self._put, self._put, self._delete, self._count, self._batch, self._count_shared]
+        actions += [self._transfer] * 2
         try:
             while not self._ended.is_set():
                 self.chance.choice(actions)(connection)
@@ -148,6 +152,40 @@ class Writer:
         call(connection, "UpdateItem", body)
         self.shared_in_flight -= 1
         self.shared_acknowledged += 1
+
+    def _transfer(self, connection: Connection) -> None:
+        self._send_transfer(connection, self.transfers)
+        self.transfers += 1
+
+    def _send_transfer(self, connection: Connection, number: int) -> None:
+        updates = [
+            self._account(amount)
+            | {"UpdateExpression": "ADD n :n", "ExpressionAttributeValues": {":n": {"N": amount}}}
+            for amount in AMOUNTS
+        ]
+        body = {
+            "TransactItems": [{"Update": each} for each in updates],
+            "ClientRequestToken": f"{self.partition} {number}",
+        }
+        call(connection, "TransactWriteItems", body)
+
+    def check_transfers(self, connection: Connection) -> None:
+        """The one that was under way is there with its token, or neither is."""
+        assert self._moved(connection) in (self.transfers, self.transfers + 1)
+        self._transfer(connection)
+        for number in (0, *range(self.transfers)[-3:]):
+            self._send_transfer(connection, number)
+        assert self._moved(connection) == self.transfers
+
+    def _moved(self, connection: Connection) -> int:
+        found = [call(connection, "GetItem", self._account(each)).get("Item") for each in AMOUNTS]
+        payer, payee = (int(item["n"]["N"]) if item else 0 for item in found)
+        assert payer + payee == 0, f"{self.partition}: money is made or lost"
+        return payee
+
+    def _account(self, amount: str) -> dict[str, Any]:
+        key = {"pk": {"S": f"account {amount}"}, "sk": {"S": self.partition}}
+        return {"TableName": TABLE, "Key": key}
 
     def _write(
         self,
@@ -220,6 +258,7 @@ class Load:
                 assert state in states, f"{writer.partition} {sk}: {state} is none of {states}"
                 writer.known[sk] = [state]
             assert found == {}
+            writer.check_transfers(connection)
         acknowledged = sum(writer.shared_acknowledged for writer in self.writers)
         in_flight = sum(writer.shared_in_flight for writer in self.writers)
         answer = call(connection, "GetItem", {"TableName": TABLE, "Key": SHARED_COUNTER})

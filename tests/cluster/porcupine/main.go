@@ -1,6 +1,6 @@
 // The second judge: porcupine over the histories of tests/simulation/history.py.
 //
-// Usage: porcupine [-timeout 60s] history.jsonl
+// Usage: porcupine [-timeout 60s] [-transactions] history.jsonl
 // Prints a verdict line for each key that is not linearizable or not decided, and one for the whole.
 // Exit status: 0 linearizable, 1 violated, 2 undecided, 3 no history.
 // The model of an item is written here again, from the table in history.py, and on purpose shares
@@ -173,9 +173,14 @@ func read(path string) map[string][]porcupine.Operation {
 
 func main() {
 	timeout := flag.Duration("timeout", 60*time.Second, "for each key")
+	transactions := flag.Bool("transactions", false, "judge all keys together (transactions.go)")
 	flag.Parse()
 	model := porcupine.Model{Init: func() interface{} { return item{} }, Step: step}
-	byKey := read(flag.Arg(0))
+	reader := read
+	if *transactions {
+		model, reader = wholeSpace, readDeeds
+	}
+	byKey := reader(flag.Arg(0))
 	keys := make([]string, 0, len(byKey))
 	for key := range byKey {
 		keys = append(keys, key)
