@@ -93,6 +93,9 @@ def decide(attempt: Attempt, actions: Sequence[Action], votes: Votes, ground: Gr
         return [], Verdict(Outcome.REPLAYED, stamp, orjson.loads(memo.answer))
     if votes.anchors and (is_late(attempt, stamp) or is_aborted(attempt, ground.record)):
         return [], Verdict(Outcome.GIVEN_UP, stamp)
+    # A repeat may have been committed, and its token forgotten. One process has no attempts' ids.
+    if has_token and attempt.id != NO_DIGEST and is_late(attempt, stamp):
+        return [], Verdict(Outcome.GIVEN_UP, stamp)
     trial = try_actions(attempt, actions, ground, stamp)
     if trial.twins:
         raise _token_in_use(attempt, trial.twins[0])

@@ -71,7 +71,18 @@ def test_whichever_of_commit_and_abort_comes_first_stays():
     assert home.do(steps.decide, SECOND, [put()], VOTES).outcome is Outcome.GIVEN_UP
 
 
-def test_only_an_attempt_with_locks_can_be_late():
+def test_an_attempt_that_has_outslept_its_token_is_not_done_a_second_time():
+    home = Partition()
+    asleep, repeat = (each._replace(token=b"t" * 16) for each in (FIRST, SECOND))
+    assert home.do(steps.decide, repeat, [put()], NO_VOTES).outcome is Outcome.DONE
+
+    home.ground.now = 2 * steps.TOKEN_SPAN
+    home.ground.stamp = itertools.count(home.ground.now).__next__
+
+    assert home.do(steps.decide, asleep, [put()], NO_VOTES).outcome is Outcome.GIVEN_UP
+
+
+def test_without_a_token_only_an_attempt_with_locks_can_be_late():
     home = Partition(steps.ATTEMPT_SPAN + 2)
 
     assert home.do(steps.decide, FIRST, [put()], VOTES).outcome is Outcome.GIVEN_UP
