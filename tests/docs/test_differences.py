@@ -23,6 +23,7 @@ from fuzz.world import World, run
 from stator_core import requests
 from stator_core.errors import IdempotentParameterMismatchException, TransactionCanceledException
 from stator_core.requests.members.shapes import Structure
+from stator_node.backups import service
 from support import blackbox
 from support.blackbox import Connection, Start
 from support.transaction_bodies import ABSENT, ALL_OLD
@@ -51,7 +52,7 @@ def served() -> frozenset[str]:
         await world.close()
 
     run(look())
-    return found[0]
+    return found[0] | frozenset(service.OPERATIONS)
 
 
 def first_cells(head: str) -> list[str]:
@@ -250,6 +251,20 @@ def test_a_table_is_active_within_a_second(create_table: Any) -> None:
     create_table()  # waits until it is ACTIVE
 
     assert time.monotonic() - begun < 5  # of which four are for a busy machine
+
+
+@pytest.mark.long
+def test_recovery_begins_at_once_and_is_seconds_behind(client, create_table):
+    table, on = create_table(), {"PointInTimeRecoveryEnabled": True}
+    client.update_continuous_backups(TableName=table, PointInTimeRecoverySpecification=on)
+    switched = time.time()
+
+    def has_moved():
+        shown = client.describe_continuous_backups(TableName=table)["ContinuousBackupsDescription"]
+        latest = shown["PointInTimeRecoveryDescription"]["LatestRestorableDateTime"]
+        return latest.timestamp() > switched or None
+
+    blackbox.wait_for(has_moved, "a later restorable time")
 
 
 def test_the_item_count_is_that_of_this_moment(client: Any, create_table: Any) -> None:

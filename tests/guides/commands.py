@@ -669,6 +669,58 @@ CONSISTENCY = Section(
     items={"Orders": ({"OrderId": {"S": "ORD1001"}},)},
 )
 
+RECOVERY_IS_ON = {
+    "ContinuousBackupsDescription": {
+        "PointInTimeRecoveryDescription": {
+            "PointInTimeRecoveryStatus": "ENABLED",
+            "EarliestRestorableDateTime": ANY,
+            "LatestRestorableDateTime": ANY,
+        }
+    }
+}
+RECOVERY = Section(
+    "point-in-time recovery",
+    (
+        Command(
+            r"""aws dynamodb update-continuous-backups \
+  --table-name OrdersTable \
+  --point-in-time-recovery-specification PointInTimeRecoveryEnabled=true
+""",
+            RECOVERY_IS_ON,
+        ),
+        Command(
+            r"""aws dynamodb describe-continuous-backups \
+  --table-name OrdersTable
+""",
+            RECOVERY_IS_ON,
+        ),
+        Command(
+            "--restore-date-time 2025-11-12T10:15:00Z",
+            mended=r"""aws dynamodb restore-table-to-point-in-time \
+  --source-table-name OrdersTable \
+  --target-table-name OrdersTable_Restore_2025_11_13 \
+  --restore-date-time 2025-11-12T10:15:00Z
+""",
+            flaw="only the option that changes; its day is before this table's first",
+            error="InvalidRestoreTimeException",
+        ),
+        Command(
+            r"""aws dynamodb restore-table-to-point-in-time \
+  --source-table-name OrdersTable \
+  --target-table-name OrdersTable_Restore_2025_11_13 \
+  --use-latest-restorable-time
+""",
+            {"TableDescription": {"TableStatus": "CREATING"}},
+        ),
+        Command(
+            "aws dynamodb describe-table --table-name OrdersTable_Restore_2025_11_13",
+            {"Table": {"TableStatus": "ACTIVE", "ItemCount": 1}},
+        ),
+    ),
+    tables=(table("OrdersTable", "OrderId"),),
+    items={"OrdersTable": ({"OrderId": {"S": "ORD1001"}},)},
+)
+
 SECTIONS = (
     FIRST_STEPS,
     COMPOSITE_KEYS,
@@ -680,15 +732,11 @@ SECTIONS = (
     ORDERS_TABLE,
     CHANGE_CAPTURE,
     CONSISTENCY,
+    RECOVERY,
 )
 
 # The guides' other commands, by the feature that they wait for.
 WAITING: dict[str, tuple[str, ...]] = {
-    "continuous backups": (
-        "update-continuous-backups",
-        "describe-continuous-backups",
-        "restore-table-to-point-in-time",
-    ),
     "export and import": (
         "export-table-to-point-in-time",
         "list-exports",
