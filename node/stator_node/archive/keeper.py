@@ -80,7 +80,8 @@ class Keeper:
             async with self._fed(table) as (fed, line):
                 stamp = await self._moment(fed)
                 if not self._existing(table).recovery_days:
-                    self._record.change_line(line, earliest=stamp, aged=self._shared.now())
+                    now = self._shared.now()
+                    self._record.change_line(line, days=days, earliest=stamp, aged=now)
         present = self._existing(table)
         if present.recovery_days != days:
             self._catalog.save(present.changed(recovery_days=days))

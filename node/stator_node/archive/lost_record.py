@@ -38,13 +38,15 @@ async def compare_line(record: ArchiveRecord, archive: Objects, line: str) -> No
     """It is broken if the store has lost it, or has removed more of it than the record knows."""
     name = objects.LINES + line
     try:
-        earliest = objects.read_line(name, await archive.get(name)).earliest
+        stored = objects.read_line(name, await archive.get(name))
     except (NoSuchObject, ObjectDamaged, NotRestorable):
         if not await archive.listed(objects.bases_of(line)):
             record.change_line(line, is_broken=True)
     else:
-        if earliest > record.lines[line].earliest:
-            record.change_line(line, earliest=earliest, is_broken=True)
+        kept = record.lines[line]
+        has_ended = stored.earliest == kept.earliest and kept.days and not stored.days
+        if stored.earliest > kept.earliest or has_ended:
+            record.change_line(line, earliest=stored.earliest, is_broken=True)
 
 
 async def _find_line(record: ArchiveRecord, archive: Objects, name: str, now: int) -> None:
