@@ -8,7 +8,7 @@ from typing import Any
 import orjson
 import pytest
 
-from stator_core.tables.table import Table, TimeToLive, from_json, to_json
+from stator_core.tables.table import Fill, Table, TimeToLive, from_json, to_json
 from support.table_bodies import (
     NOW,
     UNITS,
@@ -78,6 +78,9 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         table_class_updated=NOW,
         change_under_way="STREAM",
         stream_tags=(("of", "stream"),),
+        archive_line="owner/line",
+        recovery_days=7,
+        fill=Fill({"RestoreInProgress": True}),
     )
     plain = active(create_body(AttributeDefinitions=attributes(pk="S")))
     same = {
