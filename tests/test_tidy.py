@@ -56,6 +56,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
     "core/stator_core/partiql/": "stages of one translation: tests/core/partiql, test_partiql",
     "node/stator_node/commands/settings.py": "dataclasses alone; test_arguments makes them",
+    "node/stator_node/commands/archive/listing.py": "test_actions, and the plugin's test_main",
     "node/stator_node/commands/local.py": "wiring; every black-box test starts it",
     "node/stator_node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
     "node/stator_node/commands/cluster.py": "tests/cluster/test_cluster_command.py",
@@ -103,6 +104,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/commands/local_zones.py": "wiring; every test in tests/cluster starts it",
     "node/stator_node/commands/gateway_process.py": "wiring; test_separate_processes",
     "node/stator_node/commands/supervisor_process.py": "wiring; test_separate_processes",
+    "node/stator_node/supervisor/operator_backups.py": "tests/operator/backups/test_reconcile.py",
     "node/stator_node/single/table_work.py": "the work of test_table_life, which runs on it",
     "node/stator_node/supervisor/requests.py": "asked by the command, as people ask: "
     "tests/cluster/test_cluster_command.py",

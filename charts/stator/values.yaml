@@ -44,7 +44,7 @@ serviceAccount:
 rbac:
   # Roles of the operator. Without them somebody else must give it what `access_rules.py` says.
   create: true
-  # Tables, pools and partitions for whoever may view, edit or administer a namespace.
+  # Stator's objects for whoever may view, edit or administer a namespace.
   userRoles: true
 
 definitions:
@@ -65,6 +65,11 @@ pool:
   spec:
     volume:
       size: 10Gi
+    # Backups need an archive. Make both Secrets yourself, and keep a copy of the keys elsewhere.
+    # archive:
+    #   url: s3://BUCKET/PREFIX
+    #   credentialsSecretName: store-credentials
+    #   keysSecretName: archive-keys
 
 networkPolicy:
   # The operator's own. Those of pools are the operator's work.

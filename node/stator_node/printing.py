@@ -10,6 +10,7 @@ import io
 import logging
 import os
 import sys
+from collections.abc import Sequence
 
 log = logging.getLogger(__name__)
 
@@ -34,3 +35,13 @@ def announce(text: str) -> None:
 def host_and_port(host: str, port: int) -> str:
     """As a URL has them: an IPv6 address stands in brackets."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def aligned(rows: Sequence[Sequence[str]]) -> str:
+    """Rows as lines whose columns stand under each other."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    lines = (
+        "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip()
+        for row in rows
+    )
+    return "".join(f"{line}\n" for line in lines)

@@ -1,6 +1,6 @@
 """Bring the CustomResourceDefinitions of a cluster to what this image knows: `python -m`.
 
-In: the cluster, as the pod's ServiceAccount or KUBECONFIG leads to it. Out: three server-side
+In: the cluster, as the pod's ServiceAccount or KUBECONFIG leads to it. Out: server-side
 applies, and a wait until the API server serves them. Run by the chart before everything else, at
 install and at upgrade, since Helm itself never changes a definition. May be run at any time by
 anybody: it changes nothing where nothing differs, and no object.

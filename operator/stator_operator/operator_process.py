@@ -18,13 +18,14 @@ import time
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from stator_operator.backups.reconcile import BACKUP_KINDS, BackupReconcile, concerned
 from stator_operator.certificates.access_key_spreading import AccessKeySpreader
 from stator_operator.each_pool import EachPool
 from stator_operator.health_door import HealthDoor
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.connection import Connection, NoCluster
-from stator_operator.kubernetes.errors import ApiError, NotFound
+from stator_operator.kubernetes.errors import ApiError, NotFound, RoleLacksRule
 from stator_operator.kubernetes.events import EventPoster
 from stator_operator.kubernetes.lease import LeaseHolder, LeaseLost
 from stator_operator.kubernetes.status_writing import StatusWriter
@@ -50,6 +51,7 @@ logger = logging.getLogger(__name__)
 
 LEASE_LOST: Final = 3
 DEFINITIONS_SECONDS = 5.0
+NEEDED_KINDS: Final = ("StoragePool", "Table")
 
 
 def run(settings: OperatorSettings) -> int:
@@ -61,6 +63,7 @@ def _watches() -> tuple[Watch, ...]:
     return (
         Watch("StoragePool", itself("StoragePool")),
         Watch("Table", itself("Table")),
+        *(Watch(kind, concerned) for kind in BACKUP_KINDS),
         *(Watch(kind, its_pool, OWN_OBJECTS) for kind in CHILD_KINDS),
     )
 
@@ -120,6 +123,9 @@ class _Parts:
             ),
             "Table": TableReconcile(
                 self.table_observer, TableWriter(writer, self.supervisors), status_writer, _wall
+            ),
+            **dict.fromkeys(
+                BACKUP_KINDS, BackupReconcile(self.table_observer, status_writer, _wall)
             ),
         }
 
@@ -214,8 +220,9 @@ async def _definitions(parts: _Parts) -> None:
     said = ""
     while True:
         try:
-            missing = [each for each in parts.resync.kinds if not await parts.api.knows(each)]
+            missing = [each for each in NEEDED_KINDS if not await parts.api.knows(each)]
             if not missing:
+                await _do_without_what_is_not_installed(parts)
                 return
             doing = f"no definition of {', '.join(missing)} is installed (crds/): waiting"
         except ApiError as error:
@@ -224,6 +231,20 @@ async def _definitions(parts: _Parts) -> None:
             logger.warning("%s", doing)
             said = doing
         await asyncio.sleep(DEFINITIONS_SECONDS)
+
+
+async def _do_without_what_is_not_installed(parts: _Parts) -> None:
+    """Whoever installs definitions or roles by hand may have older ones: tables must not wait.
+
+    The resync finds such objects once it can. Raises ApiError.
+    """
+    for kind in BACKUP_KINDS:
+        try:
+            for namespace in parts.settings.namespaces or (None,):
+                await parts.api.items(kind, namespace, OWN_OBJECTS)
+        except (NotFound, RoleLacksRule):
+            logger.warning("%s objects are not watched: bring crds/ and the roles up to date", kind)
+            parts.watches = tuple(each for each in parts.watches if each.kind != kind)
 
 
 async def _keep(lease: LeaseHolder) -> None:

@@ -16,8 +16,11 @@ import orjson
 
 from pretended_api import Object, PretendedApi
 from pretended_cluster import pool_body
+from sample_backups import ARCHIVE
 from sample_table import table_body
+from stator_node.backups.service import BackupService
 from stator_node.pending import Pending, wait
+from stator_node.supervisor.operator_backups import OperatorBackups
 from stator_node.supervisor.operator_http import OperatorRequest, Refused
 from stator_node.supervisor.operator_requests import OperatorRequests
 from stator_node.supervisor.operator_tables import OperatorTables
@@ -25,6 +28,8 @@ from stator_node.supervisor.table_asks import TableAsks
 from stator_node.supervisor.table_work import ClusterTableWork
 from stator_node.supervisor.wanted_tables import WantedTables
 from stator_operator import naming
+from stator_operator.backups.outcome import succeeded
+from stator_operator.backups.reconcile import BackupReconcile
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.events import EventPoster
 from stator_operator.kubernetes.status_writing import StatusWriter
@@ -55,17 +60,39 @@ PATIENCE_SECONDS = 20.0
 class RealSupervisor:
     """The supervisor of a small cluster, asked without a port. `is_away`: it does not answer."""
 
-    def __init__(self, cluster: SmallCluster) -> None:
+    def __init__(self, cluster: SmallCluster, archive: bool) -> None:
         clock = cluster.clock
         self.asks = TableAsks(cluster.tables)
+        backups, keeper = cluster.backups.operations(), cluster.keeper
+        if not archive:
+            parts = cluster.store, cluster.catalog, cluster.tables
+            backups, keeper = (
+                BackupService(*parts, None, None, None, clock, None).operations(),
+                None,
+            )
         self.wanted = WantedTables(
-            cluster.store, cluster.catalog, cluster.tables, clock, CALLER, self.asks.is_open
+            cluster.store,
+            cluster.catalog,
+            cluster.tables,
+            clock,
+            CALLER,
+            self.asks.is_open,
+            backups,
         )
+        self.operations = backups | self.asks.operations()
+        self.operations["UpdateContinuousBackups"] = self.wanted.update_continuous_backups
         work = ClusterTableWork(cluster.catalog, cluster.view, cluster.supervisor)
         tables = OperatorTables(
             cluster.catalog, cluster.view, cluster.supervisor, work, self.wanted, self.asks, clock
         )
-        self._requests = OperatorRequests(CLUSTER, cluster.view, cluster.supervisor, clock, tables)
+        self._requests = OperatorRequests(
+            CLUSTER,
+            cluster.view,
+            cluster.supervisor,
+            clock,
+            tables,
+            backups=OperatorBackups(backups, keeper, CALLER),
+        )
         self.is_away = False
 
     async def ask(
@@ -95,11 +122,12 @@ class RealSupervisor:
 class Kept:
     """Everything. `begin` makes a new operator, which knows nothing."""
 
-    def __init__(self, server: PretendedApi, cluster: SmallCluster) -> None:
+    def __init__(self, server: PretendedApi, cluster: SmallCluster, archive: bool = False) -> None:
         self.server = server
         self.cluster = cluster
-        self.supervisor = RealSupervisor(cluster)
+        self.supervisor = RealSupervisor(cluster, archive)
         self.woken: list[Key] = []
+        self.now = NOON
         self.begin()
 
     def begin(self) -> None:
@@ -112,6 +140,7 @@ class Kept:
         writer = TableWriter(Writer(self.api, Applied(), metrics, self.supervisor), self.supervisor)
         status_writer = StatusWriter(self.api, poster, metrics)
         self.reconcile = TableReconcile(observer, writer, status_writer, lambda: NOON)
+        self.backups = BackupReconcile(observer, status_writer, lambda: self.now)
         self.taker = AskTaker(self.api, self.supervisor, observer, metrics, self.woken.append)
         self.listener = AskListener(self.taker)
 
@@ -156,7 +185,7 @@ class Kept:
         """What a client asks; its answer comes in its own time."""
 
         async def answered() -> Any:
-            answer = self.supervisor.asks.operations()[operation](body, CALLER)
+            answer = self.supervisor.operations[operation](body, CALLER)
             content = await wait(answer) if isinstance(answer, Pending) else answer
             return orjson.loads(content) if content else None
 
@@ -188,15 +217,30 @@ class Kept:
 
         await self.until(rests, name)
 
+    async def look(self, kind: str, name: str = "one") -> Object | None:
+        """Reconcile a Backup or one of its kin. The object afterwards."""
+        await self.backups(Key(kind, NAMESPACE, name))
+        return self.server.objects.get((f"{kind.lower()}s", NAMESPACE, name))
 
-def play(scene: Callable[[Kept], Awaitable[None]]) -> None:
+    async def until_succeeded(self, kind: str, name: str = "one") -> Object:
+        """Its status then."""
+        for _ in range(60):
+            if succeeded(body := await self.look(kind, name)):
+                return body["status"]
+            await asyncio.sleep(0.5)
+        raise AssertionError(body["status"])
+
+
+def play(scene: Callable[[Kept], Awaitable[None]], *, archive: bool = False) -> None:
     """A pool that serves, and an operator that has just begun."""
 
     async def played() -> None:
         async with SmallCluster() as cluster, PretendedApi() as server:
             await cluster.until(lambda: len(cluster.view.fresh()) == 3)
-            kept = Kept(server, cluster)
+            kept = Kept(server, cluster, archive)
             kept.put_pool()
+            if archive:
+                server.objects["storagepools", NAMESPACE, POOL]["spec"]["archive"] = ARCHIVE
             stepping = asyncio.ensure_future(kept.supervisor.wanted.run())
             try:
                 await scene(kept)

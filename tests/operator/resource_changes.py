@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import table_specs
+from sample_backups import ARCHIVE, SPECS
 from table_specs import Spec, index, key
 
 Object = dict[str, Any]
@@ -131,9 +132,35 @@ def _expiring() -> Object:
     return table(table_specs.plain() | {"timeToLive": {"attributeName": "Ends", "enabled": True}})
 
 
+def _sample(kind: str) -> Start:
+    return lambda: an_object(kind, SPECS[kind])
+
+
 # Of a new object. What is refused of a Table's spec is in table_specs.REFUSED.
 NEW = (
     Case("a plain table", table, lambda made: None),
+    Case("an archive", pool, _set("archive", ARCHIVE | {"endpoint": "http://store:9000"})),
+    Case("an archive without keys", pool, _set("archive", {"url": "gs://abc"}), "keysSecretName"),
+    Case(
+        "an archive in a pod",
+        pool,
+        _set("archive", ARCHIVE | {"url": "file:///tmp"}),
+        "spec.archive.url",
+    ),
+    Case("36 days", table, _set("pointInTimeRecovery.recoveryPeriodInDays", 36), "equal to 35"),
+    Case("two sources", _sample("Restore"), _set("source.tableName", "Music"), "a source has one"),
+    Case(
+        "a backup at a time",
+        _sample("Restore"),
+        _set("source.time", "2026-11-20T09:41:00Z"),
+        "go with tableName",
+    ),
+    Case(
+        "a long name of a schedule",
+        _sample("ScheduledBackup"),
+        _set("metadata.name", "s" * 64),
+        "a schedule's name",
+    ),
     Case("a rich table", lambda: table(table_specs.rich()), lambda made: None),
     Case("a table with indexes", rich_table, lambda made: None),
     Case("a table with storage", own_storage, lambda made: None),
@@ -240,6 +267,9 @@ CHANGES = (
          "storageClassName cannot be changed"),
     Case("no class", pool, _set("volume", {"size": "10Gi"}),
          "storageClassName can only be set at creation"),
+    Case("another restore", _sample("Restore"), _set("pool", "b"), "a restore cannot be changed"),
+    Case("a cancelled restore", _sample("Restore"), _set("cancel", True)),
+    Case("another policy of a backup", _sample("Backup"), _set("deletionPolicy", "Delete")),
     Case("another partition", partition, _set("partitionId", 8), "a partition cannot be changed"),
     Case("a later epoch", partition, _set("status.rangeEpoch", 3)),
     Case("an earlier epoch", partition, _set("status.rangeEpoch", 1), "an epoch only grows"),

@@ -253,3 +253,20 @@ def test_without_its_extra_it_says_what_to_install() -> None:
     assert done.returncode == 1
     assert "kopf, kubernetes" in line
     assert "stator[operator]" in line
+
+
+@pytest.mark.long
+def test_pools_are_served_under_older_definitions_and_roles(tmp_path: Path) -> None:
+    def answers(asked: Asked) -> web.Response | None:
+        if asked.plural == "restores":
+            return refusal(403, "Forbidden", 'User "it" cannot list resource "restores"')
+        return refusal(404, "NotFound") if asked.plural == "backups" else None
+
+    async def scene() -> None:
+        async with PretendedApi(answers) as server:
+            server.put(pool_body())
+            async with process(tmp_path, address(server)) as running:
+                await running.until_it_says("StoragePool music/default")
+                assert running.said.count("objects are not watched") == 2
+
+    asyncio.run(scene())

@@ -63,6 +63,36 @@
   verbs:
   - update
 - apiGroups:
+  - stator.dev
+  resources:
+  - backups
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - stator.dev
+  resources:
+  - scheduledbackups
+  - restores
+  - rehearsals
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - stator.dev
+  resources:
+  - backups/status
+  - scheduledbackups/status
+  - restores/status
+  - rehearsals/status
+  verbs:
+  - patch
+- apiGroups:
   - apps
   resources:
   - deployments

@@ -46,6 +46,10 @@ spec:
     - name: Volume
       type: string
       jsonPath: .spec.volume.size
+    - name: Archiving
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Archiving")].status
+      priority: 1
     - name: Image
       type: string
       jsonPath: .status.image
@@ -371,6 +375,43 @@ spec:
                 - rule: (self.issuedBy == 'CertManager') == has(self.issuer)
                   message: an issuer is named with issuedBy CertManager, and only with it
                   fieldPath: .issuer
+              archive:
+                type: object
+                description: The object store of backups and point-in-time recovery, also that of exports
+                  and imports.
+                properties:
+                  url:
+                    type: string
+                    description: 'Bucket and prefix: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX.'
+                    maxLength: 512
+                    pattern: ^(s3|gs|az)://[a-z0-9][-a-z0-9._]{1,61}[a-z0-9](/[-\w][-\w.]*)*/?$
+                  endpoint:
+                    type: string
+                    description: The store's address, where it is not the cloud's own.
+                    maxLength: 512
+                    pattern: ^https?://[^\s/@]+(/\S*)?$
+                  region:
+                    type: string
+                    description: The bucket's region.
+                    minLength: 1
+                    maxLength: 64
+                  credentialsSecretName:
+                    type: string
+                    description: A Secret with entries such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                  keysSecretName:
+                    type: string
+                    description: 'A Secret whose entry `keys` has the keys that encrypt the archive, 32
+                      bytes a line in base64 or hex. Keep a copy outside the cluster: nothing is restored
+                      without them.'
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                required:
+                - url
+                - keysSecretName
               replaceAfterSeconds:
                 type: integer
                 format: int64

@@ -393,6 +393,43 @@ spec:
                     - rule: (self.issuedBy == 'CertManager') == has(self.issuer)
                       message: an issuer is named with issuedBy CertManager, and only with it
                       fieldPath: .issuer
+                  archive:
+                    type: object
+                    description: The object store of backups and point-in-time recovery, also that of
+                      exports and imports.
+                    properties:
+                      url:
+                        type: string
+                        description: 'Bucket and prefix: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX.'
+                        maxLength: 512
+                        pattern: ^(s3|gs|az)://[a-z0-9][-a-z0-9._]{1,61}[a-z0-9](/[-\w][-\w.]*)*/?$
+                      endpoint:
+                        type: string
+                        description: The store's address, where it is not the cloud's own.
+                        maxLength: 512
+                        pattern: ^https?://[^\s/@]+(/\S*)?$
+                      region:
+                        type: string
+                        description: The bucket's region.
+                        minLength: 1
+                        maxLength: 64
+                      credentialsSecretName:
+                        type: string
+                        description: A Secret with entries such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      keysSecretName:
+                        type: string
+                        description: 'A Secret whose entry `keys` has the keys that encrypt the archive,
+                          32 bytes a line in base64 or hex. Keep a copy outside the cluster: nothing is
+                          restored without them.'
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    required:
+                    - url
+                    - keysSecretName
                   replaceAfterSeconds:
                     type: integer
                     format: int64
@@ -737,6 +774,22 @@ spec:
                 - rule: self.attributeName == oldSelf.attributeName || !self.enabled || !oldSelf.enabled
                   message: 'attributeName cannot be changed: disable timeToLive first'
                   fieldPath: .attributeName
+              pointInTimeRecovery:
+                type: object
+                description: Point-in-time recovery. Without it, what a client has set stays; with it,
+                  clients cannot change it.
+                properties:
+                  enabled:
+                    type: boolean
+                    description: Whether it is on. Switching it off gives up the window.
+                    default: true
+                  recoveryPeriodInDays:
+                    type: integer
+                    format: int64
+                    description: How far back the table can be restored.
+                    minimum: 1
+                    maximum: 35
+                    default: 35
               tags:
                 type: array
                 description: DynamoDB's tags of the table.
@@ -774,6 +827,13 @@ spec:
                 - Retain
                 - Delete
                 default: Retain
+              backupsDeletionPolicy:
+                type: string
+                description: What becomes of the table's backups when its items are deleted. Without it,
+                  Retain.
+                enum:
+                - Retain
+                - Delete
             required:
             - tableName
             - attributeDefinitions

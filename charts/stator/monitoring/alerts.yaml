@@ -102,3 +102,33 @@ groups:
           description: >-
             A full volume takes no writes. Make spec.volume.size of its pool larger, or give the pool
             more pods.
+      - alert: StatorArchiveFails
+        expr: >-
+          max by (namespace, name)
+          (stator_operator_condition{kind="StoragePool", type="Archiving"}) == 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: Changes of pool {{ $labels.namespace }}/{{ $labels.name }} do not reach its object store.
+          description: Items are served, but what is written now cannot be restored. The condition Archiving says why.
+      - alert: StatorBackupFails
+        expr: >-
+          max by (namespace, name)
+          (stator_operator_condition{kind="ScheduledBackup", type="Succeeded"}) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The last backup of schedule {{ $labels.namespace }}/{{ $labels.name }} has failed or is overdue.
+          description: Its condition Succeeded says why. Older backups are kept.
+      - alert: StatorRehearsalFails
+        expr: >-
+          max by (namespace, name)
+          (stator_operator_condition{kind="Rehearsal", type="Succeeded"}) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Rehearsal {{ $labels.namespace }}/{{ $labels.name }} has failed or is overdue.
+          description: A real restore may fail too. Its condition Succeeded says why.

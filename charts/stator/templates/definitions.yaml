@@ -31,7 +31,14 @@ rules:
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [get, patch]
-    resourceNames: [tables.stator.dev, storagepools.stator.dev, partitions.stator.dev]
+    resourceNames:
+      - tables.stator.dev
+      - storagepools.stator.dev
+      - partitions.stator.dev
+      - backups.stator.dev
+      - scheduledbackups.stator.dev
+      - restores.stator.dev
+      - rehearsals.stator.dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

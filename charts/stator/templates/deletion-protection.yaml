@@ -102,7 +102,14 @@ spec:
         apiVersions: ["*"]
         operations: [DELETE]
         resources: [customresourcedefinitions]
-        resourceNames: [tables.stator.dev, storagepools.stator.dev, partitions.stator.dev]
+        resourceNames:
+          - tables.stator.dev
+          - storagepools.stator.dev
+          - partitions.stator.dev
+          - backups.stator.dev
+          - scheduledbackups.stator.dev
+          - restores.stator.dev
+          - rehearsals.stator.dev
   validations:
     - expression: >-
         has(oldObject.metadata.annotations)

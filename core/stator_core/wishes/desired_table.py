@@ -20,6 +20,7 @@ from stator_core.tables.table import Index, KeySchema, Table, Throughput
 Members = dict[str, Any]
 
 TIME_TO_LIVE = "TimeToLiveSpecification"
+RECOVERY = "PointInTimeRecovery"
 # What is compared with the table that there is, and changed. Settings that are not among them stay
 # as whoever last set them wanted.
 MEMBERS = frozenset(
@@ -35,6 +36,7 @@ MEMBERS = frozenset(
         "DeletionProtectionEnabled",
         "Tags",
         TIME_TO_LIVE,
+        RECOVERY,
     }
 )
 
@@ -46,6 +48,7 @@ class DesiredTable:
     body: Members
     create: CreateTable
     expires_by: str | None
+    recovery_days: int | None = None  # 0: off; None: as clients set it
 
     @property
     def name(self) -> str:
@@ -57,14 +60,27 @@ def parse(members: Members) -> DesiredTable:
     unknown = sorted(set(members) - MEMBERS)
     if unknown:
         raise ValidationException(f"A table cannot be wanted with {', '.join(unknown)}")
-    body = {name: member for name, member in members.items() if name != TIME_TO_LIVE}
+    body = {
+        name: member for name, member in members.items() if name not in (TIME_TO_LIVE, RECOVERY)
+    }
     create = create_table.parse(body)
     expires_by = None
     if TIME_TO_LIVE in members:
         asked = {"TableName": create.table_name, TIME_TO_LIVE: members[TIME_TO_LIVE]}
         setting = parse_update_time_to_live(asked)
         expires_by = setting.attribute_name if setting.enabled else None
-    return DesiredTable(body, create, expires_by)
+    return DesiredTable(body, create, expires_by, _recovery_days(members.get(RECOVERY)))
+
+
+def _recovery_days(wanted: object) -> int | None:
+    match wanted:
+        case None:
+            return None
+        case {"Enabled": False}:
+            return 0
+        case {"Enabled": True, "RecoveryPeriodInDays": int(days)} if days > 0:
+            return days
+    raise ValidationException(f"{RECOVERY} has Enabled and RecoveryPeriodInDays")
 
 
 def body_of(table: Table) -> Members:

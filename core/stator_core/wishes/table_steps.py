@@ -72,10 +72,22 @@ def next_step(desired: DesiredTable, present: Table | None) -> Step | Waiting | 
         step = taking_time(desired, present)
         if step is not None:
             return _under_way(present) or step
-    return _under_way(present)
+    return _recovery(desired, present) or _under_way(present)
 
 
 # Each of these: the request that brings the table one step nearer in this respect.
+
+
+def _recovery(desired: DesiredTable, present: Table) -> Step | None:
+    """Last, since a pool without an archive refuses it for good."""
+    wanted = desired.recovery_days
+    if wanted in (None, present.recovery_days):
+        return None
+    specification: Members = {"PointInTimeRecoveryEnabled": bool(wanted)}
+    if wanted:
+        specification["RecoveryPeriodInDays"] = wanted
+    body = {"TableName": present.name, "PointInTimeRecoverySpecification": specification}
+    return Step("UpdateContinuousBackups", body)
 
 
 def _protection(desired: DesiredTable, present: Table) -> Step | None:

@@ -60,6 +60,7 @@ class OperationCode(IntEnum):
     CLUSTER_TRANSFER = 68
     TABLE_OPERATION = 69  # its body: `remote_tables.py`
     CLUSTER_MERGE = 70
+    CLUSTER_BACKUPS = 71
 
 
 NAMES: dict[int, str] = {

@@ -193,6 +193,8 @@ def drain_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace)
 def add_cluster(parser: argparse.ArgumentParser) -> None:
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
     actions.add_parser("status", help="nodes and partitions: leaders, zones, lag, sizes")
+    backups = actions.add_parser("backups", help="what can be restored from the store")
+    backups.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
     drain = actions.add_parser("drain", help="move leaders and replicas off a node")
     drain.add_argument("node", metavar="NODE", help=NODE_NAMES)
     drain.add_argument("--cancel", action="store_true", help="the node stays after all")

@@ -14,7 +14,7 @@ import logging
 import os
 import random
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, NamedTuple, TextIO
 
 import orjson
@@ -22,10 +22,11 @@ import orjson
 from stator_node.clock import SystemClock
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commands import cluster_file
+from stator_node.commands.archive.listing import full_listing
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused
 from stator_node.commands.settings import ClusterSettings
 from stator_node.pending import wait
-from stator_node.printing import host_and_port
+from stator_node.printing import aligned, host_and_port
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.links import Address, Answer, Links
 from stator_node.transport.tls_files import TlsRefused, for_connecting
@@ -144,6 +145,7 @@ def _drained(settings: ClusterSettings, answer: Any) -> str:
 
 ACTIONS = {
     "status": Action(OperationCode.CLUSTER_STATUS, lambda _, answer: status_tables(answer)),
+    "backups": Action(OperationCode.CLUSTER_BACKUPS, lambda _, answer: full_listing(answer)),
     "drain": Action(OperationCode.CLUSTER_DRAIN, _drained),
     "remove": Action(
         OperationCode.CLUSTER_REMOVE,
@@ -270,16 +272,6 @@ def _member(member: Any) -> str:
     lag = "silent" if member["lag"] is None else f"{member['lag']}"
     learning = ", learning" if member["role"] == "LEARNER" else ""
     return f"{member['zone'] or member['node_id']} ({lag}{learning})"
-
-
-def aligned(rows: Sequence[Sequence[str]]) -> str:
-    """Rows as lines whose columns stand under each other."""
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    lines = (
-        "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip()
-        for row in rows
-    )
-    return "".join(f"{line}\n" for line in lines)
 
 
 def size(count: int) -> str:

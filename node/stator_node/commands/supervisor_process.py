@@ -13,8 +13,9 @@ from __future__ import annotations
 import asyncio
 import logging
 import random
-from collections.abc import Mapping
+import tempfile
 from functools import partial
+from pathlib import Path
 
 from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
@@ -38,6 +39,7 @@ from stator_node.routing.router import ClusterRouter
 from stator_node.storage.control_store import ControlStore
 from stator_node.storage.folder import DataFolder, FolderRefused
 from stator_node.supervisor.found_cluster import FoundCluster
+from stator_node.supervisor.operator_backups import OperatorBackups
 from stator_node.supervisor.operator_door import OperatorDoor
 from stator_node.supervisor.operator_requests import OperatorRequests
 from stator_node.supervisor.operator_tables import OperatorTables
@@ -135,21 +137,26 @@ async def _steer_on(
         account=settings.account,
     )
     errands = Errands(view, clock, random.random)
-    sink, scratch = ClusterSink(errands), settings.folder / SCRATCH
+    sink, scratch = ClusterSink(errands), _scratch(settings)
     scan = partial(ClusterRouter(view, errands, {}).execute, "Scan")
     backups = BackupService(store, catalog, tables, sink, keeper, objects, clock, scan, scratch)
-    operations: Mapping[str, StreamOperation] = tables.operations()
+    operations: dict[str, StreamOperation] = {**tables.operations(), **backups.operations()}
+    caller = Caller("operator", settings.account, settings.region)
+    archived = OperatorBackups(backups.operations(), keeper if objects else None, caller)
     kept: OperatorTables | None = None
     if settings.tables_by_operator:
         asks = TableAsks(tables)
-        caller = Caller("operator", settings.account, settings.region)
-        wanted = WantedTables(store, catalog, tables, clock, caller, asks.is_open)
+        wanted = WantedTables(
+            store, catalog, tables, clock, caller, asks.is_open, archived.operations
+        )
         kept = OperatorTables(catalog, view, supervisor, work, wanted, asks, clock)
-        operations = asks.operations()
-    operations = {**operations, **backups.operations()}
+        operations |= asks.operations()
+        operations["UpdateContinuousBackups"] = wanted.update_continuous_backups
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
-    asked = OperatorRequests(settings.cluster_id, view, supervisor, clock, kept, server.senders)
+    asked = OperatorRequests(
+        settings.cluster_id, view, supervisor, clock, kept, server.senders, archived
+    )
     door = OperatorDoor(asked.answer, tls=for_listening(settings.tls))
     await _listen(settings, server, door)
     _say_where(settings, hello, server.port)
@@ -174,6 +181,13 @@ async def _steer_on(
     await server.stop()
     await supervisor.stop()
     await tables.stop()
+
+
+def _scratch(settings: SupervisorSettings) -> Path:
+    """A pod's volume is small, and a large restore must not fill the disk of the record."""
+    if settings.tables_by_operator:
+        return Path(tempfile.gettempdir()) / f"{SCRATCH}-{settings.cluster_id}"
+    return settings.folder / SCRATCH
 
 
 async def _listen(settings: SupervisorSettings, server: FrameServer, door: OperatorDoor) -> None:

@@ -13,6 +13,7 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TextIO
 
+from stator_node.commands.archive.listing import full_listing
 from stator_node.plugin.command_line import PluginSettings, parse
 from stator_node.plugin.kubectl import Kubectl, KubectlFailed
 from stator_node.plugin.pool_view import NoSuchPod, describe, describe_partitions, of_table
@@ -35,6 +36,7 @@ def run(settings: PluginSettings, out: TextIO) -> int:
     act = {
         "status": _status,
         "partitions": _partitions,
+        "backups": _backups,
         "drain": _drain,
         "replace": _replace,
         "transfer": _transfer,
@@ -69,6 +71,13 @@ def _partitions(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None
         out.write(json.dumps(told, indent=2) + "\n")
         return
     out.write("\n".join(describe_partitions(each, settings.subject) for each in views))
+
+
+def _backups(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
+    table = (settings.subject,) if settings.subject else ()
+    answer = ask(kubectl, find_pool(kubectl, settings.pool), "backups", *table)
+    as_json = settings.output == "json"
+    out.write(json.dumps(answer, indent=2) + "\n" if as_json else full_listing(answer))
 
 
 def _drain(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:

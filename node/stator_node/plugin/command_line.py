@@ -18,7 +18,7 @@ POD_NAMES = "a storage pod, a node's id or the beginning of it, or a zone with o
 class PluginSettings:
     """What is asked. What an action does not take is None."""
 
-    action: str  # "status", "partitions", "drain", "replace", "transfer" or "report"
+    action: str  # "status", "partitions", "backups", "drain", "replace", "transfer" or "report"
     kubectl_options: tuple[str, ...]
     pool: str | None
     output: str = "table"
@@ -38,6 +38,8 @@ def parse(words: list[str]) -> PluginSettings:
     status = actions.add_parser("status", help="pools, nodes, partitions: leaders, zones, lag")
     partitions = actions.add_parser("partitions", help="partitions alone")
     partitions.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
+    backups = actions.add_parser("backups", help="what can be restored from the pool's store")
+    backups.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
     drain = actions.add_parser("drain", help="move leaders and replicas off a storage pod")
     drain.add_argument("node", metavar="POD", help=POD_NAMES)
     drain.add_argument("--cancel", action="store_true", help="it stays after all")
@@ -55,9 +57,9 @@ def parse(words: list[str]) -> PluginSettings:
         default=LOG_LINES,
         help="how many lines of each container's log (%(default)s)",
     )
-    for action in (status, partitions, drain, replace, transfer, report):
+    for action in (status, partitions, backups, drain, replace, transfer, report):
         _add_common(action)
-    for action in (status, partitions):
+    for action in (status, partitions, backups):
         action.add_argument(
             "--output", "-o", choices=("table", "json"), default="table", help="how to print it"
         )

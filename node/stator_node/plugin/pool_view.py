@@ -11,7 +11,8 @@ import ipaddress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from stator_node.commands.cluster import aligned, partition_tables, status_tables
+from stator_node.commands.cluster import partition_tables, status_tables
+from stator_node.printing import aligned
 
 Object = dict[str, Any]
 

@@ -26,6 +26,8 @@ KINDS = {
     "storagepools": "storagepools.stator.dev",
     "tables": "tables.stator.dev",
     "partitions": "partitions.stator.dev",
+    "backups": "backups.stator.dev,scheduledbackups.stator.dev",
+    "restores": "restores.stator.dev,rehearsals.stator.dev",
     "workloads": "statefulsets,deployments",
     "pods": "pods",
     "volume-claims": "persistentvolumeclaims",

@@ -12,6 +12,8 @@
     DELETE  /v1/asks/ASK        {"error", "message"}: a client is refused, with DynamoDB's error
     PUT     /v1/nodes/NODE      {"drain": true}: everything moves off it; false: it stays after all
     DELETE  /v1/nodes/NODE      the node never comes back: what it held is made anew elsewhere
+    POST    /v1/operations/NAME an operation of `backups/service.py`, with its request and answer
+    DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
 
 In: requests that `operator_door.py` has read. Out: JSON, or `Refused` with a reason for machines
 and a message for people. Invariant: what is asked for goes the way of what the planner decides: on
@@ -29,6 +31,7 @@ from stator_core.placement.types import NodeState
 from stator_node.cluster.view import ClusterView, NodeView
 from stator_node.doors import Clock
 from stator_node.supervisor import status as cluster_status
+from stator_node.supervisor.operator_backups import OperatorBackups
 from stator_node.supervisor.operator_http import OperatorRequest, Refused, check_members
 from stator_node.supervisor.operator_tables import OperatorTables
 from stator_node.supervisor.pool_facts import is_lacking, pool_facts
@@ -51,9 +54,11 @@ class OperatorRequests:
         clock: Clock,
         tables: OperatorTables | None,
         senders: Callable[[], set[str]] = set,
+        backups: OperatorBackups | None = None,
     ) -> None:
         """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
         self._senders = senders
+        self._backups = backups
         self._cluster_id = cluster_id
         self._view = view
         self._supervisor = supervisor
@@ -64,6 +69,9 @@ class OperatorRequests:
             ("PUT", "nodes", 2): self._put_node,
             ("DELETE", "nodes", 2): self._delete_node,
         }
+        if backups is not None:
+            self._handlers["POST", "operations", 2] = backups.run
+            self._handlers["DELETE", "backups", 2] = backups.delete_of
         if tables is not None:
             self._handlers |= {
                 ("GET", "tables", 1): tables.list_tables,
@@ -85,7 +93,8 @@ class OperatorRequests:
     async def _pool(self, _: OperatorRequest) -> Members:
         # By `process.process_name`: `stator cluster` connects in a gateway's role too.
         gateways = sum(name.startswith("gateway-") for name in self._senders())
-        return {"gateways": gateways} | pool_facts(
+        archive = {} if self._backups is None else self._backups.facts()
+        return {"gateways": gateways, **archive} | pool_facts(
             self._cluster_id,
             [self._marked(line) for line in self._nodes()],
             cluster_status.partitions_of(self._view, self._clock.now()),

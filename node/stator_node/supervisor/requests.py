@@ -28,7 +28,7 @@ from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView, NodeView
 from stator_node.doors import Caller, Clock, StorageFailed
 from stator_node.operations.streams import StreamOperation
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending, as_pending, wait
 from stator_node.storage_node.partition_requests import refusal
 from stator_node.supervisor import status as cluster_status
 from stator_node.supervisor.supervisor import Supervisor
@@ -68,6 +68,7 @@ class SupervisorRequests:
         self._tasks: set[asyncio.Task[None]] = set()
         self._handlers: dict[int, Callable[[Members], Coroutine[Any, Any, Members]]] = {
             OperationCode.CLUSTER_STATUS: self._status,
+            OperationCode.CLUSTER_BACKUPS: self._backups,
             OperationCode.CLUSTER_DRAIN: self._drain,
             OperationCode.CLUSTER_REMOVE: self._remove,
             OperationCode.CLUSTER_SPLIT: self._split,
@@ -134,6 +135,14 @@ class SupervisorRequests:
             "partitions": cluster_status.partitions_of(self._view, self._clock.now()),
             "reasons": [f"{each.subject}: {each.text}" for each in self._supervisor.reasons],
         }
+
+    async def _backups(self, members: Members) -> Members:
+        body = {"TableName": members["subject"]} if members["subject"] else {}
+        try:
+            answer = self._tables["StatorListArchive"](body, Caller("", "", ""))
+            return dict(orjson.loads(await wait(as_pending(answer))))
+        except DynamoDBError as error:
+            raise NotPossible(error.message) from None
 
     async def _drain(self, members: Members) -> Members:
         node = self._node(members["node"])

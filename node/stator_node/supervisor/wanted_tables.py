@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
 from http import HTTPStatus
 from typing import Any
@@ -26,13 +26,17 @@ from stator_core.errors import (
     DynamoDBError,
     LimitExceededException,
     ResourceInUseException,
+    ValidationException,
 )
 from stator_core.formats import log_format
+from stator_core.requests.backups import recovery
 from stator_core.tables.table import Table
 from stator_core.wishes import desired_table, table_steps
 from stator_core.wishes.desired_table import DesiredTable
 from stator_core.wishes.table_steps import Step, Waiting
 from stator_node.doors import Caller, Clock, ItemStore, StorageFailed
+from stator_node.operations.streams import StreamOperation
+from stator_node.pending import Pending, as_pending
 from stator_node.supervisor.operator_http import Refused
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
@@ -83,14 +87,17 @@ class WantedTables:
         clock: Clock,
         caller: Caller,
         is_held: Callable[[str], bool],
+        backups: Mapping[str, StreamOperation] | None = None,
     ) -> None:
         """Read what is on record. Raises log_format.LogDamaged.
 
         `caller` is who asks for the steps; `is_held`: whether a table is left alone for now.
+        `backups`: the operations of `backups/service.py`.
         """
         self._store = store
         self._catalog = catalog
-        self._operations = tables.operations()
+        self._operations: dict[str, StreamOperation] = {**tables.operations(), **(backups or {})}
+        self._unanswered: dict[str, tuple[Step, Pending[bytes]]] = {}
         self._clock = clock
         self._caller = caller
         self._is_held = is_held
@@ -171,10 +178,26 @@ class WantedTables:
         """How far the wish for a table is."""
         return self._progress.get(name, SETTLED)
 
+    def update_continuous_backups(self, body: Members, caller: Caller) -> bytes | Pending[bytes]:
+        """A client's request. It is refused where the table's object says otherwise."""
+        name, days = recovery.parse_update(body)
+        desired = self._desired.get(name)
+        differs = desired is not None and desired.recovery_days not in (None, days)
+        # Switching it off frees a deletion that waits for the store.
+        if differs and not self._wanted[name].deleting:
+            raise ValidationException(
+                f"Point in time recovery of table {name} is set by its Table object: change or "
+                "remove spec.pointInTimeRecovery there"
+            )
+        return self._operations["UpdateContinuousBackups"](body, caller)
+
     # Steps.
 
     def _advance(self, name: str) -> None:
         """One step for a table, unless it must wait."""
+        if name in self._unanswered:
+            self._take(name, *self._unanswered.pop(name))
+            return
         if self._is_held(name):
             waiting = Progress(settled=False, waiting="a client's request is under way")
             self._rest(name, waiting, 0.0)
@@ -197,10 +220,16 @@ class WantedTables:
         else:
             self._take(name, step)
 
-    def _take(self, name: str, step: Step) -> None:
-        logger.info("table %s: %s, as its object wants it", name, step.operation)
+    def _take(self, name: str, step: Step, answer: Pending[bytes] | None = None) -> None:
+        """`answer`: of a step that an earlier look has begun."""
         try:
-            self._operations[step.operation](step.body, self._caller)
+            if answer is None:
+                logger.info("table %s: %s, as its object wants it", name, step.operation)
+                answer = as_pending(self._operations[step.operation](step.body, self._caller))
+            if answer.done:
+                answer.result()
+            else:
+                self._unanswered[name] = step, answer
         except (ResourceInUseException, LimitExceededException) as error:
             # What stands against it now passes by itself.
             self._rest(name, Progress(settled=False, waiting=str(error)), REFUSED_SECONDS)
@@ -232,7 +261,7 @@ class WantedTables:
 
     def _forget(self, name: str) -> None:
         self._store.write([("meta", WANTED_PREFIX + name.encode(), None)], sync=True)
-        for known in (self._wanted, self._desired, self._progress, self._look_at):
+        for known in (self._wanted, self._desired, self._progress, self._look_at, self._unanswered):
             known.pop(name, None)
 
     def _remember(self, name: str, wanted: Wanted) -> None:

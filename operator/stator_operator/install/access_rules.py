@@ -13,6 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
+from stator_operator.resources.backup_resources import BACKUP_RESOURCES
 from stator_operator.resources.custom_resource import GROUP
 
 READ: Final = ("get", "list", "watch")
@@ -51,6 +52,10 @@ SERVED: Final = (
     AccessRule(GROUP, ("storagepools/status",), ("patch",)),
     # Where OwnerReferencesPermissionEnforcement is on: to be an owner that blocks its deletion.
     AccessRule(GROUP, ("storagepools/finalizers",), ("update",)),
+    # Schedules make and delete Backups; one that takes its backup along has a finalizer.
+    AccessRule(GROUP, ("backups",), (*READ, "create", "patch", "delete")),
+    AccessRule(GROUP, ("scheduledbackups", "restores", "rehearsals"), READ),
+    AccessRule(GROUP, tuple(f"{each.plural}/status" for each in BACKUP_RESOURCES), ("patch",)),
     AccessRule("apps", ("deployments",), APPLY),
     AccessRule("apps", ("statefulsets",), (*APPLY, "delete")),  # replaced, its pods orphaned
     AccessRule("", ("services",), APPLY),

@@ -67,6 +67,27 @@ EVENTS: Final[dict[str, EventType]] = {
     "Active": "Normal",
     "ItemsGo": "Normal",
     "PoolStarts": "Normal",
+    # The archive, and what is asked of it.
+    "StoreAway": "Warning",
+    "NoSuchBucket": "Warning",
+    "NoSuchObject": "Warning",
+    "AccessRefused": "Warning",
+    "KeyMissing": "Warning",
+    "ObjectDamaged": "Warning",
+    "ArchiveLags": "Warning",
+    "NoArchive": "Warning",
+    "TableUnknown": "Warning",
+    "BackupUnknown": "Warning",
+    "BackupGone": "Warning",
+    "InvalidSchedule": "Warning",
+    "Refused": "Warning",
+    "Overdue": "Warning",
+    "Failed": "Warning",
+    "StoreAnswers": "Normal",
+    "Postponed": "Normal",
+    "Feasible": "Normal",
+    "Completed": "Normal",
+    "Passed": "Normal",
 }
 # At the beginning nothing serves yet: that is no news.
 _NO_NEWS_AT_FIRST: Final = frozenset({"Ready", "FullyReplicated"})

@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Any
 
 from stator_operator import naming
+from stator_operator.objects.archive import with_archive
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.network_policies import from_components, from_operator, policy
 from stator_operator.objects.pod import HEALTH_PORT, container, pod_spec
@@ -67,7 +68,7 @@ def supervisor_set(pool: Pool) -> Object:
             "selector": {"matchLabels": selector},
             "template": {
                 "metadata": {"labels": {**own["labels"]}},
-                "spec": pod_spec(pool, [supervisor], GRACE_SECONDS),
+                "spec": with_archive(pool, pod_spec(pool, [supervisor], GRACE_SECONDS)),
             },
             "volumeClaimTemplates": [volume_claim(pool, VOLUME_SIZE, selector)],
         },

@@ -112,6 +112,14 @@ class ObservedNode:
 
 
 @dataclass(frozen=True, slots=True)
+class ObservedArchive:
+    """The supervisor's word on the store. `trouble`: reason and message. `lags`: by table."""
+
+    trouble: tuple[str, str] | None
+    lags: dict[str, float]
+
+
+@dataclass(frozen=True, slots=True)
 class ObservedPool:
     """What is there; `pods` and `claims` are storage pods' alone.
 
@@ -130,6 +138,7 @@ class ObservedPool:
     supervisor_claim: ObservedClaim | None = None
     gateways: int = 0
     linked_gateways: int | None = None
+    archive: ObservedArchive | None = None
 
     def set_of(self, zone: str) -> ObservedSet | None:
         return next((each for each in self.sets if each.zone == zone), None)

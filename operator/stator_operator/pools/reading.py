@@ -18,6 +18,7 @@ from stator_operator.kubernetes.kinds import Object
 from stator_operator.objects.stateful_set import DATA
 from stator_operator.pools.observation import (
     Departure,
+    ObservedArchive,
     ObservedClaim,
     ObservedNode,
     ObservedPod,
@@ -71,6 +72,15 @@ def observed_pool(
             _observed_pod(each, None, now).serves for each in pods if _is_gateway(pool, each)
         ),
         linked_gateways=None if facts is None else facts.get("gateways"),
+        archive=_archive(facts["archive"]) if facts and "archive" in facts else None,
+    )
+
+
+def _archive(said: dict[str, Any]) -> ObservedArchive:
+    trouble = said["trouble"]
+    return ObservedArchive(
+        None if trouble is None else (trouble["reason"], trouble["message"]),
+        {name: each["lag_seconds"] or 0.0 for name, each in said["tables"].items()},
     )
 
 

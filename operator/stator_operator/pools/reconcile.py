@@ -144,6 +144,6 @@ def _is_under_way(done: Plan, status: dict[str, object]) -> bool:
     conditions = status["conditions"]
     assert isinstance(conditions, list)
     return any(
-        each["type"] in ("Ready", "FullyReplicated") and each["status"] != "True"
+        each["type"] in ("Ready", "FullyReplicated", "Archiving") and each["status"] != "True"
         for each in conditions
     )

@@ -21,10 +21,12 @@ from stator_operator.pools.actions import (
     RestartPod,
     Waiting,
 )
-from stator_operator.pools.observation import Departure, ObservedPool
-from stator_operator.resources.storage_pool import Pool
+from stator_operator.pools.observation import Departure, ObservedArchive, ObservedPool
+from stator_operator.resources.storage_pool import Archive, Pool
 
 Object = dict[str, Any]
+
+ARCHIVE_LAG_SECONDS_MAX = 300
 
 
 def pool_status(pool: Pool, observed: ObservedPool, plan: Plan, before: Object, now: str) -> Object:
@@ -35,6 +37,7 @@ def pool_status(pool: Pool, observed: ObservedPool, plan: Plan, before: Object, 
         _replicated(observed),
         _ready(pool, observed, before),
         _suspended(pool, observed),
+        *(() if pool.archive is None else (_archiving(pool.archive, observed.archive),)),
     )
     zones = [_zone(pool, observed, zone) for zone in pool.zones]
     selector = naming.selector(pool.name, naming.STORAGE)
@@ -116,6 +119,27 @@ def _replicated(observed: ObservedPool) -> Condition:
         text = f"{observed.lacking} partitions lack a replica"
         return Condition("FullyReplicated", False, "ReplicasLacking", text)
     return Condition("FullyReplicated", True, "AllReplicas")
+
+
+def _archiving(archive: Archive, observed: ObservedArchive | None) -> Condition:
+    """Whether changes and backups reach the store."""
+    if observed is None:
+        return Condition("Archiving", None, "NotAsked", "no supervisor with an archive answers")
+    if observed.trouble is not None:
+        reason, message = observed.trouble
+        where = {
+            "KeyMissing": f"the entry `keys` of Secret {archive.keys_secret}",
+            "AccessRefused": "the Secret of spec.archive.credentialsSecretName",
+        }.get(reason, "spec.archive")
+        return Condition("Archiving", False, reason, f"{message} (see {where})")
+    behind = sorted(name for name, lag in observed.lags.items() if lag > ARCHIVE_LAG_SECONDS_MAX)
+    if behind:
+        text = (
+            f"the archive of {', '.join(behind[:10])} is more than {ARCHIVE_LAG_SECONDS_MAX} s"
+            " behind: see the logs of the storage pods"
+        )
+        return Condition("Archiving", False, "ArchiveLags", text)
+    return Condition("Archiving", True, "StoreAnswers")
 
 
 def _suspended(pool: Pool, observed: ObservedPool) -> Condition:

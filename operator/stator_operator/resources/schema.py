@@ -193,6 +193,11 @@ def quantity(description: str, *rules: Rule, default: str | None = None) -> Text
     return Text(description, QUANTITY_CHARACTERS_MAX, 1, default=default, rules=(is_one, *rules))
 
 
+def object_name(description: str) -> Text:
+    """The name of another object."""
+    return Text(description, 253, 1, "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
+
+
 CONDITIONS = ListOf(
     "What is so at present, each with its reason and what to do about it.",
     Structure(

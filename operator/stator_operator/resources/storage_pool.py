@@ -56,6 +56,17 @@ class Tls:
 
 
 @dataclass(frozen=True, slots=True)
+class Archive:
+    """Where backups go, and the names of the Secrets for it."""
+
+    url: str
+    keys_secret: str
+    credentials_secret: str | None
+    endpoint: str | None
+    region: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class Pool:
     """The pods that are wanted. `resources` are as a container has them.
 
@@ -89,6 +100,7 @@ class Pool:
     replace_after_seconds: int = 1_800
     is_suspended: bool = False
     is_in_maintenance: bool = False
+    archive: Archive | None = None
 
     def owner(self) -> dict[str, Any]:
         """The reference by which its children are its own."""
@@ -139,6 +151,17 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         is_in_maintenance=naming.is_asked(
             metadata.get("annotations", {}), naming.MAINTENANCE_ANNOTATION
         ),
+        archive=_archive(spec["archive"]) if "archive" in spec else None,
+    )
+
+
+def _archive(spec: dict[str, str]) -> Archive:
+    return Archive(
+        url=spec["url"],
+        keys_secret=spec["keysSecretName"],
+        credentials_secret=spec.get("credentialsSecretName"),
+        endpoint=spec.get("endpoint"),
+        region=spec.get("region"),
     )
 
 

@@ -19,6 +19,7 @@ from stator_operator.resources.schema import (
     TextByName,
     Truth,
     Whole,
+    object_name,
     quantity,
     stays_or_stays_away,
     unchangeable,
@@ -170,6 +171,31 @@ TLS = Structure(
     ),
 )
 
+ARCHIVE = Structure(
+    "The object store of backups and point-in-time recovery, also that of exports and imports.",
+    {
+        "url": Text(
+            "Bucket and prefix: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX.",
+            512,
+            pattern="^(s3|gs|az)://[a-z0-9][-a-z0-9._]{1,61}[a-z0-9](/[-\\w][-\\w.]*)*/?$",
+        ),
+        "endpoint": Text(
+            "The store's address, where it is not the cloud's own.",
+            512,
+            pattern="^https?://[^\\s/@]+(/\\S*)?$",
+        ),
+        "region": Text("The bucket's region.", 64, 1),
+        "credentialsSecretName": object_name(
+            "A Secret with entries such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+        ),
+        "keysSecretName": object_name(
+            "A Secret whose entry `keys` has the keys that encrypt the archive, 32 bytes a line in"
+            " base64 or hex. Keep a copy outside the cluster: nothing is restored without them."
+        ),
+    },
+    required=("url", "keysSecretName"),
+)
+
 SPEC = Structure(
     "The pods that are wanted.",
     {
@@ -202,6 +228,7 @@ SPEC = Structure(
         "tolerations": TOLERATIONS,
         "gateway": GATEWAY,
         "tls": TLS,
+        "archive": ARCHIVE,
         "replaceAfterSeconds": Whole(
             "After how long a pod whose machine or volume is out of reach gets another volume.",
             REPLACE_AFTER_SECONDS_MIN,
@@ -267,6 +294,7 @@ STORAGE_POOL = Resource(
         Column("Pods", ".status.pods", "integer"),
         Column("Serving", ".status.readyPods", "integer"),
         Column("Volume", ".spec.volume.size"),
+        Column("Archiving", condition("Archiving", "status"), wide=True),
         Column("Image", ".status.image", wide=True),
         Column("Generation", ".metadata.generation", "integer", wide=True),
         Column("Observed", ".status.observedGeneration", "integer", wide=True),

@@ -229,6 +229,15 @@ TIME_TO_LIVE = Structure(
     ),
 )
 
+RECOVERY = Structure(
+    "Point-in-time recovery. Without it, what a client has set stays; with it, clients cannot"
+    " change it.",
+    {
+        "enabled": Truth("Whether it is on. Switching it off gives up the window.", default=True),
+        "recoveryPeriodInDays": Whole("How far back the table can be restored.", 1, 35, 35),
+    },
+)
+
 TAGS = ListOf(
     "DynamoDB's tags of the table.",
     Structure(
@@ -366,12 +375,17 @@ SPEC = Structure(
         "provisionedThroughput": PROVISIONED_THROUGHPUT,
         "streamSpecification": STREAM,
         "timeToLive": TIME_TO_LIVE,
+        "pointInTimeRecovery": RECOVERY,
         "tags": TAGS,
         "deletionProtectionEnabled": Truth("Whether nobody may delete the table.", default=False),
         "deletionPolicy": Text(
             "What becomes of the items when this object is deleted.",
             values=("Retain", "Delete"),
             default="Retain",
+        ),
+        "backupsDeletionPolicy": Text(
+            "What becomes of the table's backups when its items are deleted. Without it, Retain.",
+            values=("Retain", "Delete"),
         ),
     },
     required=("tableName", "attributeDefinitions", "keySchema"),

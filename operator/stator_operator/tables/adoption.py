@@ -1,4 +1,4 @@
-"""Gives an object to each table that is there without one: made before objects were the truth.
+"""Gives an object to each table that is there without one: restored, imported, or older.
 
 In: the tables of a pool of which no object has ever spoken. Out: Table objects that say of them
 what they are, for the reconcile to go on with. Run by `each_pool.py`. A table whose object was
@@ -24,6 +24,7 @@ from stator_operator.tables.request import spec_of_body
 logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 30.0
+SCRATCH_PREFIX = "stator-rehearsal-"
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,11 +44,16 @@ class TableAdoption:
         if is_shared and supervisor is not None:
             said = await self.supervisors.ask(supervisor, "GET", "/v1/tables?owner=nobody")
             for entry in said["tables"]:
-                if entry["description"]["TableStatus"] != "DELETING":
-                    await self._adopt(namespace, pool, entry)
+                await self.adopt(namespace, pool, entry)
         return ROUND_SECONDS
 
-    async def _adopt(self, namespace: str, pool: str, entry: Members) -> None:
+    async def adopt(self, namespace: str, pool: str, entry: Members) -> None:
+        """Only a table that is there to stay: its object would make one that goes anew, empty."""
+        shown = entry["description"]
+        if shown is None or shown["TableStatus"] in ("CREATING", "DELETING"):
+            return
+        if entry["name"].startswith(SCRATCH_PREFIX):
+            return
         if await self.observer.objects(namespace, entry["name"]):
             return  # Its own reconcile looks after it.
         spec = {**spec_of_body(entry["table"]), "pool": pool}

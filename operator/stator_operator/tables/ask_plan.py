@@ -131,7 +131,8 @@ def _creation(ask: Ask, found: list[Object], namespace: str, pool: str) -> Decis
         if each["metadata"].get("annotations", {}).get(ASK_ANNOTATION) == ask.ask_id:
             return PatchObject(each, {})
         table = table_object(each)
-        if table.is_ending and table.has_finalizer and table.storage is None and table.pool == pool:
+        has_more_to_do = table.storage is not None or table.deletes_backups
+        if table.is_ending and table.has_finalizer and table.pool == pool and not has_more_to_do:
             # The client has seen the table go before the object's reconcile has.
             others = [name for name in table.finalizers if name != FINALIZER]
             return ReleaseObject(each, {"metadata": {"finalizers": others}})

@@ -40,6 +40,7 @@ class TableObject:
     finalizers: tuple[str, ...]
     body: Object  # what a supervisor is asked for
     table_id: str | None = None
+    deletes_backups: bool = False
 
     def is_told_of(self, entry: SupervisorEntry) -> bool:
         """Whether it is this object's table that a supervisor speaks of.
@@ -101,6 +102,7 @@ def table_object(found: Object) -> TableObject:
         finalizers=tuple(metadata.get("finalizers", ())),
         body=desired_body({**spec, "attributeDefinitions": used_definitions(spec)}),
         table_id=found.get("status", {}).get("tableId"),
+        deletes_backups=spec.get("backupsDeletionPolicy") == "Delete",
     )
 
 

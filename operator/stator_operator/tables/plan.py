@@ -57,6 +57,13 @@ class DeleteTable:
 
 
 @dataclass(frozen=True, slots=True)
+class DeleteBackups:
+    """Delete the backups of a table that is gone. Those of other tables of its name stay."""
+
+    table_id: str
+
+
+@dataclass(frozen=True, slots=True)
 class DeletePool:
     """Delete the pool of the table's own: its pods end."""
 
@@ -68,7 +75,7 @@ class DeleteVolumes:
     """Delete the claims of the table's own pool: Kubernetes keeps each until its pod has ended."""
 
 
-Action = Apply | SetFinalizers | PutTable | DeleteTable | DeletePool | DeleteVolumes
+Action = Apply | SetFinalizers | PutTable | DeleteTable | DeleteBackups | DeletePool | DeleteVolumes
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,13 +157,18 @@ def _ending(observed: ObservedTable) -> TablePlan:
     if table.is_told_of(entry):
         items_go = Waiting("ItemsGo", "the table's items are being deleted")
         return TablePlan((DeleteTable(),), items_go)
+    # The table is gone, or it never was this object's.
+    backups: tuple[Action, ...] = ()
+    if table.deletes_backups and table.table_id is not None:
+        if entry.description is None or entry.description["TableId"] != table.table_id:
+            backups = (DeleteBackups(table.table_id),)
     if table.storage is None:
-        return go  # The table is gone, or it never was this object's.
+        return TablePlan((*backups, *go.actions))
     if observed.lodgers:
         return TablePlan(waiting=_pool_in_use(observed))
     # In one go, while it is seen that nothing else lies there.
     pool_goes = Waiting("ItemsGo", f"pool {table.pool} is being deleted")
-    return TablePlan((DeleteVolumes(), DeletePool(observed.pool_uid)), pool_goes)
+    return TablePlan((*backups, DeleteVolumes(), DeletePool(observed.pool_uid)), pool_goes)
 
 
 def _first(observed: ObservedTable) -> TableObject | None:

@@ -24,6 +24,7 @@ _SHARED = (
     "provisionedThroughput",
     "streamSpecification",
     "timeToLive",
+    "pointInTimeRecovery",
     "tags",
     "deletionProtectionEnabled",
 )

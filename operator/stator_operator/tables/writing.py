@@ -20,6 +20,7 @@ from stator_operator.tables.object import SupervisorEntry, supervisor_entry, wis
 from stator_operator.tables.observing import TableObservation
 from stator_operator.tables.plan import (
     Action,
+    DeleteBackups,
     DeletePool,
     DeleteTable,
     DeleteVolumes,
@@ -84,6 +85,9 @@ class TableWriter:
                 return outcome
             case DeleteTable():
                 return await self._tell("DELETE", wish(found.observed.table), found, outcome)
+            case DeleteBackups(table_id):
+                members = {"table_id": table_id}
+                return await self._tell("DELETE", members, found, outcome, "backups")
 
     async def _delete_volumes(self, namespace: str, pool: str) -> None:
         """Those of the pool's pods, which end next: Kubernetes keeps each until its pod has."""
@@ -105,16 +109,21 @@ class TableWriter:
         await self.writer.api.merge("Table", metadata["namespace"], metadata["name"], patch)
 
     async def _tell(
-        self, method: str, members: Object, found: TableObservation, outcome: TableOutcome
+        self,
+        method: str,
+        members: Object,
+        found: TableObservation,
+        outcome: TableOutcome,
+        about: str = "tables",
     ) -> TableOutcome:
         """Say it to the supervisor. What it does not take is a reason to wait."""
         table = found.observed.table
         assert found.supervisor is not None
-        path = f"/v1/tables/{table.table_name}"
+        path = f"/v1/{about}/{table.table_name}"
         try:
             said = await self.supervisors.ask(found.supervisor, method, path, members)
         except SupervisorAway:
             return TableOutcome(outcome.entry, supervisor_away(table.pool))
         except SupervisorRefused as refused:
             return TableOutcome(outcome.entry, Waiting(refused.reason, refused.message))
-        return TableOutcome(supervisor_entry(said), outcome.waiting)
+        return TableOutcome(supervisor_entry(said) if said else outcome.entry, outcome.waiting)

@@ -50,6 +50,22 @@ def test_partitions_of_a_table(told: ToldKubectl) -> None:
     assert [each["partition_id"] for each in pool["partitions"]] == [3]
 
 
+def test_backups_are_listed_with_what_cannot_be_read(told: ToldKubectl) -> None:
+    backup = {
+        "BackupName": "one",
+        "TableName": "Art",
+        "BackupCreationDateTime": 60,
+        "BackupArn": "a",
+    }
+    listed = {"Tables": [], "Backups": [backup], "Unreadable": ["no key 1f"]}
+    told.tell(["exec", "backups", "Art"], json.dumps(listed))
+
+    _, row, _, trouble = say("backups", "Art")[1].splitlines()
+
+    assert row.split() == ["one", "Art", "1970-01-01T00:01:00Z", "a"]
+    assert trouble == "cannot be read: no key 1f"
+
+
 def test_a_pod_is_drained_by_its_name(told: ToldKubectl) -> None:
     told.tell(["exec", "drain", "node-b"], json.dumps({"node_id": "node-b"}))
 

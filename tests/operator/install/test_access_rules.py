@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from stator_operator.backups.reconcile import BACKUP_KINDS
 from stator_operator.install.access_rules import own_rules, served_rules
 from stator_operator.kubernetes.kinds import KINDS
 from stator_operator.pools.observe import CHILD_KINDS
@@ -17,7 +18,7 @@ def test_no_rule_is_for_all_of_anything() -> None:
 
 
 def test_what_is_watched_may_be_watched() -> None:
-    for name in ("StoragePool", "Table", *CHILD_KINDS):
+    for name in ("StoragePool", "Table", *BACKUP_KINDS, *CHILD_KINDS):
         kind = KINDS[name]
         verbs = {
             verb

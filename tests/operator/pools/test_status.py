@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 
+from sample_backups import ARCHIVE
 from sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
-from stator_operator.pools.observation import Departure, ObservedPool
+from stator_operator.pools.observation import Departure, ObservedArchive, ObservedPool
 from stator_operator.pools.plan import plan
 from stator_operator.pools.status import pool_status
 from stator_operator.resources.storage_pool import Pool
@@ -33,6 +34,23 @@ def test_a_pool_that_is_well_is_ready() -> None:
         "Ready": ("True", "AllPodsServe"),
         "Suspended": ("False", "NotAsked"),
     }
+
+
+@pytest.mark.parametrize(
+    "archive, expected",
+    [
+        (None, ("Unknown", "NotAsked")),
+        (ObservedArchive(None, {"Music": 3}), ("True", "StoreAnswers")),
+        (ObservedArchive(None, {"Music": 301}), ("False", "ArchiveLags")),
+        (ObservedArchive(("KeyMissing", "no file"), {"Music": 301}), ("False", "KeyMissing")),
+    ],
+)
+def test_the_archive_has_a_condition_of_its_own(archive, expected) -> None:
+    pool = a_pool(archive=ARCHIVE)
+    conditions = said(pool, replace(observed(pool), archive=archive))
+
+    assert conditions.pop("Archiving") == expected
+    assert conditions == said(a_pool(), observed(a_pool()))
 
 
 def test_a_new_pool_progresses() -> None:

@@ -64,12 +64,17 @@ def test_columns_subresources_and_selectors_name_fields_that_are_there(resource:
 def test_names_short_names_and_category() -> None:
     names = [each.definition()["spec"]["names"] for each in RESOURCES]
 
-    assert [each["shortNames"] for each in names] == [["tbl"], ["spool"], ["part"]]
+    short = [["tbl"], ["spool"], ["part"], ["bak"], ["sbak"], ["rst"], ["reh"]]
+    assert [each["shortNames"] for each in names] == short
     assert all(each["categories"] == ["stator"] for each in names)
     assert [each.definition()["metadata"]["name"] for each in RESOURCES] == [
         "tables.stator.dev",
         "storagepools.stator.dev",
         "partitions.stator.dev",
+        "backups.stator.dev",
+        "scheduledbackups.stator.dev",
+        "restores.stator.dev",
+        "rehearsals.stator.dev",
     ]
 
 

@@ -11,12 +11,12 @@ import os
 import sys
 import time
 import uuid
-from collections.abc import Callable, Sequence
-from datetime import UTC, datetime
+from collections.abc import Callable
 from typing import Any
 
 from stator_node.commands.archive.endpoint import Endpoint, Refused, Unanswered
-from stator_node.commands.cluster import aligned, size
+from stator_node.commands.archive.listing import listing, table_text, time_text, window_cells
+from stator_node.commands.cluster import size
 from stator_node.commands.settings import ArchiveSettings
 
 Json = dict[str, Any]
@@ -68,15 +68,20 @@ class ArchiveCommand:
     def _status(self) -> None:
         answer = self._ask("StatorDescribeArchive")
         tables = [
-            (t["TableName"], t["RecoveryPeriodInDays"], *_window(t), f"{t['LagSeconds']:.1f} s")
+            (
+                t["TableName"],
+                t["RecoveryPeriodInDays"],
+                *window_cells(t),
+                f"{t['LagSeconds']:.1f} s",
+            )
             for t in answer["Tables"]
         ]
         restores = [
             (r["TargetTableName"], r["SourceTableName"], r["Status"], _progress(r))
             for r in answer["Restores"]
         ]
-        text = _table("TABLE DAYS EARLIEST LATEST LAG", tables)
-        text += _table("RESTORE FROM STATUS PROGRESS", restores)
+        text = table_text("TABLE DAYS EARLIEST LATEST LAG", tables)
+        text += table_text("RESTORE FROM STATUS PROGRESS", restores)
         for each in answer["FailedBackups"]:
             text += f"The backup {each['BackupArn']} has failed: {each['Message']}\n"
         self._print(answer, text or "No table has point-in-time recovery.")
@@ -85,14 +90,7 @@ class ArchiveCommand:
 
     def _list(self) -> None:
         answer = self._ask("StatorListArchive", TableName=self._settings.table)
-        tables = [(t["TableName"], *_window(t), t["TableId"], t["Owner"]) for t in answer["Tables"]]
-        backups = [
-            (b["BackupName"], b["TableName"], _time(b["BackupCreationDateTime"]), b["BackupArn"])
-            for b in answer["Backups"]
-        ]
-        text = _table("TABLE EARLIEST LATEST ID OWNER", tables)
-        text += _table("BACKUP TABLE TIME ARN", backups)
-        self._print(answer, text or "Nothing that can be restored was found.")
+        self._print(answer, listing(answer))
         if answer["Unreadable"]:
             raise Refused("\n  ".join(["some objects cannot be read:", *answer["Unreadable"]]))
 
@@ -108,7 +106,7 @@ class ArchiveCommand:
             UseLatestRestorableTime=(given.backup is None and given.time is None) or None,
             DryRun=given.dry_run,
         )
-        source = f"{ended['SourceTableName']} as of {_time(ended['RestoreDateTime'])}"
+        source = f"{ended['SourceTableName']} as of {time_text(ended['RestoreDateTime'])}"
         if given.dry_run:
             self._print(ended, f"{source} can be restored into {given.target}.")
         else:
@@ -158,18 +156,6 @@ class ArchiveCommand:
         if text != self._said:
             print(f"stator: {text}", file=sys.stderr)
         self._said = text
-
-
-def _table(head: str, rows: Sequence[Sequence[object]]) -> str:
-    return aligned([head.split(), *([*map(str, row)] for row in rows)]) + "\n" if rows else ""
-
-
-def _window(table: Json) -> tuple[str, str]:
-    return _time(table["EarliestRestorableDateTime"]), _time(table["LatestRestorableDateTime"])
-
-
-def _time(seconds: float) -> str:
-    return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 
 def _progress(restore: Json) -> str:

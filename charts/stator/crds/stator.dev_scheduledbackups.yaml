@@ -1,0 +1,184 @@
+# Written by `make crds` from operator/stator_operator: change it there.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: scheduledbackups.stator.dev
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  group: stator.dev
+  scope: Namespaced
+  names:
+    kind: ScheduledBackup
+    listKind: ScheduledBackupList
+    plural: scheduledbackups
+    singular: scheduledbackup
+    shortNames:
+    - sbak
+    categories:
+    - stator
+  versions:
+  - name: v1alpha1
+    served: true
+    storage: true
+    subresources:
+      status: {}
+    additionalPrinterColumns:
+    - name: Table
+      type: string
+      jsonPath: .spec.tableName
+    - name: Schedule
+      type: string
+      jsonPath: .spec.schedule
+    - name: Suspend
+      type: string
+      jsonPath: .spec.suspend
+    - name: Status
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Succeeded")].reason
+    - name: Last Success
+      type: date
+      jsonPath: .status.lastSuccessfulTime
+    - name: Next
+      type: string
+      jsonPath: .status.nextScheduleTime
+    - name: Time Zone
+      type: string
+      jsonPath: .spec.timeZone
+      priority: 1
+    - name: Age
+      type: date
+      jsonPath: .metadata.creationTimestamp
+    schema:
+      openAPIV3Schema:
+        type: object
+        description: Makes Backups of a table on a schedule, and deletes the oldest.
+        required:
+        - spec
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            type: object
+            description: The backups that are wanted.
+            properties:
+              tableName:
+                type: string
+                description: The tableName of a Table of this namespace.
+                minLength: 3
+                maxLength: 255
+                pattern: ^[A-Za-z0-9_.-]+$
+                x-kubernetes-validations:
+                - rule: self == oldSelf
+                  message: tableName cannot be changed
+              schedule:
+                type: string
+                description: 'When, in cron''s five fields: `0 3 * * *` is every day at three.'
+                minLength: 1
+                maxLength: 256
+              timeZone:
+                type: string
+                description: The schedule's time zone, such as Europe/Berlin.
+                minLength: 1
+                maxLength: 64
+                default: UTC
+              suspend:
+                type: boolean
+                description: Whether no further run begins for now.
+                default: false
+              immediate:
+                type: boolean
+                description: Whether the first run begins at once.
+                default: false
+              history:
+                type: integer
+                format: int64
+                description: How many good backups are kept. Older ones are deleted, from the store too.
+                minimum: 1
+                maximum: 1000
+                default: 7
+            required:
+            - tableName
+            - schedule
+          status:
+            type: object
+            description: How far it is.
+            properties:
+              observedGeneration:
+                type: integer
+                format: int64
+                description: The newest generation of the spec that the operator has seen.
+                minimum: 0
+              lastScheduleTime:
+                type: string
+                description: When the newest run was due.
+                format: date-time
+              nextScheduleTime:
+                type: string
+                description: When the next one is.
+                format: date-time
+              lastSuccessfulTime:
+                type: string
+                description: When a run last ended well.
+                format: date-time
+              lastBackup:
+                type: string
+                description: The newest good Backup.
+                minLength: 1
+                maxLength: 253
+                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+              conditions:
+                type: array
+                description: What is so at present, each with its reason and what to do about it.
+                items:
+                  type: object
+                  description: One statement and whether it is true.
+                  properties:
+                    type:
+                      type: string
+                      description: What the statement is about.
+                      maxLength: 316
+                    status:
+                      type: string
+                      description: Whether it is true.
+                      enum:
+                      - 'True'
+                      - 'False'
+                      - Unknown
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                      description: The generation of the spec that this was said of.
+                      minimum: 0
+                    lastTransitionTime:
+                      type: string
+                      description: When the status last changed.
+                      format: date-time
+                    reason:
+                      type: string
+                      description: Why, in one word.
+                      minLength: 1
+                      maxLength: 1024
+                    message:
+                      type: string
+                      description: Why, for people, and what to change.
+                      maxLength: 32768
+                  required:
+                  - type
+                  - status
+                  - lastTransitionTime
+                  - reason
+                  - message
+                maxItems: 16
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - type
+        x-kubernetes-validations:
+        - rule: self.metadata.name.size() <= 63
+          message: a schedule's name has at most 63 characters
+    selectableFields:
+    - jsonPath: .spec.tableName

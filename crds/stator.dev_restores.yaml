@@ -1,0 +1,210 @@
+# Written by `make crds` from operator/stator_operator: change it there.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: restores.stator.dev
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  group: stator.dev
+  scope: Namespaced
+  names:
+    kind: Restore
+    listKind: RestoreList
+    plural: restores
+    singular: restore
+    shortNames:
+    - rst
+    categories:
+    - stator
+  versions:
+  - name: v1alpha1
+    served: true
+    storage: true
+    subresources:
+      status: {}
+    additionalPrinterColumns:
+    - name: Table
+      type: string
+      jsonPath: .spec.tableName
+    - name: Feasible
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Feasible")].status
+    - name: Status
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Succeeded")].reason
+    - name: Percent
+      type: integer
+      jsonPath: .status.percent
+    - name: Items
+      type: integer
+      jsonPath: .status.items
+    - name: Time
+      type: string
+      jsonPath: .status.time
+      priority: 1
+    - name: Age
+      type: date
+      jsonPath: .metadata.creationTimestamp
+    schema:
+      openAPIV3Schema:
+        type: object
+        description: Makes a new Table from a backup or from a moment of a table.
+        required:
+        - spec
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            type: object
+            description: The restore that is wanted.
+            properties:
+              source:
+                type: object
+                description: What is restored.
+                properties:
+                  backup:
+                    type: string
+                    description: A Backup of this namespace.
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                  backupArn:
+                    type: string
+                    description: A backup in the pool's store, of any cluster.
+                    minLength: 1
+                    maxLength: 1024
+                  tableName:
+                    type: string
+                    description: A table with point-in-time recovery, of any cluster.
+                    minLength: 3
+                    maxLength: 255
+                    pattern: ^[A-Za-z0-9_.-]+$
+                  time:
+                    type: string
+                    description: The moment of that table. Without it, the latest.
+                    format: date-time
+                  tableId:
+                    type: string
+                    description: Its TableId, where the store has several tables of that name.
+                    minLength: 1
+                    maxLength: 64
+                x-kubernetes-validations:
+                - rule: '[has(self.backup), has(self.backupArn), has(self.tableName)].exists_one(one,
+                    one)'
+                  message: a source has one of backup, backupArn and tableName
+                - rule: has(self.tableName) || !(has(self.time) || has(self.tableId))
+                  message: 'time and tableId go with tableName: a backup holds one moment'
+              tableName:
+                type: string
+                description: The name of the new table.
+                minLength: 3
+                maxLength: 255
+                pattern: ^[A-Za-z0-9_.-]+$
+              pool:
+                type: string
+                description: The StoragePool of the new table. Its archive has the source.
+                minLength: 1
+                maxLength: 30
+                pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+              cancel:
+                type: boolean
+                description: Whether to give it up, and remove its unfinished table.
+            required:
+            - source
+            - tableName
+            - pool
+            x-kubernetes-validations:
+            - rule: self.source == oldSelf.source && self.tableName == oldSelf.tableName && self.pool
+                == oldSelf.pool
+              message: a restore cannot be changed, only cancelled
+          status:
+            type: object
+            description: How far it is.
+            properties:
+              observedGeneration:
+                type: integer
+                format: int64
+                description: The newest generation of the spec that the operator has seen.
+                minimum: 0
+              time:
+                type: string
+                description: The moment that is restored.
+                format: date-time
+              sourceTableId:
+                type: string
+                description: The TableId of the table that it comes from.
+                maxLength: 64
+              backupArn:
+                type: string
+                description: The backup that it comes from.
+                maxLength: 1024
+              percent:
+                type: integer
+                format: int64
+                description: How much of it is done.
+                minimum: 0
+                maximum: 100
+              items:
+                type: integer
+                format: int64
+                description: How many items are written.
+                minimum: 0
+              table:
+                type: string
+                description: The Table that it has ended in.
+                minLength: 1
+                maxLength: 253
+                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+              conditions:
+                type: array
+                description: What is so at present, each with its reason and what to do about it.
+                items:
+                  type: object
+                  description: One statement and whether it is true.
+                  properties:
+                    type:
+                      type: string
+                      description: What the statement is about.
+                      maxLength: 316
+                    status:
+                      type: string
+                      description: Whether it is true.
+                      enum:
+                      - 'True'
+                      - 'False'
+                      - Unknown
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                      description: The generation of the spec that this was said of.
+                      minimum: 0
+                    lastTransitionTime:
+                      type: string
+                      description: When the status last changed.
+                      format: date-time
+                    reason:
+                      type: string
+                      description: Why, in one word.
+                      minLength: 1
+                      maxLength: 1024
+                    message:
+                      type: string
+                      description: Why, for people, and what to change.
+                      maxLength: 32768
+                  required:
+                  - type
+                  - status
+                  - lastTransitionTime
+                  - reason
+                  - message
+                maxItems: 16
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - type
+    selectableFields:
+    - jsonPath: .spec.tableName

@@ -1,0 +1,44 @@
+"""What the archive has, as tables for people."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from typing import Any
+
+from stator_node.printing import aligned
+
+Json = dict[str, Any]
+
+
+def listing(answer: Json) -> str:
+    """What can be restored, by an answer of StatorListArchive."""
+    tables = [
+        (t["TableName"], *window_cells(t), t["TableId"], t["Owner"]) for t in answer["Tables"]
+    ]
+    backups = [
+        (b["BackupName"], b["TableName"], time_text(b["BackupCreationDateTime"]), b["BackupArn"])
+        for b in answer["Backups"]
+    ]
+    text = table_text("TABLE EARLIEST LATEST ID OWNER", tables)
+    text += table_text("BACKUP TABLE TIME ARN", backups)
+    return text or "Nothing that can be restored was found.\n"
+
+
+def full_listing(answer: Json) -> str:
+    """The same, and what cannot be read."""
+    return listing(answer) + "".join(f"cannot be read: {why}\n" for why in answer["Unreadable"])
+
+
+def table_text(head: str, rows: Sequence[Sequence[object]]) -> str:
+    return aligned([head.split(), *([*map(str, row)] for row in rows)]) + "\n" if rows else ""
+
+
+def window_cells(table: Json) -> tuple[str, str]:
+    return time_text(table["EarliestRestorableDateTime"]), time_text(
+        table["LatestRestorableDateTime"]
+    )
+
+
+def time_text(seconds: float) -> str:
+    return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%dT%H:%M:%SZ}"

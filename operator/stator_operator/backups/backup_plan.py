@@ -1,0 +1,72 @@
+"""What is asked for a Backup, and what the answers mean. Pure."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_operator.backups.outcome import (
+    HELD_SECONDS,
+    UNDER_WAY_SECONDS,
+    Held,
+    Outcome,
+    succeeded,
+    time_text,
+)
+from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.resources.custom_resource import GROUP
+
+FINALIZER: Final = f"{GROUP}/backup"
+NAME_CHARACTERS_MIN = 3  # of DynamoDB's BackupName
+
+
+def arn_of(body: Object) -> str | None:
+    arn: str | None = body.get("status", {}).get("backupArn")
+    return arn
+
+
+def takes_backup_along(body: Object) -> bool:
+    return bool(body["spec"]["deletionPolicy"] == "Delete")
+
+
+def finalizers(body: Object) -> list[str]:
+    """Ours is there only while a later deletion has something to do."""
+    present: list[str] = body["metadata"].get("finalizers", [])
+    if takes_backup_along(body) and "deletionTimestamp" not in body["metadata"]:
+        return present if FINALIZER in present else [*present, FINALIZER]
+    return [each for each in present if each != FINALIZER]
+
+
+def request(body: Object) -> Object:
+    """The body of StatorCreateBackup. Asked twice, it makes one backup."""
+    return {
+        "TableName": body["spec"]["tableName"],
+        "BackupName": body["metadata"]["name"].ljust(NAME_CHARACTERS_MIN, "_"),
+        "ClientToken": body["metadata"]["uid"],
+    }
+
+
+def hindered(body: Object, held: Held) -> Outcome:
+    """What it means that the pool says nothing of the backup. One that has ended needs no pool."""
+    if held.error == "BackupNotFoundException":
+        text = "its pool has it no more: `kubectl stator backups` lists what the store has"
+        return Outcome((Condition("Succeeded", False, "BackupGone", text),))
+    if succeeded(body) is not None:
+        return Outcome()
+    if held.error == "ValidationException":
+        return Outcome((Condition("Succeeded", False, "Failed", held.message),))
+    return Outcome((held.condition("Accepted"),), again=HELD_SECONDS)
+
+
+def outcome(pool: str, details: Object) -> Outcome:
+    """`details`: DynamoDB's BackupDetails."""
+    fields = {
+        "pool": pool,
+        "backupArn": details["BackupArn"],
+        "time": time_text(details["BackupCreationDateTime"]),
+        "sizeBytes": details.get("BackupSizeBytes"),
+    }
+    if details["BackupStatus"] == "AVAILABLE":
+        return Outcome((Condition("Succeeded", True, "Completed"),), fields)
+    text = f"if this lasts, see the condition Archiving of pool {pool}"
+    return Outcome((Condition("Succeeded", None, "Copying", text),), fields, UNDER_WAY_SECONDS)

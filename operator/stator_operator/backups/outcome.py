@@ -1,0 +1,65 @@
+"""What one look at an object of this room comes to, and the status that says it. Pure."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+
+from stator_operator.kubernetes.conditions import Condition, merged
+from stator_operator.kubernetes.kinds import Object
+
+UNDER_WAY_SECONDS = 1.0
+HELD_SECONDS = 3.0
+
+
+class Held(Exception):
+    """Nothing more can be done now. `passes`: by itself. `error`: DynamoDB's, where it is one."""
+
+    def __init__(self, reason: str, message: str, *, passes: bool = False, error: str = "") -> None:
+        super().__init__(message)
+        self.reason = reason
+        self.message = message
+        self.passes = passes
+        self.error = error
+
+    def condition(self, type_: str) -> Condition:
+        return Condition(type_, None if self.passes else False, self.reason, self.message)
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """What changes in a status; a field that is None goes. `again`: seconds to the next look."""
+
+    conditions: tuple[Condition, ...] = ()
+    fields: Object = field(default_factory=dict)
+    again: float | None = None
+
+
+def status_of(body: Object, outcome: Outcome, now: datetime) -> Object:
+    """The object is Accepted unless the outcome says otherwise. All else stays as it was."""
+    before, generation = body.get("status", {}), body["metadata"]["generation"]
+    old = before.get("conditions", [])
+    defaults = [Condition("Accepted", True, "Accepted")]
+    if not old:
+        defaults.append(Condition("Succeeded", None, "Waiting"))
+    new = merged((*defaults, *outcome.conditions), old, generation, time_text(now))
+    conditions = {each["type"]: each | {"observedGeneration": generation} for each in (*old, *new)}
+    fields = {name: each for name, each in (before | outcome.fields).items() if each is not None}
+    return fields | {"observedGeneration": generation, "conditions": list(conditions.values())}
+
+
+def said(body: Object, type_: str) -> Object:
+    """An object's condition of this type; empty where it has none."""
+    conditions = body.get("status", {}).get("conditions", ())
+    return next((each for each in conditions if each["type"] == type_), {})
+
+
+def succeeded(body: Object) -> bool | None:
+    """None: it has not ended."""
+    return {"True": True, "False": False}.get(said(body, "Succeeded").get("status", ""))
+
+
+def time_text(time: datetime | float) -> str:
+    """A time, or DynamoDB's seconds since 1970, as a status has it."""
+    seconds = time.timestamp() if isinstance(time, datetime) else time
+    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -1,0 +1,158 @@
+"""The reconcile of Backups, ScheduledBackups, Restores and Rehearsals: ask, plan, say how it is.
+
+The supervisor does the work and remembers it by a token that follows from the object. So a
+reconcile may be broken off anywhere and begin again in another process.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from stator_operator.backups import backup_plan, rehearsal_plan, restore_plan, scheduled_plan
+from stator_operator.backups.outcome import HELD_SECONDS, Held, Outcome, status_of, succeeded
+from stator_operator.backups.surroundings import Surroundings
+from stator_operator.kubernetes.errors import Refused, WebhookFails
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.status_writing import StatusWriter
+from stator_operator.kubernetes.work_queue import Key
+from stator_operator.pools.apply import write_refused
+from stator_operator.tables.observing import TableObserver
+
+
+def concerned(body: Object) -> Iterable[Key]:
+    """A change concerns the object, and the schedule that has made it."""
+    metadata = body["metadata"]
+    yield Key(body["kind"], metadata["namespace"], metadata["name"])
+    if schedule := metadata.get("labels", {}).get(scheduled_plan.SCHEDULE_LABEL):
+        yield Key("ScheduledBackup", metadata["namespace"], schedule)
+
+
+@dataclass(frozen=True, slots=True)
+class BackupReconcile:
+    """For all of `BACKUP_KINDS`. `wall`: the time of day."""
+
+    observer: TableObserver
+    status_writer: StatusWriter
+    wall: Callable[[], datetime]
+
+    async def __call__(self, key: Key) -> float | None:
+        """Look at the object once. Raises ApiError."""
+        around = Surroundings(self.observer, self.status_writer.metrics, key.namespace)
+        body = await around.get(key.kind, key.name)
+        if body is None:
+            around.metrics.said(key.kind, key.namespace, key.name, [])
+            return None
+        try:
+            if "deletionTimestamp" in body["metadata"]:
+                await _let_go(around, body)
+                return None
+            outcome = await _STEPS[key.kind](around, body, self.wall())
+        except Held as held:
+            outcome = _waiting(held, Outcome())
+        except (Refused, WebhookFails) as error:
+            refused = write_refused(error)
+            outcome = _waiting(Held(refused.reason, refused.message), Outcome())
+        await self.status_writer.write(body, status_of(body, outcome, self.wall()))
+        return outcome.again
+
+
+def _waiting(held: Held, outcome: Outcome) -> Outcome:
+    conditions = (*outcome.conditions, held.condition("Accepted"))
+    return replace(outcome, conditions=conditions, again=HELD_SECONDS)
+
+
+async def _backup(around: Surroundings, body: Object, _: datetime) -> Outcome:
+    await around.set_finalizers(body, backup_plan.finalizers(body))
+    arn = backup_plan.arn_of(body)
+    if arn is None and succeeded(body) is False:
+        return Outcome()
+    pool = body["status"]["pool"] if arn else await around.pool_of(body["spec"]["tableName"])
+    try:
+        if arn is not None:
+            found = await around.run(pool, "DescribeBackup", {"BackupArn": arn})
+            details = found["BackupDescription"]["BackupDetails"]
+            if details["BackupStatus"] == "AVAILABLE":
+                return backup_plan.outcome(pool, details)
+        # Asked again, this also tells of a backup that will never end.
+        made = await around.run(pool, "StatorCreateBackup", backup_plan.request(body))
+    except Held as held:
+        return backup_plan.hindered(body, held)
+    return backup_plan.outcome(pool, made["BackupDetails"])
+
+
+async def _let_go(around: Surroundings, body: Object) -> None:
+    if body["kind"] == "Backup":
+        if backup_plan.takes_backup_along(body):
+            await _delete_from_store(around, body)
+        await around.set_finalizers(body, backup_plan.finalizers(body))
+
+
+async def _delete_from_store(around: Surroundings, backup: Object) -> None:
+    """Where no pool is left to delete it, as in a namespace that goes, it stays."""
+    arn = backup_plan.arn_of(backup)
+    try:
+        if arn is not None:
+            await around.run(backup["status"]["pool"], "DeleteBackup", {"BackupArn": arn})
+    except Held as held:
+        is_out_of_reach = held.reason in ("PoolUnknown", "NoArchive")
+        if not is_out_of_reach and held.error != "BackupNotFoundException":
+            raise
+
+
+async def _scheduled_backup(around: Surroundings, body: Object, now: datetime) -> Outcome:
+    labelled = await around.backups(f"{scheduled_plan.SCHEDULE_LABEL}={body['metadata']['name']}")
+    plan = scheduled_plan.plan(body, labelled, now)
+    # A mistake is told now, not at the first run.
+    await around.pool(await around.pool_of(body["spec"]["tableName"]))
+    if plan.make is not None:
+        await around.make(plan.make)
+    for backup in plan.delete:
+        try:
+            await _delete_from_store(around, backup)
+        except Held as held:
+            return _waiting(held, plan.outcome)
+        await around.delete(backup)
+    return plan.outcome
+
+
+async def _rehearsal(around: Surroundings, body: Object, now: datetime) -> Outcome:
+    pool = await around.pool_of(body["spec"]["tableName"])
+    await around.pool(pool)
+    request = rehearsal_plan.request(body)
+    answer = None if request is None else await around.run(pool, "StatorRehearse", request)
+    return rehearsal_plan.outcome(body, answer, now)
+
+
+async def _restore(around: Surroundings, body: Object, _: datetime) -> Outcome:
+    if succeeded(body) is not None:
+        return Outcome()
+    pool, target = body["spec"]["pool"], body["spec"]["tableName"]
+    try:
+        if restore_plan.is_feasible(body):
+            request = restore_plan.request(body)
+        elif body["spec"].get("cancel"):
+            return restore_plan.CANCELLED
+        else:
+            name = body["spec"]["source"].get("backup")
+            backup = None if name is None else await around.get("Backup", name)
+            request = restore_plan.dry_run(
+                body, await around.pool(pool), await around.tables(target), backup
+            )
+        restore = (await around.run(pool, "StatorRestore", request))["Restore"]
+    except Held as held:
+        return restore_plan.hindered(body, held)
+    if restore["Status"] == "IN_PROGRESS" and body["spec"].get("cancel"):
+        await around.run(pool, "StatorCancelRestore", {"TableName": target})
+    tables = await around.adopt(pool, target) if restore["Status"] == "COMPLETED" else []
+    return restore_plan.outcome(restore, tables)
+
+
+_STEPS = {
+    "Backup": _backup,
+    "ScheduledBackup": _scheduled_backup,
+    "Restore": _restore,
+    "Rehearsal": _rehearsal,
+}
+BACKUP_KINDS = tuple(_STEPS)

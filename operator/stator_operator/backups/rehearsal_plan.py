@@ -1,0 +1,50 @@
+"""What is asked for a Rehearsal, and what the answers mean. Pure.
+
+A run stands in the status before it is asked for, so the next operator asks about the same one.
+"""
+
+from __future__ import annotations
+
+import math
+import uuid
+from datetime import datetime
+
+from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Outcome, time_text
+from stator_operator.backups.schedule import OVERDUE, runs
+from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.kinds import Object
+
+
+def request(body: Object) -> Object | None:
+    """The body of StatorRehearse; None: no run is under way."""
+    status = body.get("status", {})
+    if not status.get("running"):
+        return None
+    token = uuid.uuid5(uuid.NAMESPACE_OID, body["metadata"]["uid"] + status["lastScheduleTime"])
+    return {"TableName": body["spec"]["tableName"], "ClientToken": str(token)}
+
+
+def outcome(body: Object, answer: Object | None, now: datetime) -> Outcome:
+    """`answer`: to `request`, where there was one. Raises Held."""
+    times = runs(body, now)
+    fields: Object = {"nextScheduleTime": times.following}
+    if answer is None:
+        if times.due is None:
+            return Outcome((), fields, times.seconds)
+        fields |= {"running": True, "lastScheduleTime": times.due}
+        return Outcome((), fields, UNDER_WAY_SECONDS)
+    if answer["Status"] == "IN_PROGRESS":
+        return Outcome(() if times.due is None else (OVERDUE,), fields, UNDER_WAY_SECONDS)
+    passed = answer["Status"] == "PASSED"
+    fields |= {
+        "running": False,
+        "seconds": math.ceil(answer.get("Seconds") or 0),
+        "items": answer.get("Items"),
+        "sourceDigest": answer.get("SourceDigest"),
+        "restoredDigest": answer.get("RestoredDigest"),
+    }
+    if passed:
+        fields["lastSuccessfulTime"] = time_text(now)
+    reason = "Passed" if passed else "Failed"
+    ended = Condition("Succeeded", passed, reason, answer.get("Message") or "")
+    return Outcome((ended,), fields, times.seconds)

@@ -1,0 +1,93 @@
+"""What is asked for a Restore, and what the answers mean. Pure.
+
+Until its status says Feasible, only dry runs are asked for. The Table object comes last: an
+earlier one would make an empty table.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from stator_operator.backups.backup_plan import arn_of
+from stator_operator.backups.outcome import (
+    HELD_SECONDS,
+    UNDER_WAY_SECONDS,
+    Held,
+    Outcome,
+    said,
+    succeeded,
+    time_text,
+)
+from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.tables.object import owning_table
+
+CANCELLED = Outcome((Condition("Succeeded", False, "Failed", "spec.cancel is true"),))
+
+
+def is_feasible(body: Object) -> bool:
+    return said(body, "Feasible").get("status") == "True"
+
+
+def dry_run(body: Object, pool: Object, tables: list[Object], backup: Object | None) -> Object:
+    """The body of StatorRestore. `tables`: those with the new table's name. Raises Held."""
+    spec = body["spec"]
+    if owning_table(pool) is not None:
+        text = f"StoragePool {spec['pool']} is a Table's own: restore into a pool that tables share"
+        raise Held("PoolIsOwn", text)
+    if tables:
+        name = tables[0]["metadata"]["name"]
+        text = f"Table {name} has the tableName {spec['tableName']}: restore under another name"
+        raise Held("NameInUse", text)
+    arn = spec["source"].get("backupArn")
+    if name := spec["source"].get("backup"):
+        if backup is None:
+            text = f"there is no Backup {name}: take a backupArn from `kubectl stator backups`"
+            raise Held("BackupUnknown", text)
+        if succeeded(backup) is None:
+            raise Held("Postponed", f"Backup {name} has not ended yet", passes=True)
+        arn = arn_of(backup)
+    return _request(spec, arn, spec["source"].get("tableId")) | {"DryRun": True}
+
+
+def request(body: Object) -> Object:
+    """The body of StatorRestore for the source that the dry run has found."""
+    asked = _request(body["spec"], arn_of(body), body["status"]["sourceTableId"])
+    return asked | {"ClientToken": body["metadata"]["uid"]}
+
+
+def _request(spec: Object, arn: str | None, table_id: str | None) -> Object:
+    source, asked = spec["source"], {"TargetTableName": spec["tableName"]}
+    if "tableName" not in source:
+        return asked | {"BackupArn": arn}
+    asked["SourceTableName"] = source["tableName"]
+    if table_id is not None:
+        asked["SourceTableId"] = table_id
+    if "time" not in source:
+        return asked | {"UseLatestRestorableTime": True}
+    return asked | {"RestoreDateTime": datetime.fromisoformat(source["time"].upper()).timestamp()}
+
+
+def hindered(body: Object, held: Held) -> Outcome:
+    """A restore that may have begun stays feasible: a dry run would find its own table."""
+    if is_feasible(body) and (held.reason != "Refused" or "percent" in body["status"]):
+        return Outcome((held.condition("Accepted"),), again=HELD_SECONDS)
+    return Outcome((held.condition("Feasible"),), again=HELD_SECONDS)
+
+
+def outcome(restore: Object, tables: list[Object]) -> Outcome:
+    """`restore`: as the supervisor says it. `tables`: the objects of one that is COMPLETED."""
+    fields: Object = {"time": time_text(restore["RestoreDateTime"])}
+    status, message = restore["Status"], restore.get("Message", "")
+    if status == "FEASIBLE":
+        fields["backupArn"] = restore.get("SourceBackupArn")
+        fields["sourceTableId"] = restore["SourceTableId"]
+        return Outcome((Condition("Feasible", True, "Feasible"),), fields, UNDER_WAY_SECONDS)
+    fields |= {"percent": int(restore["Percent"]), "items": restore["Items"]}
+    if status == "IN_PROGRESS":
+        going = Condition("Succeeded", None, "Restoring", message)
+        return Outcome((going,), fields, UNDER_WAY_SECONDS)
+    if status == "COMPLETED":
+        fields["table"] = tables[0]["metadata"]["name"] if tables else None
+        return Outcome((Condition("Succeeded", True, "Completed"),), fields)
+    return Outcome((Condition("Succeeded", False, "Failed", message),), fields)

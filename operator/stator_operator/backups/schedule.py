@@ -1,0 +1,70 @@
+"""When the runs of a ScheduledBackup or a Rehearsal are due. Pure.
+
+Of several missed runs only the newest is due. A clock that is set back repeats none.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+from cronsim import CronSim, CronSimError
+
+from stator_operator.backups.outcome import Held, time_text
+from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.kinds import Object
+
+CRON_FIELDS = 5
+OVERDUE = Condition("Succeeded", False, "Overdue", "a run is due, and the last has not ended")
+
+
+@dataclass(frozen=True, slots=True)
+class Runs:
+    """The run that is to begin now, the next one, and the seconds until that. None: no such run."""
+
+    due: str | None = None
+    following: str | None = None
+    seconds: float | None = None
+
+
+def runs(body: Object, now: datetime) -> Runs:
+    """Raises Held where the spec is no schedule."""
+    spec = body["spec"]
+    newest, following = _around(spec["schedule"], now.astimezone(_zone(spec["timeZone"])))
+    if spec["suspend"]:
+        return Runs()
+    created = body["metadata"]["creationTimestamp"]
+    last = body.get("status", {}).get("lastScheduleTime")
+    due = None
+    if time_text(newest) > (last or created):
+        due = time_text(newest)
+    elif spec["immediate"] and last is None:
+        due = created
+    return Runs(due, time_text(following), following.timestamp() - now.timestamp())
+
+
+def _zone(name: str) -> ZoneInfo:
+    try:
+        return ZoneInfo(name)
+    except (ZoneInfoNotFoundError, ValueError, OSError):
+        text = f"spec.timeZone: {name!r} is no time zone: name one such as Europe/Berlin or UTC"
+        raise Held("InvalidSchedule", text) from None
+
+
+def _around(schedule: str, now: datetime) -> tuple[datetime, datetime]:
+    """The newest run up to now, and the one after it."""
+    try:
+        if len(schedule.split()) != CRON_FIELDS:
+            raise CronSimError("Wrong number of fields")
+        after = (now.astimezone(UTC) + timedelta(seconds=1)).astimezone(now.tzinfo)
+        # In an hour that comes twice, the next run by the clock may be over already.
+        later = (each for each in CronSim(schedule, now) if each.timestamp() > now.timestamp())
+        back = CronSim(schedule, after, reverse=True)
+        return next(each for each in back if each.timestamp() <= now.timestamp()), next(later)
+    except (CronSimError, ValueError, StopIteration) as error:
+        text = (
+            f"spec.schedule: {schedule!r}: {str(error) or 'Never due'}: give minute, hour, day of"
+            " month, month and day of week, such as '0 3 * * *'"
+        )
+        raise Held("InvalidSchedule", text) from None

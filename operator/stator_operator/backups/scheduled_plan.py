@@ -1,0 +1,78 @@
+"""Which Backup a ScheduledBackup makes next, and which ones go. Pure.
+
+Its Backups have its label and no owner, so they outlive it. A good one goes only when `history`
+newer ones are good: failures never push the last good backups out.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from stator_operator.backups.outcome import Outcome, said, succeeded
+from stator_operator.backups.schedule import OVERDUE, runs
+from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.resources.custom_resource import API_VERSION, GROUP
+
+SCHEDULE_LABEL: Final = f"{GROUP}/scheduled-backup"
+FAILURES_KEPT = 3
+
+
+@dataclass(frozen=True, slots=True)
+class ScheduledPlan:
+    make: Object | None
+    delete: list[Object]
+    outcome: Outcome
+
+
+def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
+    """`labelled`: the Backups with its label. Raises Held."""
+    spec, times = body["spec"], runs(body, now)
+    own = [
+        each
+        for each in sorted(labelled, key=_name)
+        if each["spec"]["tableName"] == spec["tableName"]
+        and "deletionTimestamp" not in each["metadata"]
+    ]
+    ended = [each for each in own if succeeded(each) is not None]
+    good = [each for each in ended if succeeded(each)]
+    failed = [each for each in ended if not succeeded(each)]
+    fields: Object = {"nextScheduleTime": times.following, "lastBackup": None}
+    if good:
+        fields |= {"lastBackup": _name(good[-1]), "lastSuccessfulTime": good[-1]["status"]["time"]}
+    conditions = tuple(_as_it_ended(each) for each in ended[-1:])
+    make = None if times.due is None else _backup(body, times.due)
+    if make is not None:
+        if any(succeeded(each) is None and _name(each) != _name(make) for each in own):
+            make, conditions = None, (OVERDUE,)
+        else:
+            fields["lastScheduleTime"] = times.due
+    delete = [*good[: -spec["history"]], *failed[:-FAILURES_KEPT]]
+    return ScheduledPlan(make, delete, Outcome(conditions, fields, times.seconds))
+
+
+def _as_it_ended(backup: Object) -> Condition:
+    end = said(backup, "Succeeded")
+    text = f"Backup {_name(backup)}: {end['message']}".removesuffix(": ")
+    return Condition("Succeeded", succeeded(backup), end["reason"], text)
+
+
+def _backup(body: Object, due: str) -> Object:
+    """Named after its run, so that no run is made twice and names sort by time."""
+    return {
+        "apiVersion": API_VERSION,
+        "kind": "Backup",
+        "metadata": {
+            "name": f"{_name(body)}-{re.sub('[^0-9]', '', due)}",
+            "namespace": body["metadata"]["namespace"],
+            "labels": {SCHEDULE_LABEL: _name(body)},
+        },
+        "spec": {"tableName": body["spec"]["tableName"], "deletionPolicy": "Retain"},
+    }
+
+
+def _name(body: Object) -> str:
+    return str(body["metadata"]["name"])

@@ -1,0 +1,218 @@
+"""Backup, ScheduledBackup, Restore and Rehearsal: what people ask of a pool's archive."""
+
+from __future__ import annotations
+
+from stator_core.limits import TABLE_NAME_CHARACTERS_MAX, TABLE_NAME_CHARACTERS_MIN
+from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
+from stator_operator.resources.custom_resource import Column, Resource, condition
+from stator_operator.resources.schema import (
+    CONDITIONS,
+    OBSERVED_GENERATION,
+    Field,
+    Rule,
+    Structure,
+    Text,
+    Truth,
+    Whole,
+    object_name,
+    unchangeable,
+)
+from stator_operator.resources.table_resource import NAME_PATTERN
+
+HISTORY_MAX = 1_000
+ARN_CHARACTERS_MAX = 1_024
+
+
+def _table_name(description: str, *rules: Rule) -> Text:
+    return Text(
+        description, TABLE_NAME_CHARACTERS_MAX, TABLE_NAME_CHARACTERS_MIN, NAME_PATTERN, rules=rules
+    )
+
+
+def _time(description: str) -> Text:
+    return Text(description, format="date-time")
+
+
+def _status(fields: dict[str, Field]) -> Structure:
+    return Structure(
+        "How far it is.",
+        {"observedGeneration": OBSERVED_GENERATION, **fields, "conditions": CONDITIONS},
+    )
+
+
+_TABLE_NAME = _table_name("The tableName of a Table of this namespace.", unchangeable("tableName"))
+_SCHEDULE: dict[str, Field] = {
+    "tableName": _TABLE_NAME,
+    "schedule": Text("When, in cron's five fields: `0 3 * * *` is every day at three.", 256, 1),
+    "timeZone": Text("The schedule's time zone, such as Europe/Berlin.", 64, 1, default="UTC"),
+    "suspend": Truth("Whether no further run begins for now.", False),
+    "immediate": Truth("Whether the first run begins at once.", False),
+}
+_RUNS: dict[str, Field] = {
+    "lastScheduleTime": _time("When the newest run was due."),
+    "nextScheduleTime": _time("When the next one is."),
+    "lastSuccessfulTime": _time("When a run last ended well."),
+}
+_TABLE_COLUMN = Column("Table", ".spec.tableName")
+_STATUS_COLUMN = Column("Status", condition("Succeeded", "reason"))
+_SCHEDULE_COLUMNS = (
+    _TABLE_COLUMN,
+    Column("Schedule", ".spec.schedule"),
+    Column("Suspend", ".spec.suspend"),
+    _STATUS_COLUMN,
+    Column("Last Success", ".status.lastSuccessfulTime", "date"),
+    Column("Next", ".status.nextScheduleTime"),
+    Column("Time Zone", ".spec.timeZone", wide=True),
+)
+
+BACKUP = Resource(
+    kind="Backup",
+    plural="backups",
+    short_name="bak",
+    description="One backup of a table, in the archive of its pool.",
+    spec=Structure(
+        "The backup that is wanted.",
+        {
+            "tableName": _TABLE_NAME,
+            "deletionPolicy": Text(
+                "What becomes of the backup in the store when this object is deleted.",
+                values=("Retain", "Delete"),
+                default="Retain",
+            ),
+        },
+        required=("tableName",),
+    ),
+    status=_status(
+        {
+            "pool": Text("The StoragePool that has made it.", POOL_NAME_CHARACTERS_MAX),
+            "backupArn": Text("DynamoDB's BackupArn.", ARN_CHARACTERS_MAX),
+            "time": _time("The moment that it holds."),
+            "sizeBytes": Whole("DynamoDB's BackupSizeBytes.", 0),
+        }
+    ),
+    columns=(
+        _TABLE_COLUMN,
+        _STATUS_COLUMN,
+        Column("Time", ".status.time"),
+        Column("Size", ".status.sizeBytes", "integer"),
+        Column("Policy", ".spec.deletionPolicy", wide=True),
+        Column("Arn", ".status.backupArn", wide=True),
+    ),
+    selectable=(".spec.tableName",),
+)
+
+SCHEDULED_BACKUP = Resource(
+    kind="ScheduledBackup",
+    plural="scheduledbackups",
+    short_name="sbak",
+    description="Makes Backups of a table on a schedule, and deletes the oldest.",
+    spec=Structure(
+        "The backups that are wanted.",
+        {
+            **_SCHEDULE,
+            "history": Whole(
+                "How many good backups are kept. Older ones are deleted, from the store too.",
+                1,
+                HISTORY_MAX,
+                7,
+            ),
+        },
+        required=("tableName", "schedule"),
+    ),
+    status=_status({**_RUNS, "lastBackup": object_name("The newest good Backup.")}),
+    columns=_SCHEDULE_COLUMNS,
+    selectable=(".spec.tableName",),
+    # Its Backups carry it in a label.
+    rules=(Rule("self.metadata.name.size() <= 63", "a schedule's name has at most 63 characters"),),
+)
+
+_SOURCE = Structure(
+    "What is restored.",
+    {
+        "backup": object_name("A Backup of this namespace."),
+        "backupArn": Text("A backup in the pool's store, of any cluster.", ARN_CHARACTERS_MAX, 1),
+        "tableName": _table_name("A table with point-in-time recovery, of any cluster."),
+        "time": _time("The moment of that table. Without it, the latest."),
+        "tableId": Text("Its TableId, where the store has several tables of that name.", 64, 1),
+    },
+    rules=(
+        Rule(
+            "[has(self.backup), has(self.backupArn), has(self.tableName)].exists_one(one, one)",
+            "a source has one of backup, backupArn and tableName",
+        ),
+        Rule(
+            "has(self.tableName) || !(has(self.time) || has(self.tableId))",
+            "time and tableId go with tableName: a backup holds one moment",
+        ),
+    ),
+)
+
+RESTORE = Resource(
+    kind="Restore",
+    plural="restores",
+    short_name="rst",
+    description="Makes a new Table from a backup or from a moment of a table.",
+    spec=Structure(
+        "The restore that is wanted.",
+        {
+            "source": _SOURCE,
+            "tableName": _table_name("The name of the new table."),
+            "pool": Text(
+                "The StoragePool of the new table. Its archive has the source.",
+                POOL_NAME_CHARACTERS_MAX,
+                1,
+                POOL_NAME_PATTERN,
+            ),
+            "cancel": Truth("Whether to give it up, and remove its unfinished table."),
+        },
+        required=("source", "tableName", "pool"),
+        rules=(
+            Rule(
+                "self.source == oldSelf.source && self.tableName == oldSelf.tableName"
+                " && self.pool == oldSelf.pool",
+                "a restore cannot be changed, only cancelled",
+            ),
+        ),
+    ),
+    status=_status(
+        {
+            "time": _time("The moment that is restored."),
+            "sourceTableId": Text("The TableId of the table that it comes from.", 64),
+            "backupArn": Text("The backup that it comes from.", ARN_CHARACTERS_MAX),
+            "percent": Whole("How much of it is done.", 0, 100),
+            "items": Whole("How many items are written.", 0),
+            "table": object_name("The Table that it has ended in."),
+        }
+    ),
+    columns=(
+        _TABLE_COLUMN,
+        Column("Feasible", condition("Feasible", "status")),
+        _STATUS_COLUMN,
+        Column("Percent", ".status.percent", "integer"),
+        Column("Items", ".status.items", "integer"),
+        Column("Time", ".status.time", wide=True),
+    ),
+    selectable=(".spec.tableName",),
+)
+
+REHEARSAL = Resource(
+    kind="Rehearsal",
+    plural="rehearsals",
+    short_name="reh",
+    description="Restores a table into a scratch table on a schedule, and compares the two.",
+    spec=Structure("The rehearsals that are wanted.", _SCHEDULE, ("tableName", "schedule")),
+    status=_status(
+        {
+            **_RUNS,
+            "running": Truth("Whether the newest run is under way."),
+            "seconds": Whole("How long the last run took.", 0),
+            "items": Whole("How many items it restored.", 0),
+            "sourceDigest": Text("The digest of the table in that run.", 128),
+            "restoredDigest": Text("The digest of what was restored.", 128),
+        }
+    ),
+    columns=(*_SCHEDULE_COLUMNS, Column("Seconds", ".status.seconds", "integer")),
+    selectable=(".spec.tableName",),
+)
+
+BACKUP_RESOURCES = (BACKUP, SCHEDULED_BACKUP, RESTORE, REHEARSAL)

@@ -1,0 +1,247 @@
+"""Backups, restores and rehearsals as objects, with a real supervisor and its archive behind."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+
+from real_supervisor import NAMESPACE, play
+from sample_backups import body_of
+from stator_core.errors import ValidationException
+from stator_node.buckets.bucket import KeyMissing, StoreFailed
+from stator_operator.backups.outcome import said
+from stator_operator.backups.reconcile import concerned
+from stator_operator.kubernetes.work_queue import Key
+from stator_operator.metrics import Metrics
+from stator_operator.tables.adoption import TableAdoption
+from support.memory_store import at_once
+
+WEEK = {"enabled": True, "recoveryPeriodInDays": 7}
+ITEM = {"Artist": {"S": "Nina"}}
+
+
+async def music(kept, **spec):
+    kept.put_table(**spec)
+    await kept.until_rest()
+
+
+def put(kept, kind, name="one", **spec):
+    kept.server.put(body_of(kind, name, **spec))
+
+
+async def stored(kept):
+    return sorted(
+        each["BackupName"] for each in (await kept.client("ListBackups"))["BackupSummaries"]
+    )
+
+
+async def delete(kept, kind, name):
+    body = await kept.api.get(kind, NAMESPACE, name)
+    await kept.api.delete(kind, NAMESPACE, name, body["metadata"]["uid"])
+
+
+async def adopt(kept):
+    adoption = TableAdoption(kept.api, kept.supervisor, kept.reconcile.observer, Metrics())
+    await adoption.once(NAMESPACE, "default")
+    return sorted(each["spec"]["tableName"] for each in kept.server.of("Table"))
+
+
+def break_store(kept, error):
+    async def fail(verb, _name):
+        if verb != "list" or not isinstance(error, KeyMissing):  # A listing needs no key.
+            raise error
+
+    kept.cluster.object_store.archive.before = fail if error else at_once
+
+
+def test_a_backup_and_its_restore_happen_once_though_a_status_is_lost():
+    async def scene(kept):
+        put(kept, "Backup")
+        put(kept, "Restore")
+        assert said(await kept.look("Backup"), "Accepted")["reason"] == "TableUnknown"
+        assert said(await kept.look("Restore"), "Feasible")["reason"] == "Postponed"
+        await music(kept)
+        await kept.cluster.execute("PutItem", TableName="Music", Item=ITEM)
+        del (await kept.look("Backup"))["status"]
+        await kept.until_succeeded("Backup")
+        assert await stored(kept) == ["one"]
+
+        feasible = await kept.look("Restore")
+        assert said(feasible, "Feasible")["status"] == "True"
+        assert "Again" not in kept.cluster.catalog.tables
+        await kept.look("Restore")
+        assert await adopt(kept) == ["Music"]
+        kept.server.put(feasible)
+        status = await kept.until_succeeded("Restore")
+        assert (status["percent"], status["items"]) == (100, 1)
+        await kept.until_rest(status["table"])
+        assert (await kept.cluster.execute("Scan", TableName="Again"))["Items"] == [ITEM]
+        assert {"Feasible", "Completed"} <= {each["reason"] for each in kept.server.of("Event")}
+
+        kept.server.asked.clear()
+        for kept.supervisor.is_away in (False, True):
+            await kept.look("Backup")
+            await kept.look("Restore")
+        assert kept.server.writes == []
+
+    play(scene, archive=True)
+
+
+def test_a_restore_that_cannot_be_says_why_and_makes_nothing():
+    async def scene(kept):
+        await music(kept, pointInTimeRecovery=WEEK)
+        await asyncio.sleep(6)
+        latest = {"tableName": "Music"}
+        for words, spec in {
+            "no Backup one": {},
+            "no StoragePool other": {"pool": "other"},
+            "Table music has the tableName": {"source": latest, "tableName": "Music"},
+            "InvalidRestoreTime": {"source": latest | {"time": "2001-01-01T00:00:00+01:00"}},
+            "no key 1f": {"source": latest},
+        }.items():
+            break_store(kept, KeyMissing(words) if words == "no key 1f" else None)
+            put(kept, "Restore", **spec)
+            feasible = said(await kept.look("Restore"), "Feasible")
+            assert words in feasible["message"]
+            assert feasible["status"] == "False"
+        assert list(kept.cluster.catalog.tables) == ["Music"]
+        break_store(kept, None)
+        await kept.until_succeeded("Restore")
+
+    play(scene, archive=True)
+
+
+def test_a_restore_that_waits_for_the_store_says_so_and_can_be_cancelled():
+    async def scene(kept):
+        await music(kept)
+        put(kept, "Backup")
+        put(kept, "Restore")
+        await kept.until_succeeded("Backup")
+        await kept.look("Restore")
+        break_store(kept, StoreFailed("no answer"))
+        await kept.look("Restore")
+        await asyncio.sleep(3)
+        waiting = await kept.look("Restore")
+        assert "no answer" in said(waiting, "Succeeded")["message"]
+        waiting["spec"]["cancel"] = True
+        await kept.look("Restore")
+        await asyncio.sleep(3)
+        assert said(await kept.look("Restore"), "Succeeded")["status"] == "False"
+        assert list(kept.cluster.catalog.tables) == await adopt(kept) == ["Music"]
+
+    play(scene, archive=True)
+
+
+def test_only_the_policy_delete_takes_a_backup_along_and_a_lost_pool_holds_nothing_up():
+    async def scene(kept):
+        await music(kept)
+        for name, policy in {"kept": "Retain", "x": "Delete", "late": "Delete"}.items():
+            put(kept, "Backup", name, deletionPolicy=policy)
+            await kept.until_succeeded("Backup", name)
+            await delete(kept, "Backup", name)
+        assert len(kept.server.of("Backup")) == 2
+        assert await kept.look("Backup", "x") is None
+        kept.supervisor.is_away = True
+        assert said(await kept.look("Backup", "late"), "Accepted")["reason"] == "SupervisorAway"
+        kept.server.remove("storagepools", NAMESPACE, "default")
+        assert await kept.look("Backup", "late") is None
+        assert await stored(kept) == ["kept", "late"]
+
+    play(scene, archive=True)
+
+
+def test_a_schedule_keeps_its_history_and_is_overdue_while_the_store_is_away():
+    async def scene(kept):
+        await music(kept)
+        put(kept, "ScheduledBackup")
+        names = [f"one-202611{day}030000" for day in (20, 22, 24)]
+        break_store(kept, StoreFailed("away"))
+        await kept.look("ScheduledBackup")
+        first = await kept.look("Backup", names[0])
+        assert Key("ScheduledBackup", NAMESPACE, "one") in concerned(first)
+        kept.now += timedelta(days=1)
+        assert said(await kept.look("ScheduledBackup"), "Succeeded")["reason"] == "Overdue"
+        break_store(kept, None)
+        await kept.until_succeeded("Backup", names[0])
+        for days, name in enumerate(names[1:], 1):
+            kept.now += timedelta(days=days)
+            await kept.look("ScheduledBackup")
+            await kept.until_succeeded("Backup", name)
+        assert (await kept.until_succeeded("ScheduledBackup"))["lastBackup"] == names[2]
+        assert [each["metadata"]["name"] for each in kept.server.of("Backup")] == names[1:]
+        assert await stored(kept) == names[1:]
+
+    play(scene, archive=True)
+
+
+def test_a_table_takes_its_own_backups_along_where_it_says_so():
+    async def scene(kept):
+        for name, spec in {"first": {}, "second": {"backupsDeletionPolicy": "Delete"}}.items():
+            await music(kept, deletionPolicy="Delete", **spec)
+            put(kept, "Backup", name)
+            await kept.until_succeeded("Backup", name)
+            await delete(kept, "Table", "music")
+            await kept.until(lambda: not kept.server.of("Table"))
+        assert await stored(kept) == ["first"]
+        assert said(await kept.look("Backup", "second"), "Succeeded")["reason"] == "BackupGone"
+
+    play(scene, archive=True)
+
+
+def test_recovery_is_the_clients_until_the_object_says_it():
+    async def scene(kept):
+        def table():
+            return kept.cluster.catalog.tables["Music"]
+
+        async def update(name, days):
+            wanted = {"PointInTimeRecoveryEnabled": True, "RecoveryPeriodInDays": days}
+            await kept.client(
+                "UpdateContinuousBackups", TableName=name, PointInTimeRecoverySpecification=wanted
+            )
+
+        await music(kept)
+        await update("Music", 3)
+        await music(kept, deletionProtectionEnabled=True)
+        assert kept.cluster.keeper.window(table()).days == 3
+        await music(kept, pointInTimeRecovery=WEEK)
+        for name in ("Music", table().arn):
+            with pytest.raises(ValidationException, match=r"spec\.pointInTimeRecovery"):
+                await update(name, 3)
+        assert kept.cluster.keeper.window(table()).days == 7
+        await update("Music", 7)
+        await music(kept, pointInTimeRecovery=WEEK | {"enabled": False})
+        assert kept.cluster.keeper.window(table()) is None
+
+    play(scene, archive=True)
+
+
+def test_a_rehearsal_passes_and_its_scratch_table_gets_no_object():
+    async def scene(kept):
+        await music(kept, pointInTimeRecovery=WEEK)
+        await kept.cluster.execute("PutItem", TableName="Music", Item=ITEM)
+        put(kept, "Rehearsal")
+        status = await kept.until_succeeded("Rehearsal")
+        assert (status["items"], status["restoredDigest"]) == (1, status["sourceDigest"])
+        assert not (await kept.look("Rehearsal"))["status"]["running"]
+
+        kept.now += timedelta(days=1)
+        await kept.look("Rehearsal")
+        await kept.look("Rehearsal")
+        tables = kept.cluster.catalog.tables
+        await kept.cluster.until(lambda: [e.status for e in tables.values()] == ["ACTIVE"] * 2)
+        assert await adopt(kept) == ["Music"]
+
+    play(scene, archive=True)
+
+
+def test_a_pool_without_an_archive_is_named_and_its_table_serves():
+    async def scene(kept):
+        kept.put_table(pointInTimeRecovery=WEEK)
+        await kept.until(lambda: kept.condition("Progressing")[1] == "StepRefused")
+        assert "spec.archive" in kept.condition("Progressing")[2]
+        assert kept.condition("Ready")[0] == "True"
+        for kind in ("Backup", "ScheduledBackup", "Rehearsal"):
+            put(kept, kind)
+            assert said(await kept.look(kind), "Accepted")["reason"] == "NoArchive"
+
+    play(scene)

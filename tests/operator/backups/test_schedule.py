@@ -1,0 +1,59 @@
+"""When runs are due: time zones, missed runs, clocks that change, and what is no schedule."""
+
+from datetime import datetime, timedelta
+
+import pytest
+
+from sample_backups import body_of
+from stator_operator.backups.outcome import Held
+from stator_operator.backups.schedule import Runs, runs
+
+
+def runs_at(now, last=None, **spec):
+    body = body_of("Rehearsal", **spec) | {"status": {"lastScheduleTime": last}}
+    return runs(body, datetime.fromisoformat(now))
+
+
+def test_the_first_run_waits_for_its_time_unless_it_is_immediate():
+    now, created = "2026-01-02T02:59:59.5Z", "2026-01-01T12:00:00Z"
+
+    assert runs_at(now) == Runs(None, "2026-01-02T03:00:00Z", 0.5)
+    assert runs_at(now, immediate=True).due == created
+    assert runs_at(now, created, immediate=True).due is None
+    assert runs_at("2026-01-02T03:00:00Z").due == "2026-01-02T03:00:00Z"
+
+
+def test_one_missed_run_is_made_good_and_none_is_repeated():
+    now, newest = "2026-06-01T12:00:00Z", "2026-06-01T03:00:00Z"
+
+    assert runs_at(now, "2026-01-02T03:00:00Z").due == newest
+    assert runs_at(now, newest).due is None
+    assert runs_at("2026-05-01T12:00:00Z", newest).due is None
+    assert runs_at(now, suspend=True) == Runs()
+
+
+@pytest.mark.parametrize("day, due", [("2026-03-29", "01:00"), ("2026-10-25", "00:30")])
+def test_a_daily_run_happens_once_on_a_day_when_clocks_change(day, due):
+    begun = [f"{day}T00:00:00Z"]
+    for minutes in range(0, 240, 10):
+        now = datetime.fromisoformat(begun[0]) + timedelta(minutes=minutes)
+        found = runs_at(now.isoformat(), begun[-1], schedule="30 2 * * *", timeZone="Europe/Berlin")
+        assert found.seconds > 0
+        begun += [found.due] if found.due else []
+
+    assert begun[1:] == [f"{day}T{due}:00Z"]
+
+
+@pytest.mark.parametrize(
+    "field, value",
+    [
+        *(("schedule", each) for each in ("daily", "0 0 3 * * *", "61 * * * *", "0 0 30 2 *")),
+        *(("schedule", each) for each in ("*/0 * * * *", "² * * * *")),
+        *(("timeZone", each) for each in ("Berlin", "Europe", "../UTC", "zone.tab")),
+    ],
+)
+def test_a_mistake_is_named_with_its_field(field, value):
+    with pytest.raises(Held) as held:
+        runs_at("2026-01-02T00:00:00Z", **{field: value})
+
+    assert held.value.message.startswith(f"spec.{field}: {value!r}")

@@ -1,0 +1,41 @@
+"""Which Backups a schedule makes, and which it deletes."""
+
+from datetime import UTC, datetime
+
+from sample_backups import body_of
+from stator_operator.backups.scheduled_plan import plan
+
+NOW = datetime(2026, 1, 9, 12, tzinfo=UTC)
+SCHEDULE = body_of("ScheduledBackup")
+
+
+def backup(day, status, **spec):
+    ended = {"type": "Succeeded", "status": status, "reason": "Any", "message": ""}
+    body = body_of("Backup", f"one-2026010{day}030000", **spec)
+    return body | {"status": {"time": f"day {day}", "conditions": [ended]}}
+
+
+def test_failures_push_no_good_backup_out_nor_do_those_of_another_table():
+    good = [backup(day, "True") for day in (1, 2, 3)]
+    failed = [backup(day, "False") for day in (4, 5, 6, 7)]
+
+    planned = plan(SCHEDULE, [backup(8, "True", tableName="Art"), *failed, *good], NOW)
+
+    assert planned.delete == [good[0], failed[0]]
+    assert planned.outcome.fields["lastSuccessfulTime"] == "day 3"
+    assert [each.is_so for each in planned.outcome.conditions] == [False]
+    assert planned.make["metadata"]["name"] == "one-20260109030000"
+
+
+def test_a_run_waits_for_the_one_before_and_says_so():
+    planned = plan(SCHEDULE, [backup(8, "Unknown")], NOW)
+
+    assert planned.make is None
+    assert "lastScheduleTime" not in planned.outcome.fields
+    assert [each.reason for each in planned.outcome.conditions] == ["Overdue"]
+
+
+def test_a_run_that_a_killed_operator_has_made_counts():
+    outcome = plan(SCHEDULE, [backup(9, "Unknown")], NOW).outcome
+
+    assert (outcome.conditions, outcome.fields["lastScheduleTime"]) == ((), "2026-01-09T03:00:00Z")
