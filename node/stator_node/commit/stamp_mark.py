@@ -15,8 +15,9 @@ from stator_core.clock import HybridClock, stamp_at
 from stator_node.doors import ItemStore, Operation
 
 MARK_KEY: Final = b"stamps"  # in the family "meta": the mark, 8 bytes
-# How far ahead of use the mark is set: one more key in a batch every five seconds of writing.
-AHEAD_MILLISECONDS: Final = 5_000
+# How far ahead of use the mark is set. Less than a start takes: else writes after a restart would
+# be stamped in the future, and a restore to their time would lack them.
+AHEAD_MILLISECONDS: Final = 50
 
 
 class StampMark:

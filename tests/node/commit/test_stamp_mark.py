@@ -57,23 +57,23 @@ def test_stamps_after_a_restart_with_the_clock_set_back_lie_above_all_stored_one
     run(story())
 
 
-def test_a_clock_that_is_right_is_followed_again_once_it_has_passed_the_mark() -> None:
+def test_a_clock_that_is_right_is_followed_again_after_the_quickest_restart() -> None:
     async def story() -> None:
         node = Node()
         await node.create(table_body())
         await put(node, "1")
-        node = await restarted(node, later_seconds=AHEAD_MILLISECONDS / 1000 + 1)
+        node = await restarted(node, later_seconds=0.1)
         assert milliseconds_of(await put(node, "2")) == int(node.clock.now() * 1000)
 
     run(story())
 
 
-def test_the_mark_is_written_once_in_five_seconds_of_writing_and_never_in_idle_time() -> None:
+def test_the_mark_is_written_once_for_many_writes_and_never_in_idle_time() -> None:
     async def story() -> None:
         node = Node()
         await node.create(table_body())
         for number in range(40):
-            node.clock.advance(0.25)
+            node.clock.advance(AHEAD_MILLISECONDS / 1000 / 20)
             await put(node, str(number))
         assert marks_written(node.store) == 2
         node.clock.advance(3_600)
