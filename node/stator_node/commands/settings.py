@@ -129,7 +129,7 @@ class ArchiveSettings:
     """What `stator archive` and `stator rehearse` ask a gateway for. Times are in seconds."""
 
     endpoint_url: str
-    action: str  # "status", "list", "restore" or "rehearse"
+    action: str  # "status", "list", "restore", "cancel" or "rehearse"
     output: str
     table: str | None = None
     table_id: str | None = None

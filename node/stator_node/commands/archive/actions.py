@@ -1,4 +1,4 @@
-"""`stator archive status|list|restore` and `stator rehearse`: Stator's own operations, for people.
+"""`stator archive …` and `stator rehearse`: Stator's own operations, for people.
 
 They ask a gateway (`endpoint.py`), so they run wherever a client does. The server does the work,
 and goes on when the command is interrupted. Progress and reasons go to standard error.
@@ -49,6 +49,7 @@ class ArchiveCommand:
             "status": self._status,
             "list": self._list,
             "restore": self._restore,
+            "cancel": self._cancel,
             "rehearse": self._rehearse,
         }
         try:
@@ -111,6 +112,11 @@ class ArchiveCommand:
             self._print(ended, f"{source} can be restored into {given.target}.")
         else:
             self._print(ended, f"{given.target} is {source}: {ended['Items']:,} items.")
+
+    def _cancel(self) -> None:
+        target = self._settings.target
+        answer = self._ask("StatorCancelRestore", TableName=target)
+        self._print(answer["Restore"], f"The restore is cancelled, and {target} is being deleted.")
 
     def _rehearse(self) -> None:
         while True:

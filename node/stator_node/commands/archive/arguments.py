@@ -26,6 +26,8 @@ def add_archive(parser: argparse.ArgumentParser) -> None:
     restore.add_argument("--table-id", metavar="ID", help="which one, of several with that name")
     restore.add_argument("--time", type=_time, help="such as 2026-03-01T12:00:00Z (the latest)")
     restore.add_argument("--dry-run", action="store_true", help="only say whether it is feasible")
+    cancel = actions.add_parser("cancel", help="end a restore, and delete its unfinished table")
+    cancel.add_argument("target", metavar="NEW_TABLE")
     for action in actions.choices.values():
         _add_endpoint(action)
 
