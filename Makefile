@@ -31,7 +31,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .PHONY: help run setup test test-kubernetes kubernetes-packages check conformance guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
-	bench-quick bench-cluster bench-transactions bench-kubernetes bench-cluster-quick etcd format profile proto crds peers clean
+	bench-quick bench-cluster bench-transactions bench-backups bench-kubernetes bench-cluster-quick etcd format profile proto crds peers clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -95,6 +95,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 bench: setup peers ## Stator beside its peers; writes benchmarks/results.md
 	$(BIN)/python benchmarks/run.py
 	$(BIN)/python benchmarks/transactions.py
+	$(BIN)/python benchmarks/backups.py
 
 bench-quick: setup peers ## the same in two minutes, printed only
 	$(BIN)/python benchmarks/run.py --quick
@@ -106,6 +107,9 @@ bench-cluster: setup etcd ## three zones beside etcd; writes benchmarks/results-
 bench-transactions: setup $(DYNOXIDE) etcd ## the transactions of bench and bench-cluster alone; writes two pages
 	$(BIN)/python benchmarks/transactions.py
 	$(BIN)/python benchmarks/transactions.py --zones 3
+
+bench-backups: setup ## recovery, restore, export and import alone (ZONES=1); writes a page of results
+	$(BIN)/python benchmarks/backups.py --zones $(ZONES)
 
 bench-followers: setup ## indexes, streams and time to live; writes a page of results
 	$(BIN)/python benchmarks/followers.py

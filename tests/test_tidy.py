@@ -137,6 +137,8 @@ CITED_ELSEWHERE = {
     "benchmarks/results-cluster.md",
     "benchmarks/results-transactions.md",
     "benchmarks/results-transactions-cluster.md",
+    "benchmarks/results-backups.md",
+    "benchmarks/results-backups-cluster.md",
     "SKILL.md",
 }
 CLOCK_CALLS = re.compile(r"\bdatetime\.(?:now|utcnow|today)\(|\bdate\.today\(")

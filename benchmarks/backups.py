@@ -1,0 +1,283 @@
+"""`make bench-backups`: what recovery costs, how far the archive lags, and how fast data moves.
+
+    python benchmarks/backups.py [--zones 3] [--items N] [--quick]
+
+The store is the folder that `stator local` has by default. Prints as it goes and, unless --quick,
+writes benchmarks/results-backups.md or benchmarks/results-backups-cluster.md.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import os
+import platform
+import random
+import statistics
+import tempfile
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+import orjson
+
+from cluster_events import Zones
+from clusters import ZONES, load_average, stator_single, stator_zones
+from load import Connections, Outcome, ask
+from report import QUIET, processor
+from run import ROUNDS
+from servers import ROOT, SIGNER, Server
+from workloads import ITEMS, PAYLOAD_BYTES, SEED, batches, create_table, item, key_of
+
+CLIENTS = 64
+LAG_TURNS = 5  # in one piece, so that an archive that falls behind shows
+LOOK_SECONDS = 0.05
+WAIT_SECONDS_MAX = 900.0
+BUCKET = "exports"
+SAMPLE = {"Segment": 7, "TotalSegments": 256, "ConsistentRead": True}
+
+Json = dict[str, Any]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="Recovery, restores, exports and imports")
+    parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
+    parser.add_argument("--items", type=int, default=10**6, help="of the table that is moved")
+    parser.add_argument("--quick", action="store_true", help="small and short, printed only")
+    parser.add_argument("--folder", type=Path, help="where data folders are made")
+    options = parser.parse_args()
+    seconds, items = (1.0, options.items // 50) if options.quick else (4.0, options.items)
+    parts: list[Callable[[Server], list[str]]] = [
+        lambda server: cost_and_lag(server, seconds),
+        lambda server: moving(server, items, options.zones),
+    ]
+    lines = foreword(options.zones)
+    with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
+        for part in parts:
+            server = stator_single() if options.zones == 1 else stator_zones()
+            try:
+                server.start(Path(parent))
+                table = part(server)
+            finally:
+                server.stop()
+            print("\n".join(table), flush=True)
+            lines += table
+    if not options.quick:
+        page = "results-backups" + ("" if options.zones == 1 else "-cluster")
+        (ROOT / "benchmarks" / page).with_suffix(".md").write_text("\n".join(lines) + "\n")
+
+
+def cost_and_lag(server: Server, seconds: float) -> list[str]:
+    """Two tables take turns. Payloads are random, so that compressing them is work."""
+    chance = random.Random(SEED)
+    items = [
+        item(number) | {"payload": {"S": chance.randbytes(PAYLOAD_BYTES // 2).hex()}}
+        for number in range(ITEMS)
+    ]
+    signed = {name: puts(server, name, items) for name in ("plain", "archived")}
+    for requests in signed.values():
+        send(server, requests)
+    switch_on(server, "archived")
+    turns: dict[str, list[Outcome]] = {name: [] for name in signed}
+    for _ in range(ROUNDS):
+        catch_up(server, "archived")
+        turns["plain"].append(send(server, signed["plain"], seconds))
+        send(server, signed["archived"], seconds / 2)  # A turn finds as much work as it leaves.
+        turns["archived"].append(send(server, signed["archived"], seconds))
+    lags = []
+    with ThreadPoolExecutor(1) as pool:
+        load = pool.submit(send, server, signed["archived"], LAG_TURNS * seconds)
+        while not load.done():
+            reached = latest(server, "archived")
+            lags.append(time.time() - reached)
+            time.sleep(LOOK_SECONDS)
+        load.result()
+    off, on = (
+        sorted(each, key=lambda turn: turn.operations_per_second)[ROUNDS // 2]
+        for each in turns.values()
+    )
+    cost = 1 - on.operations_per_second / off.operations_per_second
+    lag = statistics.quantiles(lags, n=100, method="inclusive")
+    return [
+        *head(f"PutItem of 1 KB, {CLIENTS} clients", "recovery", "per second", "p50 ms", "p99 ms"),
+        *(
+            f"| {name} | {each.operations_per_second:,.0f} | {each.percentile_ms(50):.2f} "
+            f"| {each.percentile_ms(99):.2f} |"
+            for name, each in (("off", off), ("on", on))
+        ),
+        "",
+        f"Recovery costs {cost:.0%} of the throughput (aim: at most 10%), by the middle of three",
+        f"turns of {seconds:g} s. In {LAG_TURNS * seconds:g} s of that load the latest restorable",
+        f"time lies {lag[49]:.1f} s back at p50 and {lag[98]:.1f} s at p99 (aim: under 5 s).",
+    ]
+
+
+def moving(server: Server, count: int, zones: int) -> list[str]:
+    singles = send(server, puts(server, "singles", list(map(small, range(min(count, 30_000))))))
+    create_table(server.port, SIGNER, "source")
+    signed = [SIGNER.request(*each) for each in batches("source", map(small, range(count)))]
+    took = {"BatchWriteItem": (send(server, signed, clients=16).seconds, "source")}
+    steps: dict[str, tuple[Callable[[], None], str]] = {
+        "first backup": (lambda: back_up(server), "source"),
+        "restore": (lambda: restore(server), "restored"),
+        "export": (lambda: export(server, count), "source"),
+        "import": (lambda: import_again(server, count), "imported"),
+    }
+    for name, (step, table) in steps.items():
+        began = time.perf_counter()
+        step()
+        took[name] = time.perf_counter() - began, table
+    source, *copies = (
+        call(server, "Scan", TableName=name, **SAMPLE)["Items"]
+        for name in ("source", "restored", "imported")
+    )
+    assert copies == [source, source], "a copy differs from its source"
+    size, plain = len(orjson.dumps(small(count - 1))), singles.operations_per_second
+    columns = ("", "seconds", "items a second", "x PutItem", "partitions", "MB a second in each")
+    lines = head(f"{count:,} items of {size} bytes as DynamoDB JSON", *columns)
+    held = (
+        [each["table"] for each in Zones(server).ask("status")["partitions"]] if zones > 1 else []
+    )
+    for name, (seconds, table) in took.items():
+        rate, partitions = count / seconds, max(1, held.count(table))
+        lines.append(
+            f"| {name} | {seconds:.1f} | {rate:,.0f} | {rate / plain:.2f} | {partitions} "
+            f"| {rate * size / 1e6 / partitions:.1f} |"
+        )
+    return [
+        *lines,
+        "",
+        f"PutItem writes {plain:,.0f} such items a second with {CLIENTS} clients (aim for restore,",
+        "export and import: at least half of that). Restore and export read a base with no changes",
+        "after it. The import reads the export's files, DynamoDB JSON in gzip.",
+    ]
+
+
+def small(number: int) -> Json:
+    name = f"Customer number {number}"
+    return {"id": key_of(number), "name": {"S": name}, "balance": {"N": f"{number}.25"}}
+
+
+def back_up(server: Server) -> None:
+    switch_on(server, "source")
+    made = call(server, "CreateBackup", TableName="source", BackupName="first")["BackupDetails"]
+
+    def look() -> Any:
+        described = call(server, "DescribeBackup", BackupArn=made["BackupArn"])
+        return described["BackupDescription"]["BackupDetails"]
+
+    until(look, "BackupStatus", "AVAILABLE")
+
+
+def restore(server: Server) -> None:
+    names = {"SourceTableName": "source", "TargetTableName": "restored"}
+    call(server, "RestoreTableToPointInTime", **names, UseLatestRestorableTime=True)
+    look = lambda: call(server, "DescribeTable", TableName="restored")["Table"]
+    until(look, "TableStatus", "ACTIVE")
+
+
+def export(server: Server, count: int) -> None:
+    bucket_folder(server).mkdir(parents=True)
+    table = call(server, "DescribeTable", TableName="source")["Table"]
+    begun = call(server, "ExportTableToPointInTime", TableArn=table["TableArn"], S3Bucket=BUCKET)
+    arn = begun["ExportDescription"]["ExportArn"]
+    look = lambda: call(server, "DescribeExport", ExportArn=arn)["ExportDescription"]
+    ended = until(look, "ExportStatus", "COMPLETED")
+    assert ended["ItemCount"] == count, ended
+
+
+def import_again(server: Server, count: int) -> None:
+    bucket = bucket_folder(server)
+    (files,) = bucket.glob("AWSDynamoDB/*/data")
+    table = call(server, "DescribeTable", TableName="source")["Table"]
+    keys = {name: table[name] for name in ("KeySchema", "AttributeDefinitions")}
+    arn = call(
+        server,
+        "ImportTable",
+        S3BucketSource={"S3Bucket": BUCKET, "S3KeyPrefix": f"{files.relative_to(bucket)}/"},
+        InputFormat="DYNAMODB_JSON",
+        InputCompressionType="GZIP",
+        TableCreationParameters={"TableName": "imported", "BillingMode": "PAY_PER_REQUEST", **keys},
+    )["ImportTableDescription"]["ImportArn"]
+    look = lambda: call(server, "DescribeImport", ImportArn=arn)["ImportTableDescription"]
+    ended = until(look, "ImportStatus", "COMPLETED")
+    assert ended["ImportedItemCount"] == count, ended
+
+
+def bucket_folder(server: Server) -> Path:
+    assert server.folder is not None
+    return server.folder / "data" / "buckets" / BUCKET
+
+
+def call(server: Server, operation: str, **members: Any) -> Json:
+    return ask(server.port, SIGNER, operation, members)
+
+
+def until(look: Callable[[], Any], member: str, wanted: object) -> Any:
+    """Ends the run at a failure."""
+    deadline = time.monotonic() + WAIT_SECONDS_MAX
+    while (found := look())[member] != wanted:
+        if found[member] == "FAILED" or time.monotonic() > deadline:
+            raise SystemExit(f"{member} did not become {wanted}: {found}")
+        time.sleep(LOOK_SECONDS)
+    return found
+
+
+def switch_on(server: Server, table: str) -> None:
+    on = {"PointInTimeRecoveryEnabled": True}
+    call(server, "UpdateContinuousBackups", TableName=table, PointInTimeRecoverySpecification=on)
+
+
+def latest(server: Server, table: str) -> float:
+    described = call(server, "DescribeContinuousBackups", TableName=table)
+    recovery = described["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
+    return float(recovery["LatestRestorableDateTime"])
+
+
+def catch_up(server: Server, table: str) -> None:
+    now = time.time()
+    until(lambda: {"archived": latest(server, table) >= now}, "archived", True)
+
+
+def puts(server: Server, table: str, items: list[Json]) -> list[bytes]:
+    """Make a table, and the requests that put these items into it."""
+    create_table(server.port, SIGNER, table)
+    return [SIGNER.request("PutItem", {"TableName": table, "Item": each}) for each in items]
+
+
+def send(
+    server: Server, requests: list[bytes], seconds: float = 0.0, clients: int = CLIENTS
+) -> Outcome:
+    """Each request once, or round and round for so many seconds. Ends the run at an error."""
+    with contextlib.closing(Connections(server.port, clients)) as opened:
+        limit = None if seconds else len(requests)
+        outcome = opened.run(requests, seconds or WAIT_SECONDS_MAX, limit)
+    if outcome.errors:
+        raise SystemExit(f"a write failed: {outcome.first_error!r}")
+    return outcome
+
+
+def head(title: str, *columns: str) -> list[str]:
+    return ["", f"## {title}", "", f"| {' | '.join(columns)} |", "| --- " * len(columns) + "|"]
+
+
+def foreword(zones: int) -> list[str]:
+    load = load_average()
+    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
+    return [
+        f"# Benchmarks of backups: {'one process' if zones == 1 else 'three zones'}",
+        "",
+        f"Written by `python benchmarks/backups.py --zones {zones}` on",
+        f"{datetime.now(UTC):%Y-%m-%d}: {processor()}, {os.cpu_count()} cores,",
+        f"Python {platform.python_version()}.",
+        "Server and load share the machine. The store is a folder on the data's disk, so no",
+        "network is measured. The archive is compressed and encrypted.",
+        f"The load average before the run was {load:.2f}{busy}.",
+    ]
+
+
+if __name__ == "__main__":
+    main()
