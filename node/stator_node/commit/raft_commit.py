@@ -15,6 +15,7 @@ asks for a write looks at `is_full` first: beyond it memory would have no bound.
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import zlib
 from collections import Counter, deque
@@ -185,6 +186,14 @@ class RaftCommit:
         group.waiters.append((pending, answer))
         if group is self.collecting:
             self._propose_soon()
+        return pending
+
+    def answer_in_company(self, answer: bytes, seconds: float) -> Pending[bytes]:
+        """The same for what is collected, which waits so long for others to share its entry."""
+        pending: Pending[bytes] = Pending()
+        if not self.collecting.waiters:
+            asyncio.get_running_loop().call_later(seconds, self._propose_soon)
+        self.collecting.waiters.append((pending, answer))
         return pending
 
     def read_after(self, group: Group, read: Callable[[], bytes]) -> Pending[bytes]:

@@ -21,7 +21,7 @@ from stator_core.requests.transactions.action_parsing import parse_action
 from stator_core.requests.transactions.actions import Action
 from stator_core.tables.table import Table
 from stator_core.transactions import messages, steps
-from stator_core.transactions.messages import Outcome, Verdict
+from stator_core.transactions.messages import ABORTED, Outcome, Verdict
 from stator_core.transactions.trial import Ground
 from stator_node.commit.raft_commit import size_of
 from stator_node.commit.replica import Replica
@@ -33,6 +33,7 @@ from stator_node.transactions.staging import read_items, run_step
 
 # A hundred small updates of large items write 40 MB, and a frame carries 18.
 DECISION_BYTES_MAX = 2 * 1024 * 1024
+COMPANY_SECONDS = 0.005
 OLD_ITEMS_BYTES_MAX = 16 * 1024 * 1024
 
 
@@ -93,15 +94,16 @@ class Participant:
         for anchor in anchors:
             self._fence.check_held(anchor)
 
-        def step(ground: Ground) -> bytes:
-            self._stamps.observe(max(fates.values()))
-            for key in [each for each in self._commit.open.locks if each[:ANCHOR_BYTES] in anchors]:
-                lock = ground.lock(key)
-                if lock and (fate := fates.get((key[:ANCHOR_BYTES], lock.attempt.id))) is not None:
-                    self._replica.stage(steps.finish(self._table(), lock, fate, ground))
-            return b""
-
-        return self._run(step)
+        commit, ground, has_committed = self._commit, self._replica.ground(), False
+        self._stamps.observe(max(fates.values()))
+        for key in [each for each in commit.open.locks if each[:ANCHOR_BYTES] in anchors]:
+            lock = ground.lock(key)
+            if lock and (fate := fates.get((key[:ANCHOR_BYTES], lock.attempt.id))) is not None:
+                self._replica.stage(steps.finish(self._table(), lock, fate, ground))
+                has_committed |= fate != ABORTED
+        if has_committed:  # No client waits. A reader who does will ask again, and that hurries it.
+            return commit.answer_in_company(b"", COMPANY_SECONDS)
+        return commit.answer_after(commit.collecting, b"")
 
     def abort(self, body: bytes) -> Pending[bytes]:
         attempt, _, _ = messages.read_step(body)

@@ -30,6 +30,19 @@ async def test_items_of_one_partition_take_one_entry(cluster):
 
 
 @on_two_tables
+async def test_the_end_of_one_transaction_shares_its_entry_with_the_next(cluster):
+    log = cluster.leader(2).partitions[2].log
+    before = log.applied
+
+    for _ in range(20):
+        await cluster.write(*BOTH)
+        await asyncio.sleep(0.002)
+
+    assert log.applied - before < 30
+    assert await cluster.counts() == (20, 20)
+
+
+@on_two_tables
 async def test_reasons_of_all_partitions_come_in_request_order_and_nothing_stays_locked(cluster):
     false = {"ConditionExpression": "attribute_exists(pk)"}
     failed = "ConditionalCheckFailed"
