@@ -55,6 +55,7 @@ class ClusterObserver:
         self.descriptors: dict[int, PartitionDescriptor] = {}  # as each partition began
         self.absorbed: set[int] = set()  # partitions that are in others
         self.counts: dict[str, int] = {}
+        self.on_writes: Any = lambda _data: None  # of an entry, at each replica that applies it
         self._leaders: set[tuple[int, int, int]] = set()
 
     def saw(self, event: str, partition: int, replica: int, **members: Any) -> None:
@@ -239,6 +240,7 @@ class ObservedDisk:
             told |= {"timestamp": timestamp, "items": items, "cuts": kind in CUTS}
             self._observer.saw("applied", partition, replica, **told)
             if kind is ChangeKind.WRITES:
+                self._observer.on_writes(entry.data)
                 (after_change if changes else before_change).append((number, entry.data))
             elif kind in CHANGE_THE_RANGE:
                 changes += 1

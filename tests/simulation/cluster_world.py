@@ -96,6 +96,8 @@ class ClusterWorld:
         self.supervisor: Supervisor | None = None
         self.on_gateway: Any = lambda _: None
         self.on_storage: Any = lambda _node, _product: None
+        self.on_supervisor: Any = lambda *_: None
+        self.archive: Any = None
         names = [f"n{number}" for number in range(1, shape.nodes + 1)]
         for number, name in enumerate(names):
             self.identities[name] = f"{name}.1"
@@ -172,6 +174,7 @@ class ClusterWorld:
             settings,
             self._chance(),
             ttl_round_seconds=TTL_ROUND_SECONDS,
+            archive=self.archive,
         )
         product.host.on_changed = self.observer.changed
         self.on_storage(node, product)
@@ -246,6 +249,7 @@ class ClusterWorld:
         self.supervisor = supervisor
         node.loop.create_task(supervisor.run())
         node.loop.create_task(self._activate(catalog, supervisor))
+        self.on_supervisor(node, catalog, view, supervisor)
         return supervisor
 
     def _give_up(self, supervisor: Supervisor, lost: str) -> None:

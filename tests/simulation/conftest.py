@@ -35,12 +35,14 @@ def clean_run(tmp_path_factory: pytest.TempPathFactory, worker_id: str):
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """A test that asks for `cluster_seed` gets the seeds of its module's parity.
 
-    One that asks for `transaction_seed` gets the first half of all.
+    One that asks for `transaction_seed` gets the first half of all; `archive_seed`, an eighth.
     """
     only = metafunc.config.getoption("--seed", default=None)
     count = metafunc.config.getoption("--seeds", default=SEEDS)
     if "transaction_seed" in metafunc.fixturenames:
         _give(metafunc, "transaction_seed", range(count // 2) if only is None else [only])
+    if "archive_seed" in metafunc.fixturenames:
+        metafunc.parametrize("archive_seed", range(count // 8) if only is None else [only])
     if "cluster_seed" not in metafunc.fixturenames:
         return
     begin = metafunc.module.FIRST_SEED

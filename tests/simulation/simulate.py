@@ -20,9 +20,9 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from simulation import cluster_run, transaction_run
+from simulation import archive_run, cluster_run, transaction_run
 
-RUNS = {"items": cluster_run.run, "transactions": transaction_run.run}
+RUNS = {"items": cluster_run.run, "transactions": transaction_run.run, "archive": archive_run.run}
 SAY_SECONDS = 10.0
 REASON_CHARACTERS = 400
 

@@ -1,0 +1,208 @@
+"""One seed of the archive: the bank of `bank.py` with recovery on, while nodes and the store fail.
+
+Recovery is switched on amid the writes, and backups are made and deleted. Afterwards the store
+alone must give each backup, and random instants, as the partitions' logs say that the tables were.
+At no instant is a transfer half done.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import random
+import uuid
+from dataclasses import replace
+
+import orjson
+import pytest
+
+from simulation import bank, cluster_run
+from simulation.bank_world import BankWorld
+from simulation.cluster_run import Report
+from simulation.cluster_world import CONSOLE, ClusterWorld, Shape
+from simulation.faults import EVERYTHING, Faults, Rhythm
+from simulation.promise import PromiseBroken
+from simulation.workloads import TABLES
+from stator_core.archive.lines import Moment, NotRestorable
+from stator_core.errors import ServiceUnavailable
+from stator_core.formats import change_format, item_format
+from stator_core.formats.entry_format import decode_writes, read_header
+from stator_core.keys.key_format import identifier_of
+from stator_node.archive import archiver, copying, keeper, line_work
+from stator_node.archive.reader import Reader
+from stator_node.archive.wiring import cluster_keeper
+from stator_node.buckets.bucket import StoreFailed
+from stator_node.doors import StorageFailed
+from support import virtual_time
+from support.memory_store import MemoryBucket, at_once
+
+STORM_SECONDS = 2.5
+INSTANTS = 40
+CLIENTS = [(bank.WRITES | {"transfer": 8}, 0.05)] * 2
+COMMANDS = {"split": 4, "merge": 6, "transfer": 2, "learner": 1, "change": 1}
+# So that a few seconds and ten items make many segments, slices and bases.
+SMALLER = (
+    (copying, "OBJECT_BYTES", 400),
+    (archiver, "SEGMENT_SECONDS", 0.2),
+    (keeper, "ROUND_SECONDS", 0.2),
+    (line_work, "RETRY_SECONDS", 0.3),
+    (line_work, "BASE_WEIGHT_MIN", 8 * line_work.SEGMENT_WEIGHT),
+)
+
+
+class ArchiveRun:
+    def __init__(self, seed):
+        settings = replace(
+            cluster_run.shape_of(seed).settings,
+            election_timeout=400,
+            heartbeat_interval=100,
+            clock_drift_max=40,
+        )
+        self.cluster = ClusterWorld(seed, Shape(supervised=True, settings=settings), TABLES)
+        self.world, self.bank = self.cluster.world, BankWorld(self.cluster)
+        self.store = self.cluster.archive = MemoryBucket()
+        self.cluster.on_supervisor = self._keep
+        self.cluster.observer.on_writes = self._applied
+        self.entries = {}  # the data of every entry of writes that was applied
+        self.backups = {}  # by name: those that were answered, and not deleted
+        self.is_stormy = self.is_wanted = False
+
+    def _applied(self, data):
+        self.entries[data] = None
+
+    def _keep(self, node, catalog, view, supervisor):
+        self.tables = catalog.tables
+        describe = supervisor.descriptions.describe
+        self.keeper = cluster_keeper(
+            node.disk, catalog, view, describe, self.store, node.clock, probes=False
+        )
+        node.loop.create_task(self.keeper.run())
+        for table in TABLES:
+            self.bank.start("s", self._administer(self.keeper, table))
+
+    async def _administer(self, keeping, table):
+        chance = self.world.random
+        while True:
+            await asyncio.sleep(chance.uniform(0.05, 0.3))
+            with contextlib.suppress(ServiceUnavailable, StorageFailed):
+                if self.is_stormy and chance.random() < 0.2:
+                    pin = await keeping.pin_now(uuid.uuid4().hex, table, {})
+                    self.backups[pin.name] = pin
+                if self.is_stormy and self.backups and chance.random() < 0.1:
+                    keeping.unpin(self.backups.pop(next(iter(self.backups))).name)
+                if self.is_wanted:
+                    await keeping.set_recovery(table, 35)
+
+    async def _trouble(self, verb, name):
+        """Before a request takes effect, and before it is answered."""
+        chance = self.world.random
+        await asyncio.sleep(chance.expovariate(1 / (0.5 if chance.random() < 0.03 else 0.005)))
+        if chance.random() < 0.08:
+            raise StoreFailed(f"{verb} {name}: the store fails")
+
+    def storm(self):
+        kinds = EVERYTHING if self.world.seed % 2 else {"clock jump": 1, "slow disk": 1}
+        faults = Faults(
+            self.world,
+            kinds,
+            rhythm=Rhythm(0.4, 0.4),
+            spared={CONSOLE},
+            peers=tuple(self.cluster.identities),
+        )
+        self.bank.open()
+        self.bank.need(
+            lambda: "".join(t.name for t in self.tables.values() if t.status != "ACTIVE")
+        )
+        self.bank.admit({"g1": CLIENTS})
+        self.store.before = self.store.after = self._trouble
+        self.is_stormy = self.is_wanted = True
+        self.cluster.run(0.4)
+        self.bank.commands.weights = COMMANDS
+        faults.begin()
+        self.cluster.run(STORM_SECONDS)
+        faults.end()
+        self.is_stormy = False
+        self.store.before = self.store.after = at_once
+        self.bank.need(lambda: "" if all(map(self.keeper.window, TABLES)) else "recovery is off")
+        self.bank.close()
+        for table in TABLES:
+            self.bank.start("s", self.keeper.pin_now(table.name, table, {}))
+        self.bank.need(self._why_not_whole, 15)
+        return faults.happened
+
+    def _why_not_whole(self):
+        pins = self.keeper.pins
+        for name in (*self.backups, *(table.name for table in TABLES)):
+            if name not in pins or not pins[name].whole_at:
+                return f"backup {name} is not whole: {self.keeper.failure_of(name)}"
+        return ""
+
+    def history(self):
+        """(time, key, JSON) of every write, in the order of time."""
+        found = []
+        for data in self.entries:
+            writes, last = decode_writes(data), None
+            for family, key, value in writes:
+                if family == "items":
+                    item = value and item_format.read(key, value)
+                    last = (
+                        [item.timestamp, key, item.payload]
+                        if item
+                        else [read_header(data)[1], key, b""]
+                    )
+                    found.append(last)
+                elif family == "changes":
+                    change = change_format.decode(key, value)
+                    last[0] = change.commit_time or change.stamp
+        return sorted(found)
+
+    async def judge(self):
+        reader, history = Reader(self.store), self.history()
+
+        async def restored(table, moment):
+            async with reader.state(moment) as state:
+                found = {key: item async for batch in state.items() for key, item in batch}
+            then = {key: item for time, key, item in history if time <= moment.stamp}
+            then = {
+                key: item
+                for key, item in then.items()
+                if item and identifier_of(key) == table.identifier
+            }
+            if found != then:
+                raise PromiseBroken(f"at {moment} it was {then}, and is restored as {found}")
+            return [orjson.loads(item) for item in found.values()]
+
+        stored = {pin.name: pin for pin in (await reader.pins())[0]}
+        for name in (*self.backups, *(table.name for table in TABLES)):
+            await restored(stored[name].table, stored[name].moment)
+        lines = [line for line in (await reader.lines())[0] if line.days]
+        assert len(lines) == len(TABLES), "a line was given up"
+        first = max(line.earliest for line in lines)
+        last = min([(await reader.window(line)).latest for line in lines])
+        near = sorted(
+            {time + off for time, _, _ in history for off in (-1, 0) if first < time <= last}
+        )
+        instants = self.world.random.sample(near, min(len(near), INSTANTS))
+        for stamp in instants:
+            items = [i for of in lines for i in await restored(of.table, Moment(of.name, stamp))]
+            money = sum(bank.item_of(each)[1] for each in items if "account" in each["sk"]["S"])
+            if money != bank.BALANCE * len(bank.ACCOUNTS):
+                raise PromiseBroken(f"a transfer is restored half at {stamp}: {items}")
+        bases = sum("/bases/" in name for name in self.store.objects)
+        return {"instants": len(instants), "backups": len(self.backups), "bases": bases}
+
+
+def run(seed: int) -> Report:
+    """Run one seed. Whatever it raises tells the seed."""
+    one, names = ArchiveRun(seed), random.Random(seed)
+    with pytest.MonkeyPatch.context() as patch, cluster_run.ending(one.world):
+        patch.setattr(uuid, "uuid4", lambda: uuid.UUID(int=names.getrandbits(128)))
+        for each in SMALLER:
+            patch.setattr(*each)
+        faults = one.storm()
+        try:
+            restored = virtual_time.run(one.judge())
+        except NotRestorable as error:
+            raise PromiseBroken(str(error)) from error
+        seen = one.bank.commands.done, one.cluster.observer.counts
+        return Report(seed, one.world.trace_hash(), one.world.events, restored, faults, *seen)

@@ -1,0 +1,31 @@
+"""Restores are exact in the simulated world (`archive_run.py`), and a careless archive is found."""
+
+from __future__ import annotations
+
+import pytest
+
+from simulation import archive_run
+from simulation.world import SimulationFailed
+from stator_core.archive import spans
+from stator_node.archive import reader
+
+pytestmark = pytest.mark.long
+
+# What is replaced and by what, and the harm that it does.
+MISTAKES = {
+    "no commit time": (reader, "_time", lambda change: change.stamp, "is restored"),
+    "a merge covers nothing": (spans, "inherited", lambda *_: (), "is not whole|lacks the segment"),
+}
+
+
+def test_every_promise_holds_for_restores(archive_seed):
+    archive_run.run(archive_seed)
+
+
+@pytest.mark.parametrize("name", MISTAKES)
+def test_a_mistake_is_found_out(name, monkeypatch):
+    *planted, harm = MISTAKES[name]
+    monkeypatch.setattr(*planted)
+
+    with pytest.raises(SimulationFailed, match=harm):
+        list(map(archive_run.run, range(20)))
