@@ -16,7 +16,9 @@ from support.restoring import Restoring
 def test_reading_and_switching_off_work_and_keeping_is_refused():
     async def main():
         node = Node()
-        service = BackupService(node.store, node.catalog, node.life, None, None, None, node.clock)
+        service = BackupService(
+            node.store, node.catalog, node.life, None, None, None, node.clock, None
+        )
         streams = StreamOperations(node.streams, node.clock)
         node.router = Router(node.catalog, node.replica, node.life, streams, service.operations())
         await node.create(table_body())

@@ -15,7 +15,9 @@ OF_TRANSACTIONS = {
     "IS_SETTLED": 15,
     "WRITE_ONCE": 16,
 }
+OF_BACKUPS = {"FILL": 20, "IS_INDEXED": 21, "ARCHIVE_CUT": 28}
 NUMBERS = {
+    **OF_BACKUPS,
     **OF_TRANSACTIONS,
     "TABLES_GONE": 51,
     "PUT_ITEM": 1,
@@ -70,5 +72,5 @@ def test_the_item_operations_are_those_that_a_partition_executes() -> None:
     # These take no JSON.
     others = {OperationCode.PLAIN_PUT, OperationCode.PLAIN_GET}
     others |= {OperationCode.INDEX_WRITE, OperationCode.READ_CHANGES}
-    others |= set(OF_TRANSACTIONS.values())
+    others |= {*OF_TRANSACTIONS.values(), *OF_BACKUPS.values()}
     assert {code for code in OperationCode if code < 32} == set(NAMES) | others
