@@ -205,7 +205,8 @@ class WantedTables:
         present, desired = self._catalog.tables.get(name), self._desired[name]
         step: Step | Waiting | None
         if self._wanted[name].deleting:
-            if present is None:
+            # A restore or an import may have taken the name since the last look.
+            if present is None or (present.status == "CREATING" and present.fill is not None):
                 self._forget(name)
                 return
             step = _deletion(desired, present)

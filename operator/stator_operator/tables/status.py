@@ -40,7 +40,7 @@ def table_status(
     elif waiting is not None and waiting.reason == "SupervisorAway":
         status = {**before, **status}  # What was seen last is all that is known.
     if table.is_ending and table.table_id is not None:
-        status.setdefault("tableId", table.table_id)  # Its backups are found by it.
+        status["tableId"] = table.table_id  # Never that of a successor: deletion goes by it.
     if table.storage is not None:
         selector = naming.selector(table.pool, naming.STORAGE)
         status["selector"] = ",".join(f"{key}={value}" for key, value in sorted(selector.items()))

@@ -188,6 +188,25 @@ def test_a_table_takes_its_own_backups_along_where_it_says_so():
     play(scene, archive=True)
 
 
+def test_a_table_that_a_client_restores_right_after_its_deletion_stays_and_gets_an_object():
+    async def scene(kept):
+        tables = kept.cluster.catalog.tables
+        await music(kept, deletionPolicy="Delete")
+        put(kept, "Backup")
+        arn = (await kept.until_succeeded("Backup"))["backupArn"]
+        await delete(kept, "Table", "music")
+        await kept.until(lambda: True)
+        await kept.cluster.until(lambda: not tables)
+        await kept.client("RestoreTableFromBackup", TargetTableName="Music", BackupArn=arn)
+        assert kept.supervisor.wanted.object_of("Music").deleting
+        await kept.until(lambda: not kept.server.of("Table"))
+        assert list(tables) == ["Music"]
+        await kept.cluster.active()
+        assert await adopt(kept) == ["Music"]
+
+    play(scene, archive=True)
+
+
 def test_recovery_is_the_clients_until_the_object_says_it():
     async def scene(kept):
         def table():
