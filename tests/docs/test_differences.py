@@ -26,7 +26,9 @@ from stator_core.requests.members.shapes import Structure
 from stator_node.backups import service
 from support import blackbox
 from support.blackbox import Connection, Start
+from support.file_rows import BOATS
 from support.transaction_bodies import ABSENT, ALL_OLD
+from support.transferring import in_a_harbour
 from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
@@ -173,6 +175,28 @@ def test_time_to_live_is_switched_twice_in_a_row(client: Any, create_table: Any)
             TableName=table,
             TimeToLiveSpecification={"Enabled": enabled, "AttributeName": "expires"},
         )
+
+
+def test_an_import_finds_the_header_and_logs_to_its_bucket() -> None:
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects["boats.csv"] = b"Boats\nname;berth\nPip;1\n;2"
+        source = {"S3BucketSource": {"S3Bucket": "harbour"}, "InputFormat": "CSV"}
+        begun = await harbour.described("ImportTable", TableCreationParameters=BOATS, **source)
+
+        assert await harbour.node.status("boats") == "CREATING"
+        assert (await harbour.ended(begun))["ImportedItemCount"] == 1
+        assert b"Missing the key" in harbour.bucket.objects.popitem()[1]
+
+
+def test_an_export_that_names_a_kms_key_fails() -> None:
+    @in_a_harbour
+    async def _(harbour):
+        await harbour.node.keeper.set_recovery(table := await harbour.node.create(BOATS), 1)
+        target = {"S3Bucket": "harbour", "S3SseAlgorithm": "KMS", "S3SseKmsKeyId": "key"}
+        begun = await harbour.described("ExportTableToPointInTime", TableArn=table.arn, **target)
+
+        assert (await harbour.ended(begun))["FailureCode"] == "KmsNotFoundException"
 
 
 def test_a_third_reader_of_a_shard_is_refused(client: Any, streams: Any, create_table: Any) -> None:

@@ -39,6 +39,7 @@ class Section:
     commands: tuple[Command, ...]
     tables: tuple[dict[str, Any], ...] = ()
     items: dict[str, tuple[dict[str, Any], ...]] = field(default_factory=dict)
+    options: tuple[str, ...] = ()  # of the server
 
 
 def table(name: str, *keys: str, **members: Any) -> dict[str, Any]:
@@ -569,7 +570,7 @@ ORDERS_TABLE = Section(
             "aws dynamodb scan --table-name OrdersTable_Restore --select COUNT",
             {"Count": 2, "ScannedCount": 2},
             mended="aws dynamodb scan --table-name OrdersTable --select COUNT",
-            flaw="the restored table waits for import; the count is taken of the original",
+            flaw="export_commands.py makes that table; here the original is counted",
         ),
     ),
 )
@@ -737,12 +738,6 @@ SECTIONS = (
 
 # The guides' other commands, by the feature that they wait for.
 WAITING: dict[str, tuple[str, ...]] = {
-    "export and import": (
-        "export-table-to-point-in-time",
-        "list-exports",
-        "import-table",
-        "describe-import",
-    ),
     "global tables": (
         "update-table --replica-updates",
         "describe-table --query Table.Replicas",

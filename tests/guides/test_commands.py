@@ -18,15 +18,17 @@ from typing import Any
 import pytest
 
 from guides.commands import ANY, SECTIONS, WAITING, Command, Json, Section
+from guides.export_commands import EXPORT_AND_IMPORT
 from support import blackbox
 from support.blackbox import Start, wait_until_active
 
 COMMAND_SECONDS = 60
+ALL = (*SECTIONS, EXPORT_AND_IMPORT)
 
 
 @pytest.fixture
-def server(start_stator: Start) -> blackbox.Stator:
-    return start_stator()
+def server(start_stator: Start, section: Section, tmp_path: Path) -> blackbox.Stator:
+    return start_stator(*section.options, data=tmp_path / "data")
 
 
 @pytest.fixture
@@ -81,7 +83,7 @@ def missing(expected: Json, found: Json, at: str = "") -> list[str]:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("section", SECTIONS, ids=lambda section: section.name)
+@pytest.mark.parametrize("section", ALL, ids=lambda section: section.name)
 @pytest.mark.long
 def test_the_commands_of_a_guide_answer_as_it_says(
     section: Section, server: blackbox.Stator, client: Any, tmp_path: Path
@@ -102,9 +104,13 @@ def test_the_commands_of_a_guide_answer_as_it_says(
         assert missing(command.answer, answer) == [], command.shell
         for name in client.list_tables()["TableNames"]:
             wait_until_active(client, name)
+        blackbox.wait_for(
+            lambda: "IN_PROGRESS" not in f"{client.list_exports()}{client.list_imports()}" or None,
+            "the end of exports and imports",
+        )
 
 
 def test_no_command_of_the_guides_is_left_out_without_a_reason() -> None:
     """What does not run here waits for a feature that is named."""
     assert all(commands for commands in WAITING.values())
-    assert all(command.flaw for s in SECTIONS for command in s.commands if command.mended)
+    assert all(command.flaw for s in ALL for command in s.commands if command.mended)

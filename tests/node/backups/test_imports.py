@@ -1,0 +1,112 @@
+"""What an import leaves, also after crashes and outages."""
+
+import json
+
+import pytest
+
+from stator_core import errors
+from stator_node.backups.import_run import LOGS
+from stator_node.buckets.bucket import AccessRefused, StoreFailed
+from support.file_rows import BOATS
+from support.memory_store import at_once
+from support.transferring import in_a_harbour
+
+# Progress is saved once within the first.
+FILES = {
+    "a.csv": b"name\nwrong,1\n" + b"".join(b"%d\n" % (n // 50) for n in range(4100)) + b"wrong,2",
+    "b.csv": b"name\nPip",
+}
+
+
+def start(harbour, name="boats", **more):
+    return harbour.described(
+        "ImportTable",
+        S3BucketSource={"S3Bucket": "harbour"},
+        InputFormat="CSV",
+        TableCreationParameters=BOATS | {"TableName": name},
+        **more,
+    )
+
+
+async def count(harbour):
+    return (await harbour.node.call("Scan", TableName="boats"))["Count"]
+
+
+def failing(error, only):
+    async def fail(verb, _name):
+        if verb == only:
+            raise error("no")
+
+    return fail
+
+
+@pytest.mark.parametrize("requests", [0, 2, 3, 4, 5])
+def test_after_a_crash_each_row_is_counted_and_logged_once(requests):
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects |= FILES
+        begun = await start(harbour)
+        await harbour.crash_after(requests)
+        done = await harbour.ended(begun)
+
+        assert (done["ImportedItemCount"], done["ErrorCount"]) == (4101, 2)
+        assert done["ProcessedSizeBytes"] == sum(map(len, FILES.values()))
+        assert await count(harbour) == 83
+        log = b"".join(text for name, text in harbour.bucket.objects.items() if LOGS in name)
+        assert [json.loads(each)["itemS3Pointer"]["line"] for each in log.splitlines()] == [2, 4103]
+
+
+def test_a_file_that_changes_halfway_leaves_no_table():
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects |= FILES
+        begun = await start(harbour)
+        await harbour.crash_after(4)
+        harbour.bucket.objects["a.csv"] = b"name\nother"
+
+        assert (await harbour.ended(begun))["FailureCode"] == "S3ObjectChanged"
+        assert not harbour.node.catalog.tables
+
+
+def test_while_it_waits_for_the_store_its_table_and_token_are_taken():
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.before = failing(StoreFailed, "list")
+        begun = await start(harbour, ClientToken="t")
+        await harbour.let_pass(60)
+
+        assert await start(harbour, ClientToken="t") == begun
+        with pytest.raises(errors.ImportConflictException):
+            await start(harbour, "other", ClientToken="t")
+        with pytest.raises(errors.ResourceNotFoundException):
+            await count(harbour)
+        with pytest.raises(errors.ResourceInUseException):
+            await harbour.node.call("DeleteTable", TableName="boats")
+        harbour.bucket.before = at_once
+        assert (await harbour.ended(begun))["ImportStatus"] == "COMPLETED"
+        assert await count(harbour) == 0
+        with pytest.raises(errors.ResourceInUseException, match="Table already exists: boats"):
+            await start(harbour, ClientToken="t")
+
+
+def test_wrong_rows_of_a_read_only_bucket_are_in_the_servers_log(caplog):
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects["a.csv"] = b"name\nPip\nwrong,1"
+        harbour.bucket.before = failing(AccessRefused, "put")
+
+        assert (await harbour.ended(await start(harbour)))["FailureCode"] == "ItemValidationError"
+        assert "'a.csv', line 3: 'The header has" in caplog.text
+
+
+def test_limits_on_objects_and_imports():
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects = dict.fromkeys(map(str, range(50_001)), b"name")
+        assert (await harbour.ended(await start(harbour)))["FailureCode"] == "LimitExceeded"
+
+        harbour.bucket.before = failing(StoreFailed, "list")
+        for number in range(50):
+            await start(harbour, f"boats{number}")
+        with pytest.raises(errors.LimitExceededException):
+            await start(harbour)
