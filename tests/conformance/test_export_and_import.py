@@ -6,6 +6,7 @@ The tests look into the server's folder, so they start their own also where `--u
 
 import gzip
 import json
+from contextlib import closing
 
 import pytest
 import zstandard
@@ -25,8 +26,15 @@ def started(request, tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def server_url(started):
-    return started[0].url
+def client(started):
+    with closing(blackbox.boto3_client(started[0].url)) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def connection(started):
+    with closing(blackbox.Connection(started[0].url)) as made:
+        yield made
 
 
 @pytest.fixture(scope="module")

@@ -20,7 +20,9 @@ _START, _BARE, _QUOTED, _CLOSED = range(4)
 class Records:
     """`line` is where the record begins that was given last, or is being read."""
 
-    def __init__(self, delimiter: str) -> None:
+    def __init__(self, delimiter: str, is_spaced: bool = False) -> None:
+        """`is_spaced`: blanks before a field are no part of it."""
+        self._is_spaced = is_spaced
         self.line = self._lines = 1
         self._delimiter = delimiter
         self._state = _START
@@ -64,7 +66,10 @@ class Records:
 
     def _unquoted(self, part: str) -> None:
         first, *others = part.split(self._delimiter)
-        if self._state != _CLOSED:
+        if self._is_spaced:
+            first = first.lstrip(" ") if self._state == _START else first
+            others = [each.lstrip(" ") for each in others]
+        if first and self._state != _CLOSED:
             self._field.append(first)
             self._state = _BARE
         elif first.strip(" \t\x1a"):

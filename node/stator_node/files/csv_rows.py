@@ -7,6 +7,7 @@ delimiter where the request gave none. What could mean two things is refused.
 from __future__ import annotations
 
 import itertools
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -63,7 +64,8 @@ class CsvRows:
         found = [
             (line, delimiter)
             for delimiter in (self._delimiter or "") + _USUAL_DELIMITERS
-            if (line := self._line_of_keys(head, delimiter))
+            for is_spaced in (False, True)
+            if (line := self._line_of_keys(head, Records(delimiter, is_spaced)))
         ]
         if not found:
             first = head.lstrip().partition("\n")[0]
@@ -78,10 +80,11 @@ class CsvRows:
         self._header_line, delimiter = found[0]
         if self._delimiter not in (None, delimiter):
             raise Unreadable(f"Delimiter is {self._delimiter!r}, but the header has {delimiter!r}")
-        self._records = Records(delimiter)
+        header = re.split(r"\r\n?|\n", head)[self._header_line - 1]
+        is_spaced = 0 < header.count(delimiter) == header.count(f"{delimiter} ")
+        self._records = Records(delimiter, is_spaced)
 
-    def _line_of_keys(self, head: str, delimiter: str) -> int:
-        records = Records(delimiter)
+    def _line_of_keys(self, head: str, records: Records) -> int:
         with suppress(Unreadable):
             for fields in itertools.islice(records.feed(head, False), HEAD_ROWS):
                 if set(map(self._name, fields or ())).issuperset(self._keys):

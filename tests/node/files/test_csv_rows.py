@@ -20,6 +20,7 @@ SAVED = {
     "empty rows": CLEAN.replace("\n", "\n\n,,\n  \n"),
     "empty columns": "".join(f",{line},,\n" for line in CLEAN.splitlines()),
     "spaced header": CLEAN.replace("name,berth,crew", " name, berth ,crew "),
+    "spaced": CLEAN.replace(",", ", ").replace("crew", '"crew"'),
     "joined": CLEAN.replace("Lena", "\ufeffname,berth,crew\nLena"),
 }
 
