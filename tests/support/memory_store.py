@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 
-from stator_node.buckets.bucket import Listed, NoSuchBucket, NoSuchObject
+from stator_node.buckets.bucket import Listed, NoSuchBucket, NoSuchObject, Page
 
 
 async def at_once(_verb, _name):
@@ -17,6 +17,8 @@ async def at_once(_verb, _name):
 
 
 class MemoryBucket:
+    page_names = 7  # so that short histories have several pages
+
     def __init__(self):
         self.objects = {}
         self.before = self.after = at_once
@@ -47,6 +49,11 @@ class MemoryBucket:
         async with self._request("list", prefix):
             names = sorted(name for name in self.objects if name.startswith(prefix))
             return [Listed(name, len(self.objects[name])) for name in names]
+
+    async def page(self, folder, after):
+        async with self._request("list", folder):
+            names = sorted(n for n in self.objects if n > after and n.startswith(folder))
+            return Page(names[: self.page_names], len(names) < self.page_names)
 
     async def delete(self, names):
         for name in names:

@@ -33,6 +33,23 @@ class Reach(NamedTuple):
     vouched: int
 
 
+class Covers:
+    """Joins those of one range that follow each other: they reach as far, and stay few."""
+
+    def __init__(self) -> None:
+        self.joined: list[Cover] = []
+        self._last: dict[tuple[int, int], int] = {}
+
+    def add(self, cover: Cover) -> None:
+        at = self._last.get(cover[:2])
+        if at is not None and (last := self.joined[at]).after <= cover.after <= last.until:
+            until, vouched = max(last.until, cover.until), max(last.vouched, cover.vouched)
+            self.joined[at] = last._replace(until=until, vouched=vouched)
+        else:
+            self._last[cover[:2]] = len(self.joined)
+            self.joined.append(cover)
+
+
 def reach(covers: Collection[Cover], since: int) -> Reach:
     """How far the covers lead on from a stamp."""
     borders = sorted({0, HASH_SPACE, *(place for each in covers for place in each[:2])})

@@ -61,8 +61,12 @@ def bases_of(line: str) -> str:
     return f"{data_of(line)}bases/"
 
 
+def all_slices_of(line: str) -> str:
+    return f"{data_of(line)}slices/"
+
+
 def slices_of(line: str, began: int) -> str:
-    return f"{data_of(line)}slices/{began:016x}/"
+    return f"{all_slices_of(line)}{began:016x}/"
 
 
 def segment_name(line: str, partition_id: int, after: int) -> str:

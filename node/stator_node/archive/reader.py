@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import IO, TypeVar
 
 from stator_core.archive import needs, objects
-from stator_core.archive.coverage import Cover, reach
+from stator_core.archive.coverage import Cover, Covers, reach
 from stator_core.archive.lines import Line, Moment, NotRestorable, Pin, Window
 from stator_core.archive.objects import Entry, Slice
 from stator_core.formats import change_format, item_format
@@ -28,6 +28,7 @@ from stator_core.formats.change_format import Change, ChangeDamaged
 from stator_core.keys.key_format import identifier_of, segment_bounds
 from stator_core.partitions.state import place_key
 from stator_node.archive.changed_items import Changed, ChangedItems
+from stator_node.archive.listing import SegmentsInTime
 from stator_node.buckets.bucket import KeyMissing, NoSuchObject, ObjectDamaged, Objects
 
 T = TypeVar("T")
@@ -131,30 +132,25 @@ class Reader:
         take: Callable[[list[Change]], None] | None = None,
     ) -> list[Cover]:
         """Read segments in the order of time, until they reach both stamps or are at their end."""
-        listed = await self._numbers(objects.segments_of(line))
-        segments = sorted(needs.segments_between(listed, after, needs.FOREVER), key=lambda s: s[1])
-        covers: list[Cover] = []
-        position, enough = 0, max(vouched, until)
-        while position < len(segments):
-            some = [
-                each for each in segments[position : position + GETS_AT_ONCE] if each[1] < enough
-            ]
+        segments, covers = SegmentsInTime(self._store, line), Covers()
+        await segments.begin(after)
+        while True:
+            some = await segments.take(GETS_AT_ONCE, max(vouched, until))
             if not some:  # Later ones are needed only for locks that were open, or after a merge.
-                reached = reach(covers, after)
-                if reached.until >= until and reached.vouched >= vouched:
-                    break
-                some = [segments[position]]
-            position += len(some)
+                reached = reach(covers.joined, after)
+                is_enough = reached.until >= until and reached.vouched >= vouched
+                if is_enough or not (some := await segments.take(1, needs.FOREVER)):
+                    return covers.joined
             names = [objects.segment_name(line, *each) for each in some]
             contents = await asyncio.gather(*(_get(self._store, name) for name in names))
             for name, content in zip(names, contents, strict=True):
                 covered, records = objects.read_segment(name, content)
-                covers += covered
+                for cover in covered:
+                    covers.add(cover)
                 if take is not None:
                     for batch in _batches(records):
                         take([each for each in _changes(name, batch) if each.stamp > after])
                         await asyncio.sleep(0)
-        return covers
 
     async def _numbers(self, prefix: str) -> list[tuple[int, int]]:
         return objects.numbers_in(each.name for each in await self._store.listed(prefix))

@@ -67,4 +67,4 @@ class NoArchive:
     async def _refuse(self, *_: object, **_named: object) -> NoReturn:
         raise StoreFailed("no archive is set up: name one, or switch point-in-time recovery off")
 
-    get = put = create = listed = delete = _refuse
+    get = put = create = listed = page = delete = _refuse

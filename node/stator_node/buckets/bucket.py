@@ -39,6 +39,13 @@ class Listed(NamedTuple):
     size: int
 
 
+class Page(NamedTuple):
+    """Only the last may be empty."""
+
+    names: list[str]
+    is_last: bool
+
+
 class Objects(Protocol):
     """Whole objects by name. Every call ends in bounded time, or raises StoreFailed."""
 
@@ -52,6 +59,9 @@ class Objects(Protocol):
 
     async def listed(self, prefix: str) -> list[Listed]:
         """All whose names begin so, in order."""
+
+    async def page(self, folder: str, after: str) -> Page:
+        """The next names under `folder/`, in order: as many as suits the store."""
 
     async def delete(self, names: Sequence[str]) -> None:
         """One that is not there is no error."""

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from pathlib import Path
 
-from stator_node.buckets.bucket import Bucket, Listed, NoSuchBucket, Store, StoreFailed
+from stator_node.buckets.bucket import Bucket, Listed, NoSuchBucket, Page, Store, StoreFailed
 from stator_node.buckets.keyring import make_keys, read_keys
 from stator_node.buckets.settings import Place, StoreSettings, place_of
 
@@ -59,6 +59,9 @@ class SealedObjects:
 
     async def listed(self, prefix: str) -> list[Listed]:
         return await self._bucket.listed(prefix)
+
+    async def page(self, folder: str, after: str) -> Page:
+        return await self._bucket.page(folder, after)
 
     async def delete(self, names: Sequence[str]) -> None:
         await self._bucket.delete(names)

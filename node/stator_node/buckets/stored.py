@@ -6,6 +6,8 @@ Invariant: no name leads out of the bucket, or under `closed`, where the archive
 from __future__ import annotations
 
 import asyncio
+import heapq
+import itertools
 import re
 from collections.abc import AsyncIterable, AsyncIterator, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
@@ -20,12 +22,15 @@ from stator_node.buckets.bucket import (
     Listed,
     NoSuchBucket,
     NoSuchObject,
+    Page,
     StoreFailed,
 )
 from stator_node.buckets.settings import Place, StoreSettings
-from stator_node.buckets.whole_files import UnfinishedFile, write_whole
+from stator_node.buckets.whole_files import UnfinishedFile, finished_files, write_whole
 
 READ_BYTES = 4 << 20  # of one request: a slow reader holds no connection open
+PAGE_NAMES = 1000  # what S3 answers at once
+FOLDER_PAGE_NAMES = 50_000  # A folder has no order, so each page reads all of it.
 PARTS_AT_ONCE = 2
 DELETIONS_AT_ONCE = 16
 MESSAGE_CHARACTERS_MAX = 400
@@ -67,6 +72,19 @@ class CloudBucket:
                     if name.startswith(prefix) and not name.startswith(self._closed):
                         found.append(Listed(name, each["size"]))
         return sorted(found)
+
+    async def page(self, folder: str, after: str) -> Page:
+        prefix, names = self._place.prefix, []
+        if any(each.startswith(folder) for each in self._closed):
+            raise AccessRefused(f"the archive lies in {folder}: choose another prefix or bucket")
+        with self._asking(folder + "*"):
+            path, offset = prefix + folder, prefix + after if after else None
+            async for some in self._client().list(path, offset=offset, chunk_size=PAGE_NAMES):
+                names = [each["path"].removeprefix(prefix) for each in some]
+                break
+        if any(one >= following for one, following in itertools.pairwise([after, *names])):
+            raise StoreFailed(f"the store does not list {folder} in order: use one that does")
+        return Page(names, len(names) < PAGE_NAMES)
 
     async def delete(self, names: Sequence[str]) -> None:
         async def delete(name: str) -> None:
@@ -127,6 +145,12 @@ class FolderBucket(CloudBucket):
 
     async def listed(self, prefix: str) -> list[Listed]:
         return await super().listed(prefix) if self._is_there() else []
+
+    async def page(self, folder: str, after: str) -> Page:
+        with self._asking(folder + "*"):
+            later = (name for name in finished_files(self._file(folder), folder) if name > after)
+            names = await asyncio.to_thread(lambda: heapq.nsmallest(FOLDER_PAGE_NAMES, later))
+        return Page(names, len(names) < FOLDER_PAGE_NAMES)
 
     async def write(self, name: str, content: AsyncIterable[bytes]) -> None:
         with self._asking(name), closing(UnfinishedFile(self._file(name))) as unfinished:

@@ -7,7 +7,11 @@ from __future__ import annotations
 
 import os
 import secrets
+from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
+
+_UNFINISHED = "unfinished#"
 
 
 class UnfinishedFile:
@@ -16,7 +20,7 @@ class UnfinishedFile:
     def __init__(self, path: Path, mode: int = 0o666) -> None:
         _make_folder(path.parent)
         self._path = path
-        self._unfinished = path.with_name(f"unfinished#{secrets.randbits(63)}")
+        self._unfinished = path.with_name(f"{_UNFINISHED}{secrets.randbits(63)}")
         self.file = os.fdopen(os.open(self._unfinished, os.O_WRONLY | os.O_CREAT, mode), "wb")
 
     def finish(self, *, replace: bool) -> bool:
@@ -43,6 +47,16 @@ def write_whole(path: Path, content: bytes, *, replace: bool, mode: int = 0o666)
         return unfinished.finish(replace=replace)
     finally:
         unfinished.close()
+
+
+def finished_files(folder: Path, prefix: str) -> Iterator[str]:
+    """Their paths from the folder on, behind a prefix, in no order."""
+    with suppress(FileNotFoundError), os.scandir(folder) as entries:
+        for each in entries:
+            if each.is_dir():
+                yield from finished_files(folder / each.name, f"{prefix}{each.name}/")
+            elif not each.name.startswith(_UNFINISHED):
+                yield prefix + each.name
 
 
 def _make_folder(folder: Path) -> None:

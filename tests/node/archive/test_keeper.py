@@ -279,3 +279,30 @@ def test_an_archive_that_is_empty_at_the_start_gets_a_new_line():
         await it.check_history()
 
     run(story())
+
+
+@pytest.mark.parametrize(
+    "view, images", [("KEYS_ONLY", []), ("NEW_IMAGE", ["NewImage"]), ("OLD_IMAGE", ["OldImage"])]
+)
+def test_a_stream_shows_only_its_view_though_the_feed_has_both_images(view, images):
+    async def story():
+        it = await music(StreamSpecification={"StreamEnabled": True, "StreamViewType": view})
+        await it.put("a", "FIRST")
+        await it.check_history()
+        await it.keeper.set_recovery(it.table, 0)
+        await asyncio.sleep(3)
+        assert it.table.archive_line is None
+        await it.put("a", "first")
+        call = it.process.call
+        arn = (await call("DescribeTable", TableName="Music"))["Table"]["LatestStreamArn"]
+        (shard,) = (await call("DescribeStream", StreamArn=arn))["StreamDescription"]["Shards"]
+        start = {"ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
+        page = await call("GetRecords", **await call("GetShardIterator", StreamArn=arn, **start))
+        with_line, without = (each["dynamodb"] for each in page["Records"][3:])
+        assert [name for name in with_line if name.endswith("Image")] == images
+        assert (with_line["Keys"], with_line["SizeBytes"]) == (
+            without["Keys"],
+            without["SizeBytes"],
+        )
+
+    run(story())

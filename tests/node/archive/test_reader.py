@@ -13,6 +13,7 @@ from stator_core.formats import change_format, item_format
 from stator_core.keys.key_format import HASH_SPACE, hash_of
 from stator_core.partitions.state import place_key
 from stator_node.archive.reader import Reader
+from stator_node.archive.removal import remove_unneeded
 from support.memory_store import MemoryBucket
 from support.told_links import music
 from support.virtual_time import run
@@ -83,14 +84,9 @@ def test_every_moment_is_as_it_was_and_stays_so_while_it_is_pinned(seed):
             assert await history.read(time) == history.at(time)
 
             kept = [(time, await Reader(history.store).whole_at(Moment(LINE, time)))]
-            listed = (
-                history.numbers(objects.bases_of(LINE)),
-                history.numbers(objects.segments_of(LINE)),
-            )
-            bases, segments = needs.unneeded(*listed, kept)
-            await history.store.delete([objects.base_name(LINE, *each) for each in bases])
-            await history.store.delete([objects.segment_name(LINE, *each) for each in segments])
-            assert segments
+            segments = history.numbers(objects.segments_of(LINE))
+            await remove_unneeded(history.store, LINE, kept, needs.LAST_STAMP)
+            assert history.numbers(objects.segments_of(LINE)) != segments
             assert await history.read(time) == history.at(time)
 
     run(story())

@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from stator_core.archive import objects
-from stator_core.archive.lines import Moment
+from stator_core.archive.lines import Moment, NotRestorable
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import text
 from stator_core.formats.entry_format import EntryKind
@@ -189,3 +189,20 @@ async def test_a_cut_vouches_only_below_a_lock_even_one_in_flight(cluster, it):
     hosted.commit.stage_together([lock_write(lock)])
     cut = await HostedFeed(host, hosted, it.window.line).cut(0)
     assert cut.vouched == prepared_at - 1 < cut.stamp
+
+
+@pytest.mark.long
+@on_a_cluster
+async def test_without_a_keeper_an_idle_sibling_cuts_once_a_minute(cluster, it):
+    await split(cluster)
+    await it.keeper.set_recovery(it.table, 35)
+    await asyncio.sleep(5)
+    cluster.keeping.cancel()
+    await it.put("a", "its sibling is idle")
+    await asyncio.sleep(50)
+    with pytest.raises(NotRestorable, match="lacks the segment"):
+        await it.restored(it.history[-1][0])
+    before = len(it.names("/changes/"))
+    await asyncio.sleep(12)
+    await it.check_history()
+    assert len(it.names("/changes/")) == before + 2

@@ -9,6 +9,9 @@ from dataclasses import replace
 
 import pytest
 
+from stator_core.archive import objects
+from stator_node.archive import removal
+from stator_node.archive.listing import SegmentsInTime
 from stator_node.buckets import stored
 from stator_node.buckets.bucket import (
     AccessRefused,
@@ -55,6 +58,47 @@ def test_the_archive_creates_once_lists_and_deletes(settings):
         assert [each.name for each in await archive.listed("a/c/")] == ["a/c/d"]
         with pytest.raises(NoSuchObject, match="z is not in"):
             await archive.get("z")
+
+    asyncio.run(story())
+
+
+def test_pages_go_on_after_any_name(settings, monkeypatch):
+    monkeypatch.setattr(stored, "PAGE_NAMES", 3)
+    monkeypatch.setattr(stored, "FOLDER_PAGE_NAMES", 3)
+    names = ["d/s/1/a", "d/s/1/c", "d/s/2/a", "d/s/2/b", "d/s/4/a", "d/s/5-1", "d/s/5-3"]
+
+    async def story():
+        archive = open_store(settings).archive
+        assert await archive.page("d/s/", "") == ([], True)
+        for name in ("d/r", "d/s2", *reversed(names)):
+            await archive.put(name, b"")
+        for after in ("", *names, "d/s/1/b", "d/s/1/z", "d/s/3/z", "d/s/5-2", "d/s/6"):
+            later = [name for name in names if name > after]
+            assert await archive.page("d/s/", after) == (later[:3], len(later) < 3), after
+
+    asyncio.run(story())
+
+
+@pytest.mark.long
+def test_a_line_of_several_pages_is_searched_and_removed(settings, monkeypatch):
+    monkeypatch.setattr(stored, "PAGE_NAMES", 4)
+    monkeypatch.setattr(stored, "FOLDER_PAGE_NAMES", 4)
+    segments = [objects.segment_name("o/l", p, at) for p in (1, 2) for at in range(0, 150, 10)]
+    slices = [f"{objects.slices_of('o/l', at)}{n}" for at in (5, 95) for n in range(6)]
+    bases = [objects.base_name("o/l", at, at) for at in (5, 95)]
+
+    async def story():
+        archive = open_store(settings).archive
+        for name in segments + slices + bases:
+            await archive.put(name, b"")
+        in_time = SegmentsInTime(archive, "o/l")
+        await in_time.begin(95)
+        assert await in_time.take(9, 110) == [(1, 90), (2, 90), (1, 100), (2, 100)]
+        await removal.remove_unneeded(archive, "o/l", [(100, 200)], 200)
+        left = [each.name for each in await archive.listed("")]
+        assert left == bases[1:] + segments[9:15] + segments[24:] + slices[6:]
+        await removal.remove_line(archive, "o/l")
+        assert await archive.listed("") == []
 
     asyncio.run(story())
 
