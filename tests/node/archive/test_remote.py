@@ -32,7 +32,10 @@ def on_a_cluster(story):
             await it.put(KEYS, "first")
             await story(cluster, it)
 
-    return lambda: run(main())
+    def test():
+        run(main())
+
+    return test
 
 
 async def split(cluster):
