@@ -18,6 +18,7 @@ LANES = {
         "test_install_page.py",
     ),
     "bad-days": (
+        "test_backups_in_a_cluster.py",
         "test_bad_days_in_a_cluster.py",
         "test_tables_in_a_cluster.py",
         "test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another",

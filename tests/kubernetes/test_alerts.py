@@ -21,6 +21,12 @@ REQUESTS = 'stator_gateway_requests_total{namespace="music",operation="PutItem"'
 READY = f'stator_operator_condition{{{POOL},type="Ready"}}'
 REPLICATED = f'stator_operator_condition{{{POOL},type="FullyReplicated"}}'
 
+
+def condition_cases(kind, type_):
+    series = f'stator_operator_condition{{kind="{kind}",namespace="a",name="b",type="{type_}"}}'
+    return {series: "1x20 0x40"}, {series: "-1x57 0x2"}
+
+
 # By alert: series under which it fires in the end, and series under which it does not.
 CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
     "StatorOperatorAway": (
@@ -69,6 +75,9 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
             f"kubelet_volume_stats_capacity_bytes{{{VOLUME}}}": "100x60",
         },
     ),
+    "StatorArchiveFails": condition_cases("StoragePool", "Archiving"),
+    "StatorBackupFails": condition_cases("ScheduledBackup", "Succeeded"),
+    "StatorRehearsalFails": condition_cases("Rehearsal", "Succeeded"),
 }
 
 

@@ -253,7 +253,7 @@ def test_tables_of_namespaces_that_are_not_served_are_not_this_charts(
 def test_a_definition_goes_only_when_somebody_says_so(kubectl: Kubectl, applied: Any) -> None:
     applied(POLICIES, values())
 
-    for name in ("tables", "storagepools", "partitions"):
+    for name in (each.plural for each in RESOURCES):
         said = wait_until_active(kubectl, "crd", f"{name}.stator.dev")
         assert "annotate it stator.dev/allow-deletion=true first" in said
     annotation = "stator.dev/allow-deletion"

@@ -1,6 +1,6 @@
 """The manifests and values in examples/: a real API server takes them, and their tables get Ready.
 
-The API server validates each object and fills in its defaults, but stores none.
+The API server validates each object and fills in its defaults.
 """
 
 from __future__ import annotations
@@ -83,3 +83,30 @@ def test_the_operator_and_a_supervisor_make_the_tables_ready(manifests):
         }
 
     play(scene)
+
+
+def test_the_backup_objects_succeed_and_the_server_takes_their_statuses(
+    kubectl, namespace, manifests
+):
+    own = f"--namespace={namespace}"
+    objects = admitted(kubectl, own, f"--filename={EXAMPLES / 'backups'}")
+    (table,) = [each for each in manifests if each["metadata"]["name"] == "customers"]
+    recovery = {"pointInTimeRecovery": {"enabled": True, "recoveryPeriodInDays": 7}}
+
+    async def scene(kept):
+        for each in (table | {"spec": table["spec"] | recovery}, *objects):
+            kept.server.put(each | {"metadata": each["metadata"] | {"namespace": NAMESPACE}})
+        await kept.until_rest("customers")
+        await kept.look("ScheduledBackup", "nightly")
+        for each in (*kept.server.of("Backup"), *objects):
+            each["status"] = await kept.until_succeeded(each["kind"], each["metadata"]["name"])
+
+    play(scene, archive=True)
+
+    kubectl("apply", own, f"--filename={EXAMPLES / 'backups'}")
+    for each in objects:
+        given = json.dumps(each | {"metadata": {"name": each["metadata"]["name"]}})
+        kubectl("apply", "--server-side", "--subresource=status", "--filename=-", own, given=given)
+    listed = kubectl("get", "bak,sbak,rst,reh", own)
+    kubectl("delete", own, f"--filename={EXAMPLES / 'backups'}")
+    assert (listed.count("Completed"), listed.count("Passed")) == (3, 1)

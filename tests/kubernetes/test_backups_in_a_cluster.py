@@ -1,0 +1,129 @@
+"""A namespace is lost with its volumes, and its table comes back from a real S3 server."""
+
+import io
+import json
+import secrets
+import time
+
+import pytest
+
+from gateways import MORE, TABLE, create_table
+from operators import OperatorProcess, define_resources
+from pools import LIFE_SECONDS, POOL, Pool
+from resource_changes import an_object
+from stator_node.plugin.__main__ import run
+from stator_node.plugin.command_line import parse
+from support.blackbox import wait_for
+from support.s3_server import BUCKET, CREDENTIALS, REGION, S3Server
+from testbed.nodes import GATEWAY
+
+KEYS = secrets.token_hex(32)
+
+
+@pytest.fixture
+def pools(own_cluster, stator_image, tmp_path):
+    """Two pools with one store, each in its namespace. The second has no keys yet."""
+    kubectl = own_cluster.kubectl
+    define_resources(kubectl)
+    with (
+        S3Server(tmp_path / "s3", GATEWAY) as store,
+        kubectl.namespace("lost") as lost,
+        kubectl.namespace("new") as new,
+    ):
+        archive = {
+            "url": f"s3://{BUCKET}/stator",
+            "endpoint": store.url,
+            "region": REGION,
+            "credentialsSecretName": "store",
+            "keysSecretName": "keys",
+        }
+        made = Pool(own_cluster, lost), Pool(own_cluster, new)
+        put_secret(made[0], "keys", {"keys": KEYS})
+        for pool in made:
+            put_secret(pool, "store", CREDENTIALS)
+            pool.make(archive=archive)
+        with (
+            OperatorProcess(kubectl, lost, tmp_path, stator_image, name="lost") as first,
+            OperatorProcess(kubectl, new, tmp_path, stator_image, name="new") as second,
+        ):
+            yield made
+            print(first.says()[-5_000:], second.says()[-5_000:])
+            assert "the reconcile failed" not in first.says() + second.says()
+            made[1].remove()
+
+
+def put_secret(pool, name, entries):
+    body = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": entries}
+    pool.kubectl.apply(body, namespace=pool.namespace)
+
+
+def apply(pool, kind, name, /, **spec):
+    pool.kubectl.apply(an_object(kind, spec, name), namespace=pool.namespace)
+
+
+def until_all(pool, kind, condition):
+    pool.kubectl.wait(f"condition={condition}", kind, "--all", pool.own, seconds=LIFE_SECONDS)
+
+
+def items(client, table):
+    pages = client.get_paginator("scan").paginate(TableName=table, ConsistentRead=True)
+    return {item["pk"]["S"]: item for page in pages for item in page["Items"]}
+
+
+def until_all_is_archived(client):
+    now = time.time()
+
+    def is_archived():
+        said = client.describe_continuous_backups(TableName=TABLE)["ContinuousBackupsDescription"]
+        latest = said["PointInTimeRecoveryDescription"]["LatestRestorableDateTime"]
+        return latest.timestamp() > now + 1 or None
+
+    wait_for(is_archived, "the last write is in the store", 60)
+
+
+def listed_backups(pool):
+    out = io.StringIO()
+    words = ["backups", pool.own, f"--kubeconfig={pool.cluster.kubeconfig}", "--output=json"]
+    assert run(parse(words), out) == 0
+    return json.loads(out.getvalue())["Backups"]
+
+
+@pytest.mark.timeout(600, func_only=True)
+def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypatch):
+    lost, new = pools
+    monkeypatch.setenv("KUBECTL", lost.kubectl.command()[0])
+    lost.wait_until("Ready")
+    lost.wait_until("Archiving")
+    new.wait_until("Ready")
+    new.wait_until("Archiving", "False", "KeyMissing")
+    put_secret(new, "keys", {"keys": KEYS})
+    new.kubectl("annotate", "pods", "--all", "keys=made", new.own)  # Kubelets look at once.
+
+    with lost.gateway() as gateway, gateway.client() as client:
+        create_table(client)
+        (table,) = lost.kubectl.items("tables", lost.own)
+        patch = '--patch={"spec": {"pointInTimeRecovery": {}}}'
+        lost.kubectl("patch", "table", table["metadata"]["name"], "--type=merge", patch, lost.own)
+        with gateway.under_load(tmp_path, seed=1) as load:
+            load.wait_for_success(60, MORE)
+            client.put_item(TableName=TABLE, Item={"pk": {"S": "before"}})
+            leap_days = {"schedule": "0 3 29 2 *", "timeZone": "Europe/Berlin", "immediate": True}
+            apply(lost, "ScheduledBackup", "rare", tableName=TABLE, **leap_days)
+            until_all(lost, "sbak", "Succeeded")
+            client.put_item(TableName=TABLE, Item={"pk": {"S": "after"}})
+            load.wait_for_success(60, MORE)
+        last = items(client, TABLE)
+        until_all_is_archived(client)
+    lost.kubectl("delete", "namespace", lost.namespace, seconds=LIFE_SECONDS)
+
+    new.wait_until("Archiving")
+    (backup,) = listed_backups(new)
+    source = {"backupArn": backup["BackupArn"]}
+    apply(new, "Restore", "backup", source=source, tableName="Earlier", pool=POOL)
+    apply(new, "Restore", "latest", source={"tableName": TABLE}, tableName=TABLE, pool=POOL)
+    until_all(new, "rst", "Succeeded")
+    until_all(new, "tables", "Ready")
+    assert len(new.kubectl.items("tables", new.own)) == 2
+    with new.client() as client:
+        assert items(client, TABLE) == last
+        assert items(client, "Earlier").keys() & {"before", "after"} == {"before"}
