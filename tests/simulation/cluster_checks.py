@@ -44,6 +44,8 @@ def why_not_calm(cluster: ClusterWorld) -> str:
     for node in cluster.machines:
         if not node.running or node.product is None:
             return f"{node.name} does not run"
+        if node.product.host.lives._leaving:
+            return f"{node.name} is destroying a replica"
     found = replicas_of(cluster)
     for partition_id in cluster.observer.descriptors:
         reason = _why_not_calm(found.get(partition_id, []))

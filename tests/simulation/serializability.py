@@ -14,6 +14,7 @@ is a value and a count; without a value it is absent. Porcupine (tests/cluster) 
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -22,6 +23,7 @@ from simulation.linearizability import Verdict
 
 Item = tuple[str, int]
 ABSENT: Item = ("", 0)
+WRITING = ("put", "add")
 MOVES_MAX = 200_000
 
 
@@ -48,7 +50,7 @@ def after(steps: Iterable[Step], before: Mapping[str, Item]) -> dict[str, Item] 
     items = dict(before)
     for verb, key, value, count in steps:
         item = items[key]
-        if verb in ("put", "add"):
+        if verb in WRITING:
             items[key] = value, count + (item[1] if verb == "add" else 0)
         elif not {
             "is": item == (value, count),
@@ -68,11 +70,37 @@ class Position(NamedTuple):
 
 
 def check(history: Sequence[Deed], *, moves_max: int = MOVES_MAX) -> Verdict:
-    """Depth first, from no items at all."""
+    """Unknown deeds of which nobody has seen a value seldom happened: it first tries with few."""
     ordered = sorted(history, key=lambda deed: deed.invoked)
     known = [deed for deed in ordered if deed.returned is not None]
     unknown = [deed for deed in ordered if deed.returned is None]
-    furthest = Position({step.key: ABSENT for deed in history for step in deed.steps})
+    seen = {step.value for deed in known for step in deed.steps if step.value}
+    unseen = sum(
+        1 << number
+        for number, deed in enumerate(unknown)
+        if seen.isdisjoint(step.value for step in deed.steps if step.verb in WRITING)
+    )
+    for most in (*range(min(4, unseen.bit_count())), len(unknown)):
+        verdict = _search(known, unknown, unseen, most, moves_max)
+        if verdict.answer == "linearizable":
+            break
+    return verdict
+
+
+def _search(
+    known: Sequence[Deed], unknown: Sequence[Deed], unseen: int, most: int, moves_max: int
+) -> Verdict:
+    """Depth first, from no items at all, with at `most` so many of the `unseen`."""
+    furthest = Position({step.key: ABSENT for deed in (*known, *unknown) for step in deed.steps})
+    readers = _readers(known, unknown)
+
+    def hopeful(at: Position) -> Iterator[Position]:
+        for then in _following(known, unknown, at):
+            gone = [(key, old) for key, (old, _) in at.items.items() if then.items[key][0] != old]
+            is_missed = any(readers.get(each, 0) & ~then.done for each in gone)
+            if not is_missed and (then.used & unseen).bit_count() <= most:
+                yield then
+
     stack, moves = [iter([furthest])], 0
     tried: dict[object, list[int]] = {}
     while stack:
@@ -88,8 +116,20 @@ def check(history: Sequence[Deed], *, moves_max: int = MOVES_MAX) -> Verdict:
         if all(used & ~position.used for used in alike):  # To have used fewer is never worse.
             alike.append(position.used)
             furthest = max(furthest, position, key=lambda each: each.done.bit_count())
-            stack.append(_following(known, unknown, position))
+            stack.append(hopeful(position))
     return Verdict("violated", f"not serializable: {_stuck(known, furthest)}", moves=moves)
+
+
+def _readers(known: Sequence[Deed], unknown: Sequence[Deed]) -> dict[tuple[str, str], int]:
+    """For each key and value that is written once, and so never comes back: who needs it."""
+    steps = [step for deed in (*known, *unknown) for step in deed.steps]
+    written = Counter((step.key, step.value) for step in steps if step.verb in WRITING)
+    readers: dict[tuple[str, str], int] = {}
+    for number, deed in enumerate(known):
+        for verb, key, value, _ in deed.steps:
+            if verb in ("is", "has") and value and written[key, value] == 1:
+                readers[key, value] = readers.get((key, value), 0) | 1 << number
+    return readers
 
 
 def _ready(known: Sequence[Deed], done: int) -> list[tuple[int, Deed]]:
@@ -108,7 +148,7 @@ def _ready(known: Sequence[Deed], done: int) -> list[tuple[int, Deed]]:
 def _following(known: Sequence[Deed], unknown: Sequence[Deed], at: Position) -> Iterator[Position]:
     ready = _ready(known, at.done)
     for bit, deed in ready:
-        only_reads = all(step.verb not in ("put", "add") for step in deed.steps)
+        only_reads = all(step.verb not in WRITING for step in deed.steps)
         if only_reads and after(deed.steps, at.items) is not None:
             yield at._replace(done=at.done | bit)  # No later moment is better for it.
             return
