@@ -145,8 +145,11 @@ def test_killed_at_every_kind_of_request_it_restores_exactly_and_leaves_nothing(
     rehearsal = stator.until(rehearse_while_writing, "the rehearsal")
     assert (rehearsal["Status"], stator.tables()) == ("PASSED", [TABLE]), rehearsal
     stator.until(lambda: stator.tables() and not site.names("pins/"), "its pins' removal")
-    stator.proxy.before = stator.proxy.after = let_pass
+    stator.write()
+    stator.deaths -= {("PUT changes", "before"), ("PUT changes", "after")}  # Also amid a line.
+    stator.write()
     backup = stator.back_up()
+    stator.proxy.before = stator.proxy.after = let_pass
     assert stator.restored("--backup", backup) == stator.items == stator.scan()
     for time, items in moments.values():
         assert stator.restored("--table", TABLE, "--time", time) == items
