@@ -58,7 +58,7 @@ def test_the_defaults_of_the_options_are_on_their_page() -> None:
 
 CLUSTER = {
     "status": ["status"],
-    "backups": [],
+    "backups": ["backups"],
     "drain": ["drain", "zone-1"],
     "remove": ["remove", "zone-1"],
     "split": ["split", "Music"],
@@ -153,7 +153,7 @@ def test_every_error_is_on_its_page_with_its_status_and_its_text_member() -> Non
 PLUGIN = {
     "status": ["status"],
     "partitions": ["partitions"],
-    "backups": [],
+    "backups": ["backups"],
     "drain": ["drain", "p"],
     "replace": ["replace", "p"],
     "transfer": ["transfer", "1", "p"],
