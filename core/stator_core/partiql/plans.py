@@ -29,9 +29,9 @@ from stator_core.values.number import canonical
 
 # What stays (names, comments, keys of maps), and behind it a string, a plain number or the rest.
 _LITERAL = re.compile(
-    r"""((?:[^-/"'`0-9]++|(?<=[\w$])\d++|"[^"]*+"|'[^']*+'\s*+:|--[^\r\n]*+|/\*.*?\*/
-        |-(?!\d)|(?<=\[)\d++\])*+)
-    (?:('(?:[^']++|'')*+')|(?<!\.)(-?\d++(?:\.\d++)?+)(?![\w.$])|(.*))""",
+    r"""((?>(?:[^-/"'`0-9]++|(?<=[\w$])\d++|"[^"]*+"|'[^']*+'\s*+:|--[^\r\n]*+|/\*.*?\*/
+        |-(?!\d)|(?<=\[)\d++\])*))
+    (?:('(?>(?:[^']++|'')*)')|(?<!\.)(-?\d++(?>(?:\.\d++)?))(?![\w.$])|(.*))""",
     re.VERBOSE | re.DOTALL | re.ASCII,
 )
 _PLAN_CHARACTERS: Final = 128  # what the smallest plan weighs, in the measure of `Recent`

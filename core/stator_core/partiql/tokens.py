@@ -48,11 +48,11 @@ KEYWORDS: Final = frozenset(_KEYWORDS.split())
 RESERVED: Final = KEYWORDS | OPERATOR_WORDS | frozenset(_OTHER_WORDS.split())
 
 _TOKEN = re.compile(
-    r"""(?:\s++|--[^\r\n]*+|/\*.*?\*/)*+
+    r"""(?>(?:\s++|--[^\r\n]*+|/\*.*?\*/)*)
     (?:(?P<name>@?[A-Za-z_$][\w$]*+)
-    |(?P<quoted>"(?:[^"]++|"")*+")
-    |(?P<string>'(?:[^']++|'')*+')
-    |(?P<number>(?:\d++\.?+\d*+|\.\d++)(?:[eE][+-]?\d++)?+(?![.eE]))
+    |(?P<quoted>"(?>(?:[^"]++|"")*)")
+    |(?P<string>'(?>(?:[^']++|'')*)')
+    |(?P<number>(?:\d++\.?+\d*+|\.\d++)(?>(?:[eE][+-]?\d++)?)(?![.eE]))
     |(?P<ion>`[^`]*+`)
     |(?P<symbol><<|>>|<>|<=|>=|!=|/(?!\*)|\.(?!\d)|[-=<>()\[\]{},:;?+*%])
     |(?P<end>\Z))""",
