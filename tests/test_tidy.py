@@ -328,6 +328,13 @@ def test_no_test_patches_a_module_from_outside() -> None:
     assert patching == []
 
 
+def test_no_pattern_repeats_a_group_possessively() -> None:
+    """Debian 12's Python 3.11.2 matches those wrongly. An atomic group says the same."""
+    possessive = re.compile(r"\)[*+?]\+")
+
+    assert [path for path in python_files(*PRODUCT) if possessive.search(text_of(path))] == []
+
+
 def test_no_module_is_dead() -> None:
     product = python_files(*PRODUCT)
     imported = set().union(*(imports_of(path) for path in product), set())

@@ -15,12 +15,12 @@ from stator_node.files.rows import Row, RowText, Unreadable, WrongRow, shown
 _AHEAD: Final = 32  # characters that show what begins at a place
 _SYMBOL_TABLE: Final = "$ion_symbol_table::"
 _BETWEEN = re.compile(r"\s+|\$ion_1_0|\$ion_symbol_table::|//|/\*|.", re.DOTALL)
-_INSIDE = re.compile(r"""(?:[^"'{}/]++|"[^"\\\n]*+")++|'''|//|/\*|\{\{|.""", re.DOTALL)
+_INSIDE = re.compile(r"""(?>(?:[^"'{}/]++|"[^"\\\n]*+")+)|'''|//|/\*|\{\{|.""", re.DOTALL)
 # Text in which braces do not count, by what opens it: a step through it, and what closes it.
 _ENCLOSED: Final = {
-    '"': (re.compile(r'(?:[^"\\]++|\\.)++|.', re.DOTALL), '"'),
-    "'": (re.compile(r"(?:[^'\\]++|\\.)++|.", re.DOTALL), "'"),
-    "'''": (re.compile(r"(?:[^'\\]++|\\.)++|'''|.", re.DOTALL), "'''"),
+    '"': (re.compile(r'(?>(?:[^"\\]++|\\.)+)|.', re.DOTALL), '"'),
+    "'": (re.compile(r"(?>(?:[^'\\]++|\\.)+)|.", re.DOTALL), "'"),
+    "'''": (re.compile(r"(?>(?:[^'\\]++|\\.)+)|'''|.", re.DOTALL), "'''"),
     "{{": (re.compile(r"[^}]+|\}\}?"), "}}"),
     "/*": (re.compile(r"[^*]+|\*/?"), "*/"),
     "//": (re.compile(r"[^\n]+|\n"), "\n"),
