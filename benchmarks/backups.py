@@ -70,31 +70,46 @@ def main() -> None:
         (ROOT / "benchmarks" / page).with_suffix(".md").write_text("\n".join(lines) + "\n")
 
 
+class Rewriting:
+    """A table whose items take two values in turn: a put that changes nothing is not archived."""
+
+    def __init__(self, server: Server, table: str) -> None:
+        chance = random.Random(SEED)  # So that compressing them is work.
+        payloads = (chance.randbytes(PAYLOAD_BYTES // 2).hex() for _ in range(2 * ITEMS))
+        items = [item(n % ITEMS) | {"payload": {"S": p}} for n, p in enumerate(payloads)]
+        self._server = server
+        self._requests = puts(server, table, items)
+        self.written = 0
+        send(server, self._requests[ITEMS:])
+
+    def turn(self, seconds: float) -> Outcome:
+        first = self.written % len(self._requests)
+        outcome = send(self._server, self._requests[first:] + self._requests[:first], seconds)
+        self.written += len(outcome.latencies)
+        return outcome
+
+
 def cost_and_lag(server: Server, seconds: float) -> list[str]:
-    """Two tables take turns. Payloads are random, so that compressing them is work."""
-    chance = random.Random(SEED)
-    items = [
-        item(number) | {"payload": {"S": chance.randbytes(PAYLOAD_BYTES // 2).hex()}}
-        for number in range(ITEMS)
-    ]
-    signed = {name: puts(server, name, items) for name in ("plain", "archived")}
-    for requests in signed.values():
-        send(server, requests)
+    plain, archived = Rewriting(server, "plain"), Rewriting(server, "archived")
     switch_on(server, "archived")
-    turns: dict[str, list[Outcome]] = {name: [] for name in signed}
+    turns: dict[str, list[Outcome]] = {"off": [], "on": []}
     for _ in range(ROUNDS):
         catch_up(server, "archived")
-        turns["plain"].append(send(server, signed["plain"], seconds))
-        send(server, signed["archived"], seconds / 2)  # A turn finds as much work as it leaves.
-        turns["archived"].append(send(server, signed["archived"], seconds))
+        turns["off"].append(plain.turn(seconds))
+        archived.turn(seconds / 2)  # The next finds as much to archive as it leaves.
+        turns["on"].append(archived.turn(seconds))
     lags = []
     with ThreadPoolExecutor(1) as pool:
-        load = pool.submit(send, server, signed["archived"], LAG_TURNS * seconds)
+        load = pool.submit(archived.turn, LAG_TURNS * seconds)
         while not load.done():
             reached = latest(server, "archived")
             lags.append(time.time() - reached)
             time.sleep(LOOK_SECONDS)
         load.result()
+    catch_up(server, "archived")
+    assert server.folder is not None
+    stored = sum(each.stat().st_size for each in server.folder.glob("data/archive/**/changes/*-*"))
+    assert stored > archived.written * PAYLOAD_BYTES // 2, "the puts have not reached the archive"
     off, on = (
         sorted(each, key=lambda turn: turn.operations_per_second)[ROUNDS // 2]
         for each in turns.values()
@@ -112,6 +127,7 @@ def cost_and_lag(server: Server, seconds: float) -> list[str]:
         f"Recovery costs {cost:.0%} of the throughput (aim: at most 10%), by the middle of three",
         f"turns of {seconds:g} s. In {LAG_TURNS * seconds:g} s of that load the latest restorable",
         f"time lies {lag[49]:.1f} s back at p50 and {lag[98]:.1f} s at p99 (aim: under 5 s).",
+        f"Each put changes its item, and takes {stored / archived.written:,.0f} bytes in segments.",
     ]
 
 
