@@ -15,8 +15,8 @@ from stator_core.expressions.paths import check_distinct_paths
 from stator_core.expressions.syntax import Action, Arithmetic, Call, Operand, Value
 from stator_core.expressions.update_rules import update_checks
 from stator_core.expressions.update_values import check_depth
+from stator_core.partiql.grammar.tree import Kind, Term
 from stator_core.partiql.operands import Gathering, bare_refusals
-from stator_core.partiql.tree import Kind, Term
 
 _CLAUSES: Final = {"set_add": "ADD", "set_delete": "DELETE"}
 _SETS: Final = frozenset(("SS", "NS", "BS"))

@@ -25,9 +25,9 @@ from stator_core.expressions.syntax import (
 )
 from stator_core.expressions.tokens import check_operator_count
 from stator_core.limits import EXPRESSION_OPERATORS_MAX, NESTING_LEVELS_MAX
+from stator_core.partiql.grammar.terms import TOO_DEEP, TYPES
+from stator_core.partiql.grammar.tree import Kind, Term
 from stator_core.partiql.operands import Gathering, bare_refusals
-from stator_core.partiql.terms import TOO_DEEP, TYPES
-from stator_core.partiql.tree import Kind, Term
 
 NO_BOOLEAN: Final = "WHERE clause must contain an expression that resolves to a boolean"
 _COUNTED: Final = (Kind.OPERATOR, Kind.CALL, Kind.IS)

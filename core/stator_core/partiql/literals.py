@@ -12,9 +12,9 @@ from typing import Final
 
 from stator_core.errors import ValidationException
 from stator_core.limits import NESTING_LEVELS_MAX
-from stator_core.partiql.terms import EMPTY_NAME, TOO_DEEP
-from stator_core.partiql.tokens import NUMBER, STRING
-from stator_core.partiql.tree import Kind, Term
+from stator_core.partiql.grammar.terms import EMPTY_NAME, TOO_DEEP
+from stator_core.partiql.grammar.tokens import NUMBER, STRING
+from stator_core.partiql.grammar.tree import Kind, Term
 from stator_core.values.item import AttributeValue, ValueRefused, type_of, validate_value
 from stator_core.values.number import NumberRefused, canonical
 

@@ -14,8 +14,8 @@ from stator_core.errors import ValidationException
 from stator_core.expressions.condition_rules import Check
 from stator_core.expressions.syntax import Path, Value
 from stator_core.expressions.translated import NAME_PREFIX, VALUE_PREFIX
+from stator_core.partiql.grammar.tree import Kind, Term
 from stator_core.partiql.literals import Constant, Maker, Parameters
-from stator_core.partiql.tree import Kind, Term
 from stator_core.values.item import AttributeValue
 
 Values = Mapping[str, AttributeValue]

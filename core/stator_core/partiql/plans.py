@@ -15,10 +15,10 @@ from typing import Final
 
 from stator_core.errors import ResourceNotFoundException, ValidationException
 from stator_core.expressions.recent import Recent
+from stator_core.partiql.grammar.parser import ONLY_IN_TRANSACTIONS
 from stator_core.partiql.literals import Parameters
 from stator_core.partiql.members import Asked
 from stator_core.partiql.operands import Values
-from stator_core.partiql.parser import ONLY_IN_TRANSACTIONS
 from stator_core.partiql.select import Select, check_single_keys
 from stator_core.partiql.statement import Statement, read_statement
 from stator_core.partiql.support import NoPathSelected

@@ -12,11 +12,11 @@ from stator_core.errors import ValidationException
 from stator_core.expressions.syntax import Action, ConditionTree, Elements
 from stator_core.partiql.changes import actions_of
 from stator_core.partiql.conditions import condition_of
+from stator_core.partiql.grammar.parser import parse
+from stator_core.partiql.grammar.tree import Term
 from stator_core.partiql.literals import Parameters
 from stator_core.partiql.operands import Gathering, Operands
-from stator_core.partiql.parser import parse
 from stator_core.partiql.support import supported_constants
-from stator_core.partiql.tree import Term
 
 
 @dataclass(slots=True)

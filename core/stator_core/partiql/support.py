@@ -11,9 +11,9 @@ from typing import Final
 from stator_core.errors import ValidationException
 from stator_core.expressions.cursor import CONDITION_FUNCTIONS
 from stator_core.limits import PATH_ELEMENTS_MAX
+from stator_core.partiql.grammar.terms import OTHER_TYPES
+from stator_core.partiql.grammar.tree import CONSTANTS, Kind, Parsed, Term
 from stator_core.partiql.literals import Constant, constant_of, item_of
-from stator_core.partiql.terms import OTHER_TYPES
-from stator_core.partiql.tree import CONSTANTS, Kind, Parsed, Term
 
 _SET_FUNCTIONS: Final = frozenset(("list_append", "set_add", "set_delete"))
 

@@ -67,7 +67,6 @@ class OperatorBackups:
             asked["ExclusiveStartBackupArn"] = page["LastEvaluatedBackupArn"]
 
     async def _answer(self, name: str, body: Members) -> Members:
-        answer: Members = orjson.loads(
-            await wait(as_pending(self.operations[name](body, self.caller)))
-        )
+        asked = as_pending(self.operations[name](body, self.caller))
+        answer: Members = orjson.loads(await wait(asked))
         return answer

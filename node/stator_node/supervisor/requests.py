@@ -139,8 +139,8 @@ class SupervisorRequests:
     async def _backups(self, members: Members) -> Members:
         body = {"TableName": members["subject"]} if members["subject"] else {}
         try:
-            answer = self._tables["StatorListArchive"](body, Caller("", "", ""))
-            return dict(orjson.loads(await wait(as_pending(answer))))
+            answer = as_pending(self._tables["StatorListArchive"](body, Caller("", "", "")))
+            return dict(orjson.loads(await wait(answer)))
         except DynamoDBError as error:
             raise NotPossible(error.message) from None
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core.partiql.parser import parse
+from stator_core.partiql.grammar.parser import parse
 from support.statements import refusal, request
 
 WHERE = "SELECT * FROM Music WHERE "

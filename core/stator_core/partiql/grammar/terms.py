@@ -13,7 +13,7 @@ from typing import Final
 from stator_core.errors import ValidationException
 from stator_core.expressions.syntax import Element
 from stator_core.limits import STATEMENT_NESTING_LEVELS_MAX
-from stator_core.partiql.tokens import (
+from stator_core.partiql.grammar.tokens import (
     END,
     ION,
     KEYWORDS,
@@ -27,7 +27,7 @@ from stator_core.partiql.tokens import (
     malformed,
     tokenize,
 )
-from stator_core.partiql.tree import Kind, Term, unsupported
+from stator_core.partiql.grammar.tree import Kind, Term, unsupported
 
 Rule = Generator[int, Term, Term]
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from stator_core.partiql.terms import LEFT_OVER, NAMES, NO_CHANGE, Reader
-from stator_core.partiql.tokens import END, Token, malformed
-from stator_core.partiql.tree import Kind, Parsed, Term, unsupported
+from stator_core.partiql.grammar.terms import LEFT_OVER, NAMES, NO_CHANGE, Reader
+from stator_core.partiql.grammar.tokens import END, Token, malformed
+from stator_core.partiql.grammar.tree import Kind, Parsed, Term, unsupported
 
 ONLY_IN_TRANSACTIONS: Final = "EXISTS can only be used in ExecuteTransaction write requests."
 ONE_TABLE: Final = "Only select from a single table or index is supported."

@@ -12,7 +12,7 @@ from enum import Enum
 from typing import Final
 
 from stator_core.expressions.syntax import Elements
-from stator_core.partiql.tokens import Token
+from stator_core.partiql.grammar.tokens import Token
 
 
 class Kind(Enum):
