@@ -235,7 +235,8 @@ def test_a_frozen_leaders_late_segment_counts_for_nothing(site):
 
 
 def test_each_trouble_of_the_store_is_said_while_reads_and_writes_go_on(site, s3):
-    stator = site.recovering("troubled", bucket="late")
+    stator = site.start("troubled", bucket="late")
+    stator.make_table()
     secret = stator.server.folder / "credentials" / "AWS_SECRET_ACCESS_KEY"
     right = secret.read_text()
 
@@ -248,9 +249,12 @@ def test_each_trouble_of_the_store_is_said_while_reads_and_writes_go_on(site, s3
 
         stator.until(look, text)
 
-    until_said("NoSuchBucket: .*s3://late")
+    # Before anything is put: SeaweedFS would make the bucket for that.
+    said = stator.command("archive", "list")
+    assert said.code == 1 and "there is no bucket s3://late" in said.err
     secret.write_text("a-wrong-secret")
     s3.client.create_bucket(Bucket="late")
+    stator.recover()
     until_said("AccessRefused: .*check the credentials")
     stator.proxy.before = lambda _: 503
     secret.write_text(right)

@@ -514,6 +514,16 @@ ACCEPTED: tuple[Accepted, ...] = (
         ours="ExpressionAttributeValues contains invalid value: Supplied AttributeValue",
         theirs="Supplied AttributeValue",
     ),
+    Accepted(
+        "of two faults, an empty index update is told before units that are out of bounds",
+        ours="One of GlobalSecondaryIndexUpdate.Update",
+        theirs="CapacityUnits is out of bounds",
+    ),
+    Accepted(
+        "of two faults, an unused placeholder is told before a start key that does not fit",
+        ours="unused in expressions",
+        theirs="can return at most one row",
+    ),
 )
 
 

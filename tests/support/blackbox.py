@@ -243,12 +243,15 @@ def boto3_client(
     *,
     tries: int = 1,
     verify: str | None = None,
+    seconds: float = ANSWER_SECONDS,
 ) -> Any:
     """A low-level client, without retries unless asked for: a test wants the first answer.
 
     `verify`: a file of the authorities that it trusts.
     """
     settings = _boto3_settings(url, access_key, secret, tries)
+    patience = Config(connect_timeout=seconds, read_timeout=seconds)
+    settings["config"] = settings["config"].merge(patience)
     return boto3.client("dynamodb", verify=verify, **settings)
 
 

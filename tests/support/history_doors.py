@@ -99,7 +99,7 @@ class Boto3Door:
     """boto3, which signs each request with an access key."""
 
     def __init__(self, url: str, key: tuple[str, str]) -> None:
-        self._client = boto3_client(url, *key)
+        self._client = boto3_client(url, *key, seconds=ANSWER_SECONDS)
 
     def ask(self, operation: str, body: Body) -> Heard:
         try:

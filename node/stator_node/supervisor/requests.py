@@ -178,7 +178,10 @@ class SupervisorRequests:
         child_id = self._supervisor.next_partition_id
 
         def action() -> SplitPartition:
-            now = self._same_range(partition)
+            try:
+                now = self._same_range(partition)
+            except NotPossible:  # Maybe by this very split, whose child has not reported yet.
+                now = partition
             identifier = now.table_identifier
             return SplitPartition(now.partition_id, identifier, now.epochs, place, child_id)
 
@@ -186,6 +189,7 @@ class SupervisorRequests:
             return any(each.partition_id == child_id for each in self._partitions())
 
         if not await self._done_in_time(action, is_done):
+            self._same_range(partition)
             raise NotPossible(f"partition {partition.partition_id} has no leader that can split it")
         return {
             "partition_id": partition.partition_id,
