@@ -9,13 +9,14 @@ import secrets
 import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 
 from cluster.archived import SECRET_VALUE, Archived
 from cluster.store_proxy import HANG_UP, StoreProxy, let_pass
 from cluster.zones import TABLE, Zones
-from support.blackbox import ServerFailed, Stator
+from support.blackbox import Connection, ServerFailed, Stator
 from support.s3_server import BUCKET, REGION, S3Server
 
 KEY, NEWER_KEY, WRONG_KEY = (secrets.token_hex(32) for _ in range(3))
@@ -250,8 +251,8 @@ def test_each_trouble_of_the_store_is_said_while_reads_and_writes_go_on(site, s3
         stator.until(look, text)
 
     # Before anything is put: SeaweedFS would make the bucket for that.
-    said = stator.command("archive", "list")
-    assert said.code == 1 and "there is no bucket s3://late" in said.err
+    with closing(Connection(stator.server.url)) as connection:
+        assert "there is no bucket s3://late" in connection.call("StatorListArchive", {}).message
     secret.write_text("a-wrong-secret")
     s3.client.create_bucket(Bucket="late")
     stator.recover()

@@ -259,7 +259,7 @@ def test_without_its_extra_it_says_what_to_install() -> None:
 def test_pools_are_served_under_older_definitions_and_roles(tmp_path: Path) -> None:
     def answers(asked: Asked) -> web.Response | None:
         if asked.plural == "restores":
-            said = 'User "it" cannot list resource "restores" in API group "stator.dev"'
+            said = 'restores.stator.dev is forbidden: User "it" cannot list resource "restores"'
             return refusal(403, "Forbidden", f'{said} in the namespace "music"')
         return refusal(404, "NotFound") if asked.plural == "backups" else None
 
