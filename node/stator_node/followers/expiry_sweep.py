@@ -29,7 +29,7 @@ from stator_core.requests.items.delete_item import DeleteItem
 from stator_core.tables.table import Table
 from stator_node.commit.replica import Replica
 from stator_node.doors import Clock, Operation, StorageDamaged
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending, rest, wait
 
 logger = logging.getLogger(__name__)
 
@@ -188,14 +188,10 @@ class Rounds:
 
     async def run(self) -> None:
         """Round after round, until cancelled."""
+        self._woken.clear()
         while True:
-            self._woken.clear()
             await self.round()
-            try:
-                async with asyncio.timeout(self._round_seconds):
-                    await self._woken.wait()
-            except TimeoutError:
-                continue
+            await rest(self._woken, self._round_seconds)
 
     async def round(self) -> None:
         """Do every pass to its end, or until something keeps it from going on."""
@@ -218,8 +214,8 @@ class Rounds:
                 if is_over:
                     left.remove(each)
                 took = self._clock.monotonic() - began
-                rest = min(took, WORK_SECONDS_MAX) * REST_FACTOR
-                await asyncio.sleep(max(REST_SECONDS_MIN, rest))
+                pause = min(took, WORK_SECONDS_MAX) * REST_FACTOR
+                await asyncio.sleep(max(REST_SECONDS_MIN, pause))
         if not failures:
             self._complaint = ""
 

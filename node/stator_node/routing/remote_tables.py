@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import Any
 
 import orjson
@@ -27,7 +28,7 @@ from stator_node.cluster.errand import refused_error
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.doors import Caller
 from stator_node.operations.streams import StreamOperation
-from stator_node.pending import Pending, wait
+from stator_node.pending import Tasks, wait
 from stator_node.tables.life import OPERATIONS, SETTLING_SECONDS_AFTER
 from stator_node.tables.reading import READS, TableReading
 from stator_node.transport.frame_format import Hello, Status
@@ -54,7 +55,7 @@ class RemoteTables:
         self._look = look
         self._reads = reading.operations()
         self._supervisor: str | None = None
-        self._tasks: set[asyncio.Task[None]] = set()
+        self._tasks = Tasks()
 
     def joined(self, hello: Hello, address: Address) -> None:
         """The supervisor is at this address. It is another one than before where it moved."""
@@ -67,40 +68,29 @@ class RemoteTables:
         """The operations by DynamoDB's names."""
 
         def operation(name: str) -> StreamOperation:
-            return lambda body, caller: self._ask(name, body, caller)
+            return lambda body, caller: self._tasks.start(self._answer(name, body, caller))
 
         return {name: operation(name) for name in (*OPERATIONS, *service.OPERATIONS)}
 
-    def _ask(self, name: str, body: dict[str, Any], caller: Caller) -> Pending[bytes]:
-        pending: Pending[bytes] = Pending()
-        task = asyncio.get_running_loop().create_task(self._answer(pending, name, body, caller))
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
-        return pending
-
-    async def _answer(
-        self, pending: Pending[bytes], name: str, body: dict[str, Any], caller: Caller
-    ) -> None:
+    async def _answer(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + COMING_SECONDS_MAX
         while True:
             answer = await self._asked(name, body, caller)
             if answer.status in AWAY_STATUSES and name in READS:
-                if self._answer_from_pods(pending, name, body, caller):
-                    return
+                with suppress(ResourceNotFoundException):  # Maybe no pod has reported it yet.
+                    return self._reads[name](body, caller)
             elif answer.status is not Status.UNAVAILABLE:
                 break
             if loop.time() >= deadline:
-                pending.fail(ServiceUnavailable(AWAY))
-                return
+                raise ServiceUnavailable(AWAY)
             await asyncio.sleep(AGAIN_SECONDS)
         if answer.status is not Status.RESULT:
-            pending.fail(_error(answer))
-            return
+            raise _error(answer)
         if name == "DescribeTable":
             # A client that hears ACTIVE writes at once: this gateway must know the table by then.
             await self._look()
-        pending.resolve(answer.body)
+        return answer.body
 
     async def _asked(self, name: str, body: dict[str, Any], caller: Caller) -> Answer:
         if self._supervisor is None:
@@ -120,18 +110,6 @@ class RemoteTables:
                 self._supervisor, 0, OperationCode.TABLE_OPERATION, 0, asked, seconds
             )
         )
-
-    def _answer_from_pods(
-        self, pending: Pending[bytes], name: str, body: dict[str, Any], caller: Caller
-    ) -> bool:
-        """Whether they could say."""
-        try:
-            pending.resolve(self._reads[name](body, caller))
-        except ResourceNotFoundException:
-            return False  # It may be one that no pod has reported yet.
-        except DynamoDBError as error:
-            pending.fail(error)
-        return True
 
 
 def _error(answer: Answer) -> DynamoDBError:

@@ -137,9 +137,9 @@ class PartitionRequests:
         if hosted.commit.is_full:
             request.answer(Status.REFUSED, refusal(ServiceUnavailable(TOO_MUCH_WAITS)))
             return
-        late = self._feeder.late(hosted.partition_id, hosted.state.table)
+        late = self.throttled(hosted)
         if late is not None and request.operation not in self._give_reasons:
-            request.answer(Status.REFUSED, refusal(throttled(hosted.state.table, late)))
+            request.answer(Status.REFUSED, refusal(late))
             return
         self._execute(hosted, request, asked)
 
