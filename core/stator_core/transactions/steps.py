@@ -148,6 +148,9 @@ def finish(table: Table, lock: Lock, fate: int, ground: Ground) -> list[StoredWr
     unlocked = [records.removal(LOCK + lock.item_key)]
     if fate == ABORTED or lock.effect is Effect.NONE:
         return unlocked
+    if table.is_plain and lock.effect is Effect.PUT:
+        stored = item_format.encode(lock.item_key, lock.image, lock.size, ground.stamp())
+        return [("items", lock.item_key, stored), *unlocked]
     request: WriteRequest
     if lock.effect is Effect.PUT:
         request = PutItem(table.name, orjson.loads(lock.image), lock.size)

@@ -65,6 +65,7 @@ class RaftCommit:
         self.reads_failed = False
         self.collecting = Group()
         self.collecting_bytes = 0
+        self._company_ends: asyncio.TimerHandle | None = None
         # Closed for their size and not yet proposed: (bytes, group).
         self._waiting: deque[tuple[int, Group]] = deque()
         self._waiting_bytes = 0
@@ -192,7 +193,7 @@ class RaftCommit:
         """The same for what is collected, which waits so long for others to share its entry."""
         pending: Pending[bytes] = Pending()
         if not self.collecting.waiters:
-            asyncio.get_running_loop().call_later(seconds, self._propose_soon)
+            self._company_ends = asyncio.get_running_loop().call_later(seconds, self._propose_soon)
         self.collecting.waiters.append((pending, answer))
         return pending
 
@@ -224,6 +225,9 @@ class RaftCommit:
             return waiting
         if not self.collecting.waiters:
             return None
+        if self._company_ends is not None:  # Else it would hurry the next group.
+            self._company_ends.cancel()
+            self._company_ends = None
         group, self.collecting = self.collecting, Group()
         self.collecting_bytes = 0
         return group

@@ -42,6 +42,7 @@ from stator_node.transactions.repeats import Repeatable
 ATTEMPTS_MAX = 5
 STEP_SECONDS_MIN = 1.0
 FINISH_SECONDS = 1.0  # then recovery takes over
+COMPANY_SECONDS = 0.002
 TWIN_TRIES_MAX = 25
 TWIN_SECONDS = 0.02
 TOO_SLOW = "The transaction's partitions did not answer in time. Nothing was written: try again."
@@ -55,9 +56,12 @@ class Coordinator:
         self._errands = errands
         self._stamps = HybridClock()
         self._tasks = Tasks()
+        self._committed: list[Finish] = []
+        self._finishing: asyncio.TimerHandle | None = None
 
     def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
         self._check_versions()
+        self._finish()
         return self._tasks.start(self._write(actions, token))
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
@@ -83,8 +87,10 @@ class Coordinator:
             verdict = await run.to_verdict()
             self._stamps.observe(verdict.stamp)  # An attempt is late by home's clock.
             if verdict.outcome is Outcome.DONE:
-                if run.anchors:  # The client need not wait: whoever meets a lock asks home.
-                    self._tasks.start(run.finish(verdict.stamp))
+                # The client need not wait: whoever meets a lock asks home.
+                if run.anchors and self._finishing is None:
+                    self._finishing = errands.loop.call_later(COMPANY_SECONDS, self._finish)
+                self._committed += run.finishes(verdict.stamp)
                 return Written(verdict.answers)
             await run.finish(ABORTED)
             if verdict.outcome is Outcome.REPLAYED:
@@ -94,6 +100,13 @@ class Coordinator:
             if clock.monotonic() >= deadline:
                 break
         raise ServiceUnavailable(TOO_SLOW)
+
+    def _finish(self) -> None:
+        """Commits share a request to each partition, and a packet with the next transaction."""
+        if self._finishing is not None:
+            self._finishing.cancel()
+            self._tasks.start(parts.finish(self._errands, self._committed, FINISH_SECONDS))
+            self._finishing, self._committed = None, []
 
 
 class AttemptRun:
@@ -129,9 +142,11 @@ class AttemptRun:
             raise
         return Verdict(Outcome.GIVEN_UP, self._stamp)
 
+    def finishes(self, fate: int) -> list[Finish]:
+        return [Finish(anchor, self._attempt.id, fate) for anchor in self.anchors]
+
     async def finish(self, fate: int) -> None:
-        finishes = [Finish(anchor, self._attempt.id, fate) for anchor in self.anchors]
-        await parts.finish(self._errands, finishes, FINISH_SECONDS)
+        await parts.finish(self._errands, self.finishes(fate), FINISH_SECONDS)
 
     async def _prepare(self, numbers: list[int]) -> bool:
         """False: a vote was lost on its way, so this attempt cannot go on."""

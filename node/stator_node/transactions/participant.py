@@ -33,7 +33,7 @@ from stator_node.transactions.staging import read_items, run_step
 
 # A hundred small updates of large items write 40 MB, and a frame carries 18.
 DECISION_BYTES_MAX = 2 * 1024 * 1024
-COMPANY_SECONDS = 0.005
+COMPANY_SECONDS = 0.003
 OLD_ITEMS_BYTES_MAX = 16 * 1024 * 1024
 
 
