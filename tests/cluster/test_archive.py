@@ -214,6 +214,7 @@ def test_a_frozen_leaders_late_segment_counts_for_nothing(site):
     leader = stator.server.leader_zone()
     with stator.server.frozen(leader):
         stator.until(lambda: stator.server.leader_zone() != leader, "another leader")
+        assert stator.scan() == stator.items  # A read is resent until the gateway knows it too.
         stator.write()
         stator.back_up()
         before = {name: site.get(name) for name in site.names("/changes/")}

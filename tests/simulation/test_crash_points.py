@@ -24,9 +24,9 @@ ROLES = {"gateway": "g1", "home": "n1", "participant": "n2"}
 HOME, PARTICIPANT = 1, 2
 FAULTS = ("kill", "cut_power", "freeze")
 FREE_SECONDS_MAX = 2.0
-AFTER_ELECTION_SECONDS_MAX = 0.8  # an election itself takes one to two
 # Home cannot pay in the second. In the third the gateway dies before home hears of it.
-STORIES = ("committed", "cancelled", "abandoned")
+# The last finds the partitions quiet, so no follower waits for a heartbeat.
+STORIES = ("committed", "cancelled", "abandoned", "idle")
 
 
 class Crash(NamedTuple):
@@ -59,6 +59,9 @@ class Transfer:
             self._world.after(number * TICK_SECONDS / 3, node.thaw)
         bank.open()
         bank.calm_down()
+        if self._story == "idle":
+            hosted = self._cluster.hosted
+            bank.need(lambda: "" if all(of.raft.quiesced for _, of in hosted()) else "awake")
         bank.moments.listener = self._see
         if self._story == "abandoned":
             self._world.network.cut("g1", ROLES["home"])
@@ -111,6 +114,8 @@ def crashes(story: str, role: str, *, thorough: bool) -> list[Crash]:
     node, steps = ROLES[role], Transfer(story).steps
     if thorough:
         return [Crash(step, node, fault) for step in range(len(steps)) for fault in FAULTS]
+    if story == "idle":  # Later steps find them awake.
+        return [Crash(0, node, fault) for fault in FAULTS]
     own = [number for number, step in enumerate(steps) if has_part(role, step)]
     return [Crash(step, node, FAULTS[turn % len(FAULTS)]) for turn, step in enumerate(own)]
 
@@ -139,7 +144,7 @@ def test_the_steps_are_those_of_the_protocol() -> None:
 @pytest.mark.long
 @pytest.mark.parametrize(
     "story, role",
-    [(of, role) for of in STORIES for role in ROLES if (of, role) != ("abandoned", "gateway")],
+    [(of, role) for of in STORIES for role in ROLES if role != "gateway" or of in STORIES[:2]],
 )
 def test_all_or_nothing_and_soon_free(story: str, role: str, request) -> None:
     planned = crashes(story, role, thorough=request.config.getoption("--every-crash", False))
@@ -150,4 +155,4 @@ def test_all_or_nothing_and_soon_free(story: str, role: str, request) -> None:
         print(f"{run.steps[crash.step]}: led after {run.led:.2f} s, free after {run.free:.2f} s")
 
         assert (run.led > 0) == (role != "gateway"), "it is to hit a leader"
-        assert run.free <= max(FREE_SECONDS_MAX, run.led + AFTER_ELECTION_SECONDS_MAX)
+        assert run.free <= FREE_SECONDS_MAX

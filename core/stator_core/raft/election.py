@@ -60,19 +60,14 @@ def _become_pre_candidate(state: ReplicaState) -> None:
     state.become_follower(state.term, NO_REPLICA)
     state.role = Role.PRE_CANDIDATE
     state.votes[state.replica] = True
-    log = state.log
     for replica in _voters(state):
-        state.send(
-            RequestVote(
-                state.replica,
-                replica,
-                state.term + 1,
-                log.last_index,
-                log.last_term,
-                pre_vote=True,
-            )
-        )
+        _ask_for_pre_vote(state, replica)
     _count(state)
+
+
+def _ask_for_pre_vote(state: ReplicaState, voter: int) -> None:
+    last = state.log.last_index, state.log.last_term
+    state.send(RequestVote(state.replica, voter, state.term + 1, *last, pre_vote=True))
 
 
 def _become_candidate(state: ReplicaState, *, transfer: bool) -> None:
@@ -162,11 +157,23 @@ def handle_request_vote(state: ReplicaState, message: RequestVote) -> None:
     )
     if message.pre_vote:
         state.send(response)
+        if free and state.role is Role.PRE_CANDIDATE:
+            _meet_rival(state, message, granted=granted)
         return
     if granted:
         state.vote = message.sender
         state.restart_election_timer()
     state.send_after_persistence(response)
+
+
+def _meet_rival(state: ReplicaState, rival: RequestVote, *, granted: bool) -> None:
+    """Two ask at once. One gives way, so that no split vote costs another timeout."""
+    own = state.log.last_term, state.log.last_index
+    if not granted:
+        # The rival cannot win, and may have ignored this replica while its promise held.
+        _ask_for_pre_vote(state, rival.sender)
+    elif (rival.last_log_term, rival.last_log_index) > own or rival.sender < state.replica:
+        state.become_follower(state.term, NO_REPLICA)
 
 
 def handle_vote_response(state: ReplicaState, message: RequestVoteResponse) -> None:

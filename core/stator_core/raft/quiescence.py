@@ -77,6 +77,16 @@ def wake(state: ReplicaState) -> None:
         state.draw_election_timeout()
 
 
+def miss_leader(state: ReplicaState) -> None:
+    """Wake, and wait only for the promise to end and for the other followers to notice too."""
+    if not state.quiesced:
+        return
+    settings, heard_at = state.settings, state.election_timer_start
+    wake(state)
+    noticed_at = state.now + settings.heartbeat_interval
+    state.election_timer_start = max(heard_at, noticed_at - settings.election_timeout)
+
+
 def wake_by(state: ReplicaState, message: Message) -> None:
     """A message for a quiet replica; answers that were still under way wake nobody."""
     assert state.quiesced

@@ -45,7 +45,7 @@ from stator_core.raft.messages import (
     Role,
 )
 from stator_core.raft.progress import SNAPSHOT
-from stator_core.raft.quiescence import may_quiesce, quiesce, wake
+from stator_core.raft.quiescence import may_quiesce, miss_leader, quiesce, wake
 from stator_core.raft.ready import Ready, take_ready
 from stator_core.raft.reconfiguration import (
     campaign_now,
@@ -171,7 +171,7 @@ class Raft:
         if state.quiesced:
             return None
         if state.role is not Role.LEADER:
-            return state.election_timer_start + state.election_timeout if state.is_voter else None
+            return state.campaign_at if state.is_voter else None
         due = [state.heartbeat_at] if state.others else []
         if state.commit_notice_at is not None:
             due.append(state.commit_notice_at)
@@ -188,7 +188,7 @@ class Raft:
             return
         if state.role is Role.LEADER:
             self._tick_leader()
-        elif state.is_voter and now >= state.election_timer_start + state.election_timeout:
+        elif state.is_voter and now >= state.campaign_at:
             campaign(state)
 
     def _tick_leader(self) -> None:
@@ -269,8 +269,8 @@ class Raft:
         return campaign_now(state)
 
     def wake(self, now: int) -> None:
-        """Start the timers of a quiet group: its leader's node was lost, or work is coming."""
-        wake(self._set_time(now))
+        """Start the timers of a quiet group: its leader's node was lost."""
+        miss_leader(self._set_time(now))
 
     def unreachable(self, now: int, replica: int) -> None:
         """Messages to this peer were lost: probe, from its next sign of life on."""

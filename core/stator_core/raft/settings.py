@@ -14,8 +14,8 @@ from dataclasses import dataclass
 class Settings:
     """Defaults suit zones a few milliseconds apart."""
 
-    # A follower waits this long to twice this long for its leader before it campaigns, and for
-    # this long after hearing from a leader it votes for nobody else.
+    # For this long after hearing from a leader a follower votes for nobody else. It campaigns up to
+    # a quarter later. Further tries get up to twice this long, in case the disks are slow.
     election_timeout: int = 1_000
     heartbeat_interval: int = 100
     # How much two replicas' clocks may drift apart within one election timeout, and a millisecond

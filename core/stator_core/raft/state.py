@@ -182,6 +182,15 @@ class ReplicaState:
         self.election_timeout = shortest + self.random_below(shortest)
         assert shortest <= self.election_timeout < 2 * shortest
 
+    @property
+    def campaign_at(self) -> int:
+        """Clients wait for the first try after a leader is lost, so that one is spread less."""
+        shortest = self.settings.election_timeout
+        spread = self.election_timeout - shortest
+        if self.leader != NO_REPLICA:
+            spread //= 4
+        return self.election_timer_start + shortest + spread
+
     def promise(self) -> None:
         """A leader's message is here: vote for nobody for one election timeout."""
         self.promise_until = self.now + self.settings.election_timeout

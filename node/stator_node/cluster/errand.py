@@ -37,7 +37,7 @@ HEDGE_LOOK_SECONDS = 0.01
 HEDGES_PER_READ = 0.05
 HEDGES_SAVED_MAX = 20.0
 RETRY_SECONDS_MIN = 0.005
-RETRY_SECONDS_MAX = 0.25
+RETRY_SECONDS_MAX = 0.1
 UNKNOWN_OUTCOME = "The request may or may not have taken effect: its partition did not answer."
 NO_LEADER = "The partition that holds this key has no leader at this moment."
 
@@ -100,8 +100,9 @@ class Errand(Pending[bytes]):
             self._errands.hedges.watch(self, now)
         else:
             node_id = view.leader(partition)
-        if node_id is None:
+        if node_id is None or (self._tries and not view.links.is_up(node_id)):
             nodes = view.nearest_first(partition)
+            nodes = [each for each in nodes if view.links.is_up(each)] or nodes
             node_id = nodes[self._tries % len(nodes)]
         self._tries += 1
         self._partition = partition

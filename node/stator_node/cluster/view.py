@@ -341,6 +341,9 @@ class ClusterView:
         identifier = replica.descriptor.table_identifier
         of_table = self._by_table.setdefault(identifier, {})
         of_table[node.node_id, partition_id] = replica
+        if replica.said["leads"]:  # At once: the poll may still wait for the silent old leader.
+            hint = LeaderHint(partition_id, node.node_id, replica.said["term"])
+            self.hints = self.hints.updated(hint)
         self._changed.add(identifier)
 
     def _drop(self, node: NodeView, partition_id: int) -> None:

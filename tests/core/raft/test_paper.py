@@ -82,6 +82,27 @@ def test_a_follower_that_hears_nobody_campaigns_after_a_random_timeout() -> None
         assert raft.role is Role.PRE_CANDIDATE
 
 
+@pytest.mark.parametrize("jitter", [0, 999])
+def test_two_that_miss_their_leader_at_once_need_one_election(jitter: int) -> None:
+    """5.2: split votes are rare and resolved quickly. Here the pre-vote breaks the tie."""
+    environment = Environment()
+    draws = [f"jitter {each} {jitter}" for each in (2, 3)]
+    environment.run_block(["add-nodes 3 voters=(1,2,3)", *draws, "campaign 1", "stabilize"])
+
+    environment.run_block(["crash 1", "run 1250"])
+
+    assert (replica(environment, 2).role, replica(environment, 2).term) == (Role.LEADER, 3)
+
+
+def test_the_longer_log_asks_again_when_a_shorter_one_campaigns() -> None:
+    """5.4.1: only the longer log can win, so it does not wait for another timeout."""
+    environment = group(3, "partition (1,2) (3)", "propose 1 kept", "stabilize", "crash 1")
+
+    environment.run_block(["run 1006", "heal", "run 100"])
+
+    assert replica(environment, 2).role is Role.LEADER
+
+
 def test_a_leader_sends_heartbeats_at_once_and_for_ever() -> None:
     """5.2: leaders send periodic heartbeats to all followers to maintain their authority."""
     environment = group()

@@ -167,10 +167,10 @@ def test_deadlines_move_with_what_happens() -> None:
     environment = led_by_one()
     leader, follower = environment.nodes[1].running, environment.nodes[2].running
     assert leader.deadline() == 100
-    assert follower.deadline() == 1_020
+    assert follower.deadline() == 1_005
 
     follower.step(300, Heartbeat(1, 2, 2, 2, 0))
-    assert follower.deadline() == 1_320
+    assert follower.deadline() == 1_305
     leader.transfer_leadership(50, 2)
     leader.tick(100)
     assert leader.deadline() == 200
