@@ -85,7 +85,7 @@ class Archiver:
         self._work = f"archiving partition {feed.partition_id} to {feed.line}"
         self._vouched = self._wanted = self._moved = self._segments = self._size = 0
         self._vouched_for: tuple[int, int, int] | None = None
-        self._asked_at = self._caught_up_at = clock.monotonic()
+        self._asked_at = self._caught_up_at = self._cut_at = clock.monotonic()
         self._is_lost = False
         self._news_at: float | None = None
 
@@ -109,7 +109,8 @@ class Archiver:
         self._asked_at = self._clock.monotonic()
         self._wanted = max(self._wanted, *wish)
         vouched = self._vouched_now()
-        if vouched < wish.at_once:
+        has_rested = self._asked_at - self._cut_at >= SEGMENT_SECONDS
+        if vouched < (self._wanted if has_rested else wish.at_once):
             self.hurry.set()
         is_idle = not (self._oldest() or feed.commit.open.locks or trouble)
         latest = feed.now() if is_idle else vouched or feed.cursor()
@@ -153,7 +154,7 @@ class Archiver:
         # People name whole seconds: one more cut takes in the second of the last change.
         rounds_off = self._news_at is not None and began - self._news_at >= 1
         if rounds_off or self._oldest() or self._vouched_now() < max(self._wanted, self._moved, 1):
-            held = feed.held()
+            held, self._cut_at = feed.held(), began
             cut = await feed.cut(self._wanted)
             # What a predecessor stored last may be news to the siblings, too.
             has_news = bool(self._oldest()) or not self._vouched
