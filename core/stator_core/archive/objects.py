@@ -23,7 +23,7 @@ from struct import Struct
 from typing import Any, Final, NamedTuple
 
 import orjson
-from xxhash import xxh3_64_digest
+from xxhash import xxh3_64
 
 from stator_core.archive.coverage import Cover
 from stator_core.archive.lines import Line, Moment, NotRestorable, Pin
@@ -150,12 +150,18 @@ def _encode(name: str, head: object, entries: Iterable[Entry] = ()) -> bytes:
     for key, value in entries:
         parts += (pack(len(key), len(value)), key, value)
     content = b"".join(parts)
-    return xxh3_64_digest(name.encode() + content) + content
+    return _checksum(name, content) + content
+
+
+def _checksum(name: str, content: bytes) -> bytes:
+    checksum = xxh3_64(name.encode())
+    checksum.update(content)  # Megabytes: they are not copied for it.
+    return checksum.digest()
 
 
 def _read(name: str, stored: bytes) -> tuple[Any, Iterator[Entry]]:
     content = stored[_CHECKSUM_BYTES:]
-    if xxh3_64_digest(name.encode() + content) != stored[:_CHECKSUM_BYTES]:
+    if _checksum(name, content) != stored[:_CHECKSUM_BYTES]:
         raise NotRestorable(f"{name} is damaged: its checksum does not match")
     version, head_bytes = _HEAD.unpack_from(content)
     if version != VERSION:

@@ -87,7 +87,7 @@ def _bound(partition_id: int, stamp: int) -> bytes:
 
 def encode(
     key: bytes,
-    flags: ChangeFlag,
+    flags: int,
     item_key: bytes,
     before: bytes,
     after: bytes,
@@ -98,7 +98,8 @@ def encode(
     if commit_time:
         version = TRANSACTION_VERSION
         after += commit_time.to_bytes(_COMMIT_TIME_BYTES, "big")
-    content = _HEADER.pack(version, flags, len(item_key), len(before)) + item_key + before + after
+    header = _HEADER.pack(version, flags, len(item_key), len(before))
+    content = b"".join((header, item_key, before, after))
     return xxh3_64_digest(key + content) + content
 
 

@@ -36,6 +36,7 @@ WriteRequest = PutItem | UpdateItem | DeleteItem
 GIGABYTE = 1024**3
 
 NOTHING = b"{}"
+_EXISTED, _EXISTS = ChangeFlag.EXISTED.value, ChangeFlag.EXISTS.value  # An enum's | is slow.
 
 
 @dataclass(slots=True)
@@ -79,39 +80,41 @@ def evaluate_write(
     `by_service` marks the change as no client's.
     """
     key = keys.item_key(table, request.key_item())
-    indexes = table.indexes
     report = request.return_consumed_capacity != "NONE"
+    needs_item = request.needs_previous or report or table.indexes or table.expires_by is not None
+    is_blind = table.is_plain and not needs_item
     before: Item | None = None
     before_size = 0
     before_payload = after_payload = b""
-    fed = table.stream_view is not None or (view.feeds_indexes and bool(table.global_indexes))
-    if request.needs_previous or report or not table.is_plain:
-        stored = view.item(key)
-        if stored is not None:
-            before_payload, before_size = item_format.payload_and_size(key, stored)
+    if not is_blind and (stored := view.item(key)) is not None:
+        before_payload, before_size = item_format.payload_and_size(key, stored)
+        if needs_item:
             before = orjson.loads(before_payload)
-        evaluated = request.evaluate(table, before, before_size)
-        unchanged = before is None and evaluated.item is None
-    else:
-        evaluated = request.evaluate(table, None, 0)
-        unchanged = False
+    evaluated = request.evaluate(table, before, before_size)
     after = evaluated.item
     if after is None:
-        value = None
+        value, unchanged = None, not (is_blind or before_payload)
     else:
         after_payload = orjson.dumps(after)
-        value = item_format.encode(key, after_payload, evaluated.size, timestamp)
+        value, unchanged = item_format.encode(key, after_payload, evaluated.size, timestamp), False
     if table.is_plain and not report and evaluated.attributes is None:
         return Evaluation(key, value, [], NOTHING, unchanged)
     changes: list[IndexChange] = []
-    if report or table.local_indexes or (indexes and not view.feeds_indexes):
+    beside: list[StoredWrite] = []
+    if report or table.local_indexes or (table.indexes and not view.feeds_indexes):
         changes = index_changes(table, before, after)
-    at_once = [each for each in changes if not (view.feeds_indexes and each.index.is_global)]
-    beside = index_writes(at_once, timestamp)
-    if (fed or table.archive_line is not None) and before != after:
-        flags = ChangeFlag.BY_SERVICE if by_service else ChangeFlag(0)
+        at_once = [each for each in changes if not (view.feeds_indexes and each.index.is_global)]
+        beside = index_writes(at_once, timestamp)
+    is_recorded = before_payload != after_payload
+    if table.stream_view is not None or (view.feeds_indexes and table.global_indexes):
+        # The same attributes in another order are no change. The archive does not mind them.
+        if is_recorded and len(before_payload) == len(after_payload):
+            is_recorded = (before or orjson.loads(before_payload)) != after
+    elif table.archive_line is None:
+        is_recorded = False
+    if is_recorded:
         images = before_payload, after_payload
-        beside.append(change_write(table, view, key, timestamp, images, flags))
+        beside.append(_change_write(table, view, key, timestamp, images, by_service))
     if table.expires_by is not None:
         seconds = (expiry.second_of(item, table.expires_by) for item in (before, after))
         beside += expiry.changes(_partition_of(table, view), key, *seconds)
@@ -133,20 +136,19 @@ def evaluate_write(
     return Evaluation(key, value, beside, orjson.dumps(answer), unchanged)
 
 
-def change_write(
+def _change_write(
     table: Table,
     view: View,
     key: bytes,
     stamp: int,
     images: tuple[bytes, bytes],
-    flags: ChangeFlag,
+    by_service: bool,
 ) -> StoredWrite:
     """The record of one change. `images` are the item's JSON before and after, empty for none."""
     before, after = images
-    if before:
-        flags |= ChangeFlag.EXISTED
-    if after:
-        flags |= ChangeFlag.EXISTS
+    flags = (_EXISTED if before else 0) | (_EXISTS if after else 0)
+    if by_service:
+        flags |= ChangeFlag.BY_SERVICE
     # Index entries follow from both images, and a restore takes changes back by them.
     if table.archive_line is None and not (view.feeds_indexes and table.global_indexes):
         if table.stream_view not in OLD_IMAGES:
