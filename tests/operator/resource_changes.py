@@ -72,6 +72,12 @@ def full_pool() -> Object:
     )
 
 
+def overriding() -> Object:
+    kept = table_specs.with_indexes()["globalSecondaryIndexes"]
+    overrides = {"globalSecondaryIndexes": kept, "localSecondaryIndexes": []}
+    return an_object("Restore", _sample("Restore")()["spec"] | {"overrides": overrides})
+
+
 def partition() -> Object:
     spec = {"pool": "default", "partitionId": 7, "tableName": "Music"}
     return an_object("Partition", spec, status=partition_status())
@@ -269,6 +275,10 @@ CHANGES = (
          "storageClassName can only be set at creation"),
     Case("another restore", _sample("Restore"), _set("pool", "b"), "a restore cannot be changed"),
     Case("a cancelled restore", _sample("Restore"), _set("cancel", True)),
+    Case("a cancelled one with overrides", overriding, _set("cancel", True)),
+    Case("late overrides", _sample("Restore"), _set("overrides", {}), "only be set at creation"),
+    Case("other overrides", overriding, _set("overrides.billingMode", "PROVISIONED"),
+         "overrides cannot be changed"),
     Case("another policy of a backup", _sample("Backup"), _set("deletionPolicy", "Delete")),
     Case("another partition", partition, _set("partitionId", 8), "a partition cannot be changed"),
     Case("a later epoch", partition, _set("status.rangeEpoch", 3)),

@@ -111,6 +111,235 @@ spec:
                 minLength: 1
                 maxLength: 30
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+              overrides:
+                type: object
+                description: Where the new table differs from its source, in the words of a Table.
+                properties:
+                  billingMode:
+                    type: string
+                    description: How capacity is counted.
+                    enum:
+                    - PAY_PER_REQUEST
+                    - PROVISIONED
+                  provisionedThroughput:
+                    type: object
+                    description: What it is provisioned for, with the billing mode PROVISIONED.
+                    properties:
+                      readCapacityUnits:
+                        type: integer
+                        format: int64
+                        description: Read units per second.
+                        minimum: 1
+                        maximum: 1000000000000
+                      writeCapacityUnits:
+                        type: integer
+                        format: int64
+                        description: Write units per second.
+                        minimum: 1
+                        maximum: 1000000000000
+                    required:
+                    - readCapacityUnits
+                    - writeCapacityUnits
+                  localSecondaryIndexes:
+                    type: array
+                    description: 'Those of the source''s local indexes that are restored. An empty list:
+                      none.'
+                    items:
+                      type: object
+                      description: A local secondary index.
+                      properties:
+                        indexName:
+                          type: string
+                          description: The name of the index.
+                          minLength: 3
+                          maxLength: 255
+                          pattern: ^[A-Za-z0-9_.-]+$
+                        keySchema:
+                          type: array
+                          description: The attributes of the key, in order.
+                          items:
+                            type: object
+                            description: An attribute of the key.
+                            properties:
+                              attributeName:
+                                type: string
+                                description: Its name.
+                                minLength: 1
+                                maxLength: 255
+                              keyType:
+                                type: string
+                                description: Its part in the key.
+                                enum:
+                                - HASH
+                                - RANGE
+                            required:
+                            - attributeName
+                            - keyType
+                          maxItems: 2
+                          x-kubernetes-list-type: atomic
+                          minItems: 1
+                          x-kubernetes-validations:
+                          - rule: self[0].keyType == 'HASH'
+                            message: the first attribute of a key is HASH
+                          - rule: size(self) < 2 || self[1].keyType == 'RANGE'
+                            message: the second attribute of a key is RANGE
+                          - rule: self.all(one, self.exists_one(other, other.attributeName == one.attributeName))
+                            message: no attribute stands in a key twice
+                          - rule: size(self) == 2
+                            message: the key of a local index has a RANGE attribute
+                          - rule: self == oldSelf
+                            message: the key of an index cannot be changed
+                        projection:
+                          type: object
+                          description: What an entry of the index holds beside the keys.
+                          properties:
+                            projectionType:
+                              type: string
+                              description: How much.
+                              enum:
+                              - ALL
+                              - KEYS_ONLY
+                              - INCLUDE
+                            nonKeyAttributes:
+                              type: array
+                              description: The attributes of INCLUDE.
+                              items:
+                                type: string
+                                description: An attribute.
+                                minLength: 1
+                                maxLength: 255
+                              maxItems: 20
+                              x-kubernetes-list-type: set
+                              minItems: 1
+                          required:
+                          - projectionType
+                          x-kubernetes-validations:
+                          - rule: (self.projectionType == 'INCLUDE') == has(self.nonKeyAttributes)
+                            message: INCLUDE names its nonKeyAttributes, other projections name none
+                            fieldPath: .nonKeyAttributes
+                          - rule: self == oldSelf
+                            message: 'an index''s projection cannot be changed: give the index up first'
+                      required:
+                      - indexName
+                      - keySchema
+                      - projection
+                    maxItems: 5
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - indexName
+                    x-kubernetes-validations:
+                    - rule: self == oldSelf
+                      message: a local secondary index cannot be changed
+                  globalSecondaryIndexes:
+                    type: array
+                    description: 'Those of the source''s global indexes that are restored. An empty list:
+                      none.'
+                    items:
+                      type: object
+                      description: A global secondary index.
+                      properties:
+                        indexName:
+                          type: string
+                          description: The name of the index.
+                          minLength: 3
+                          maxLength: 255
+                          pattern: ^[A-Za-z0-9_.-]+$
+                        keySchema:
+                          type: array
+                          description: The attributes of the key, in order.
+                          items:
+                            type: object
+                            description: An attribute of the key.
+                            properties:
+                              attributeName:
+                                type: string
+                                description: Its name.
+                                minLength: 1
+                                maxLength: 255
+                              keyType:
+                                type: string
+                                description: Its part in the key.
+                                enum:
+                                - HASH
+                                - RANGE
+                            required:
+                            - attributeName
+                            - keyType
+                          maxItems: 8
+                          x-kubernetes-list-type: atomic
+                          minItems: 1
+                          x-kubernetes-validations:
+                          - rule: self[0].keyType == 'HASH'
+                            message: the first attribute of a key is HASH
+                          - rule: 'self.map(one, one.keyType == ''HASH'' ? 0 : 1).isSorted()'
+                            message: HASH attributes stand before RANGE attributes
+                          - rule: self.filter(one, one.keyType == 'HASH').size() <= 4 && self.filter(one,
+                              one.keyType == 'RANGE').size() <= 4
+                            message: a key has at most 4 HASH and 4 RANGE attributes
+                          - rule: self.all(one, self.exists_one(other, other.attributeName == one.attributeName))
+                            message: no attribute stands in a key twice
+                          - rule: self == oldSelf
+                            message: the key of an index cannot be changed
+                        projection:
+                          type: object
+                          description: What an entry of the index holds beside the keys.
+                          properties:
+                            projectionType:
+                              type: string
+                              description: How much.
+                              enum:
+                              - ALL
+                              - KEYS_ONLY
+                              - INCLUDE
+                            nonKeyAttributes:
+                              type: array
+                              description: The attributes of INCLUDE.
+                              items:
+                                type: string
+                                description: An attribute.
+                                minLength: 1
+                                maxLength: 255
+                              maxItems: 20
+                              x-kubernetes-list-type: set
+                              minItems: 1
+                          required:
+                          - projectionType
+                          x-kubernetes-validations:
+                          - rule: (self.projectionType == 'INCLUDE') == has(self.nonKeyAttributes)
+                            message: INCLUDE names its nonKeyAttributes, other projections name none
+                            fieldPath: .nonKeyAttributes
+                          - rule: self == oldSelf
+                            message: 'an index''s projection cannot be changed: give the index up first'
+                        provisionedThroughput:
+                          type: object
+                          description: What it is provisioned for, with the billing mode PROVISIONED.
+                          properties:
+                            readCapacityUnits:
+                              type: integer
+                              format: int64
+                              description: Read units per second.
+                              minimum: 1
+                              maximum: 1000000000000
+                            writeCapacityUnits:
+                              type: integer
+                              format: int64
+                              description: Write units per second.
+                              minimum: 1
+                              maximum: 1000000000000
+                          required:
+                          - readCapacityUnits
+                          - writeCapacityUnits
+                      required:
+                      - indexName
+                      - keySchema
+                      - projection
+                    maxItems: 20
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - indexName
+                x-kubernetes-validations:
+                - rule: self == oldSelf
+                  message: overrides cannot be changed
               cancel:
                 type: boolean
                 description: Whether to give it up, and remove its unfinished table.
@@ -122,6 +351,9 @@ spec:
             - rule: self.source == oldSelf.source && self.tableName == oldSelf.tableName && self.pool
                 == oldSelf.pool
               message: a restore cannot be changed, only cancelled
+            - rule: has(self.overrides) == has(oldSelf.overrides)
+              message: overrides can only be set at creation
+              fieldPath: .overrides
           status:
             type: object
             description: How far it is.

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from stator_core.requests.backups.overrides import OVERRIDDEN
 from stator_operator.backups.backup_plan import arn_of
 from stator_operator.backups.outcome import (
     HELD_SECONDS,
@@ -21,6 +22,7 @@ from stator_operator.backups.outcome import (
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.tables.object import owning_table
+from stator_operator.tables.request import desired_body
 
 CANCELLED = Outcome((Condition("Succeeded", False, "Failed", "spec.cancel is true"),))
 
@@ -58,6 +60,8 @@ def request(body: Object) -> Object:
 
 def _request(spec: Object, arn: str | None, table_id: str | None) -> Object:
     source, asked = spec["source"], {"TargetTableName": spec["tableName"]}
+    wanted = desired_body(spec.get("overrides", {}))
+    asked |= {name: wanted[member] for name, member in OVERRIDDEN.items() if member in wanted}
     if "tableName" not in source:
         return asked | {"BackupArn": arn}
     asked["SourceTableName"] = source["tableName"]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from stator_core.limits import TABLE_NAME_CHARACTERS_MAX, TABLE_NAME_CHARACTERS_MIN
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, condition
@@ -15,9 +17,15 @@ from stator_operator.resources.schema import (
     Truth,
     Whole,
     object_name,
+    stays_or_stays_away,
     unchangeable,
 )
-from stator_operator.resources.table_resource import NAME_PATTERN
+from stator_operator.resources.table_resource import (
+    GLOBAL_INDEXES,
+    LOCAL_INDEXES,
+    NAME_PATTERN,
+    PROVISIONED_THROUGHPUT,
+)
 
 HISTORY_MAX = 1_000
 ARN_CHARACTERS_MAX = 1_024
@@ -147,6 +155,23 @@ _SOURCE = Structure(
     ),
 )
 
+_KEPT = "Those of the source's {} indexes that are restored. An empty list: none."
+# Whether they fit the source, and each other, the dry run says.
+_OVERRIDES = Structure(
+    "Where the new table differs from its source, in the words of a Table.",
+    {
+        "billingMode": Text("How capacity is counted.", values=("PAY_PER_REQUEST", "PROVISIONED")),
+        "provisionedThroughput": PROVISIONED_THROUGHPUT,
+        "localSecondaryIndexes": replace(
+            LOCAL_INDEXES, description=_KEPT.format("local"), items_min=0
+        ),
+        "globalSecondaryIndexes": replace(
+            GLOBAL_INDEXES, description=_KEPT.format("global"), items_min=0
+        ),
+    },
+    rules=(unchangeable("overrides"),),
+)
+
 RESTORE = Resource(
     kind="Restore",
     plural="restores",
@@ -163,6 +188,7 @@ RESTORE = Resource(
                 1,
                 POOL_NAME_PATTERN,
             ),
+            "overrides": _OVERRIDES,
             "cancel": Truth("Whether to give it up, and remove its unfinished table."),
         },
         required=("source", "tableName", "pool"),
@@ -172,6 +198,7 @@ RESTORE = Resource(
                 " && self.pool == oldSelf.pool",
                 "a restore cannot be changed, only cancelled",
             ),
+            stays_or_stays_away("overrides", "overrides"),
         ),
     ),
     status=_status(

@@ -97,6 +97,7 @@ def test_a_restore_that_cannot_be_says_why_and_makes_nothing():
             "no StoragePool other": {"pool": "other"},
             "Table music has the tableName": {"source": latest, "tableName": "Music"},
             "InvalidRestoreTime": {"source": latest | {"time": "2001-01-01T00:00:00+01:00"}},
+            "Must override Prov": {"source": latest, "overrides": {"billingMode": "PROVISIONED"}},
             "no key 1f": {"source": latest},
         }.items():
             break_store(kept, KeyMissing(words) if words == "no key 1f" else None)
@@ -107,6 +108,25 @@ def test_a_restore_that_cannot_be_says_why_and_makes_nothing():
         assert list(kept.cluster.catalog.tables) == ["Music"]
         break_store(kept, None)
         await kept.until_succeeded("Restore")
+
+    play(scene, archive=True)
+
+
+@pytest.mark.parametrize("indexes", [0, 1])
+def test_the_overrides_of_a_restore_end_in_its_table_object(indexes):
+    units = {"provisionedThroughput": {"readCapacityUnits": 3, "writeCapacityUnits": 4}}
+    keys = [{"attributeName": "Artist", "keyType": "HASH"}]
+    index = {"indexName": "one", "keySchema": keys, "projection": {"projectionType": "ALL"}}
+    wanted = {"billingMode": "PROVISIONED", "globalSecondaryIndexes": [index | units] * indexes}
+
+    async def scene(kept):
+        await music(kept, globalSecondaryIndexes=[index, index | {"indexName": "two"}])
+        put(kept, "Backup")
+        put(kept, "Restore", overrides=wanted | units)
+        await kept.until_succeeded("Backup")
+        status = await kept.until_succeeded("Restore")
+        spec = (await kept.api.get("Table", NAMESPACE, status["table"]))["spec"]
+        assert {name: spec.get(name, []) for name in wanted | units} == wanted | units
 
     play(scene, archive=True)
 
