@@ -63,6 +63,9 @@ class TableRules:
             if not self._is_marked(table):
                 self.ledger.decide(MarkTableActive(table.identifier))
             return
+        if not table.partitions_on_creation:
+            self.ledger.skip(subject, "gets its partitions when its size is known")
+            return
         known = list(table.recorded)
         known += [
             flight.action.descriptor

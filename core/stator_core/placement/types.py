@@ -97,7 +97,7 @@ class TableSpecification:
     replication: int = 3
     pinned: bool = False
     has_shards: bool = False
-    partitions_on_creation: int = 1
+    partitions_on_creation: int = 1  # 0: none is made yet
     recorded: tuple[PartitionDescriptor, ...] = ()  # the CreatePartitions on record
 
 

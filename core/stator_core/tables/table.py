@@ -120,6 +120,7 @@ class Fill:
 
     restore_summary: dict[str, Any] | None = None
     is_done: bool = False
+    partitions: int = 1  # that it and each global index begin with; 0: its size is not known yet
 
 
 @dataclass(frozen=True)
@@ -193,6 +194,10 @@ class Table:
     @property
     def is_being_filled(self) -> bool:
         return self.fill is not None and not self.fill.is_done
+
+    @property
+    def partitions_on_creation(self) -> int:
+        return 1 if self.fill is None else self.fill.partitions
 
     def index(self, name: str) -> Index | None:
         """The index of that name, or None."""

@@ -186,6 +186,7 @@ class State:
         self._done = done
         self._undone = undone
         self.items_at_most = sum(each.items for each in slices) + done.count() + undone.count()
+        self.base_bytes = sum(each.size for each in slices)
 
     async def items(self, share: int = 0, shares: int = 1) -> AsyncIterator[list[Entry]]:
         """The source's stored key and the JSON of each item in a share of the hashes, in order."""

@@ -1,8 +1,8 @@
 """A new table that stays CREATING, out of clients' reach, while a job gives it its items.
 
-The job is started first, with a new UUID as `facts["table_id"]`. Then: `begin`, `write`, and
-`finish` or `abandon`; after a restart, `table_of`. Invariants: the table is ACTIVE only when its
-indexes have all that was written; one whose job has ended or is lost is taken away.
+The job is started first, with a new UUID as `facts["table_id"]`. Then: `begin`, `divide`, `write`,
+and `finish` or `abandon`; after a restart, `table_of`. Invariants: the table is ACTIVE only when
+its indexes have all that was written; one whose job has ended or is lost is taken away.
 """
 
 from __future__ import annotations
@@ -26,6 +26,19 @@ from stator_node.tables.life import TableLife
 
 logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
+WRITERS = 4  # of one restore, at once
+# So much is worth a partition, until each writer has one.
+WRITER_ITEMS = 50_000
+WRITER_BYTES = 32 << 20
+PARTITION_BYTES = 5 << 30  # half of what the planner splits
+PARTITIONS_MAX = 64
+
+
+def partitions_for(items: int, size: int) -> int:
+    """A power of two, so that the writers' parts of the hashes end where partitions do."""
+    busy = min(WRITERS, max(items // WRITER_ITEMS, size // WRITER_BYTES))
+    wanted = min(PARTITIONS_MAX, max(1, busy, -(-size // PARTITION_BYTES)))
+    return 1 << (wanted - 1).bit_length()
 
 
 class Filling:
@@ -43,9 +56,9 @@ class Filling:
     def begin(
         self, job: Job, body: dict[str, Any], caller: Caller, summary: dict[str, Any] | None = None
     ) -> Table:
-        """Make it. `summary` is its RestoreSummary."""
+        """Make it, without partitions. `summary` is its RestoreSummary."""
         table = self._life.new_table(body, caller)
-        table = table.changed(table_id=job.facts["table_id"], fill=Fill(summary))
+        table = table.changed(table_id=job.facts["table_id"], fill=Fill(summary, partitions=0))
         self._life.save(table)
         return table
 
@@ -53,6 +66,13 @@ class Filling:
         """In whatever state it is: see `Table.is_being_filled`."""
         wanted = job.facts["table_id"]
         return next((t for t in self._catalog.tables.values() if t.table_id == wanted), None)
+
+    def divide(self, job: Job, *, size: int, items: int = 0) -> None:
+        """Have a cluster make partitions for about so much. Only the first call counts."""
+        table = self.table_of(job)
+        if table is not None and table.fill is not None and not table.fill.partitions:
+            fill = replace(table.fill, partitions=partitions_for(items, size))
+            self._life.save(table.changed(fill=fill))
 
     async def write(self, job: Job, table: Table, entries: Sequence[Entry]) -> None:
         """Store some 200 items or 1 MB: each a stored key, of any table, and canonical JSON.
@@ -85,7 +105,7 @@ class Filling:
             if table.is_being_filled and table.table_id not in wanted:
                 # A rebuilt record may be a stale replica's word. A leader that serves refuses this.
                 with contextlib.suppress(DynamoDBError):
-                    if await self._sink.is_indexed(table):
+                    if not table.partitions_on_creation or await self._sink.is_indexed(table):
                         logger.error("table %s is deleted: the job to fill it is gone", table.name)
                         self.delete(table)
 

@@ -65,8 +65,9 @@ class ImportRun:
         self._events: list[bytes] = []
 
     async def run(self) -> None:
-        done = self._progress
-        for name, size in await self._remaining():
+        done, remaining = self._progress, await self._remaining()
+        self._parts.filling.divide(self._job, size=sum(each.size for each in remaining))
+        for name, size in remaining:
             if name != done.name:
                 done.bytes_before += done.size
                 done.name, done.size, done.rows, done.bytes_read = name, size, 0, 0

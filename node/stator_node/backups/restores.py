@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import logging
 import uuid
-from collections.abc import Iterator
 from functools import partial
 
 from stator_core.archive.lines import Moment, NotRestorable
@@ -23,6 +22,7 @@ from stator_core.requests.backups import backup, overrides, restore
 from stator_core.tables.description import description
 from stator_core.tables.table import Table
 from stator_node.archive.reader import State
+from stator_node.backups.filling import WRITERS
 from stator_node.backups.jobs import Job, patiently
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.backups.sources import Source, Sources, of_backup
@@ -32,7 +32,6 @@ from stator_node.doors import Caller
 logger = logging.getLogger(__name__)
 
 KIND = "restore"
-SHARES_AT_ONCE = 4
 SHARES_MAX = 1_024
 SHARE_ITEMS = 100_000
 RESTORES_AT_ONCE = 2  # the others wait: each holds slices and a cache in memory
@@ -46,6 +45,7 @@ class Restores:
         self._parts = parts
         self._filling = parts.filling
         self._backups = backups
+        self._sources = Sources(parts)
         self._turns = asyncio.Semaphore(RESTORES_AT_ONCE)
         parts.jobs.dock(KIND, self._work)
 
@@ -102,16 +102,20 @@ class Restores:
                 self._parts.keeper.unpin(name)
 
     async def _from_backup(self, body: Members, caller: Caller) -> Members:
-        found = self._backups.find(restore.parse_from_backup(body), caller)
+        find = partial(self._unused_backup, restore.parse_from_backup(body), caller)
+        return self._answer(await self._sources.own(find), body, caller)
+
+    def _unused_backup(self, arn: str, caller: Caller) -> Source:
+        found = self._backups.find(arn, caller)
         if self._backups.is_in_use(found.arn):
             raise BackupInUseException(
                 f"Backup is being used to restore another table: {found.arn}"
             )
-        return self._answer(of_backup(found), body, caller)
+        return of_backup(found)
 
     async def _to_point(self, body: Members, caller: Caller) -> Members:
         name, seconds = restore.parse_to_point(body, caller.account, caller.region)
-        return self._answer(Sources(self._parts).of_table(name, seconds), body, caller)
+        return self._answer(await self._sources.of_table(name, seconds), body, caller)
 
     def _answer(self, source: Source, body: Members, caller: Caller) -> Members:
         _, table = self.start(source, body, caller, str(uuid.uuid4()), SHOWN_SECONDS)
@@ -155,19 +159,23 @@ class Restores:
             job.waits_for = None
         async with self._turns, self._parts.reader.state(Moment(*facts["moment"])) as state:
             facts["items_at_most"] = state.items_at_most
-            count = min(max(state.items_at_most // SHARE_ITEMS, SHARES_AT_ONCE), SHARES_MAX)
+            self._filling.divide(job, size=state.base_bytes, items=state.items_at_most)
+            count = min(max(state.items_at_most // SHARE_ITEMS, 1), SHARES_MAX)
+            count += -count % WRITERS
             facts["shares"] = facts["shares"] or [(0, 0, False)] * count
-            left = iter([number for number, share in enumerate(facts["shares"]) if not share[2]])
             try:
                 async with asyncio.TaskGroup() as group:
-                    for _ in range(SHARES_AT_ONCE):
-                        group.create_task(self._copy_some(job, table, state, left))
+                    for writer in range(WRITERS):
+                        group.create_task(self._copy_some(job, table, state, writer))
             except ExceptionGroup as errors:
                 raise errors.exceptions[0] from None
 
-    async def _copy_some(self, job: Job, table: Table, state: State, left: Iterator[int]) -> None:
-        for number in left:
-            await patiently(job, partial(self._copy, job, table, state, number))
+    async def _copy_some(self, job: Job, table: Table, state: State, writer: int) -> None:
+        """Each writer has neighbouring shares, and so partitions of its own."""
+        shares = job.facts["shares"]
+        for number in range(len(shares) * writer // WRITERS, len(shares) * (writer + 1) // WRITERS):
+            if not shares[number][2]:
+                await patiently(job, partial(self._copy, job, table, state, number))
 
     async def _copy(self, job: Job, table: Table, state: State, number: int) -> None:
         shares, items, size = job.facts["shares"], 0, 0

@@ -1,11 +1,14 @@
 """What a restore reads: a backup or a moment of this cluster, or whatever the store has.
 
 Invariants: where several tables may be meant, none is guessed; a source from the store has been
-read with this process' keys before anything is made.
+read with this process' keys before anything is made, and one of this cluster as far as the store
+gives it in time.
 """
 
 from __future__ import annotations
 
+import asyncio
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from stator_core.archive.lines import Moment, NotRestorable, Window
@@ -16,6 +19,9 @@ from stator_core.requests.backups.backup import Backup
 from stator_core.requests.backups.members import in_milliseconds, shown_time, source_table
 from stator_core.tables.table import Table
 from stator_node.backups.parts import Parts
+from stator_node.buckets.bucket import KeyMissing, StoreFailed
+
+KEYS_SECONDS = 2.0  # for trying the keys on a source of this cluster
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,14 +50,32 @@ class Sources:
         self._parts = parts
         self._reader = parts.reader
 
-    def of_table(self, name: str, seconds: float | None) -> Source:
+    async def own(self, find: Callable[[], Source]) -> Source:
+        """One of this cluster. Only a key refuses it: a job can wait for the store or a base."""
+        try:
+            async with asyncio.timeout(KEYS_SECONDS):
+                await self._read(find().moment)
+        except (NotRestorable, StoreFailed, TimeoutError) as error:
+            if isinstance(error.__cause__, KeyMissing):
+                _refuse_unreadable([str(error)])
+        return find()  # It may have been deleted, or taken, meanwhile.
+
+    async def of_table(self, name: str, seconds: float | None) -> Source:
         """Of a table of this cluster."""
+        return await self.own(lambda: self._in_own_window(name, seconds))
+
+    def _in_own_window(self, name: str, seconds: float | None) -> Source:
         table = source_table(self._parts.catalog.tables, name)
         return in_window(table, self._parts.keeper.window(table), seconds)
 
+    def _own_backup(self, arn: str) -> Source:
+        if pin := self._parts.keeper.pins.get(backup.pin_name(arn)):
+            return of_backup(Backup(pin))
+        raise BackupNotFoundException(f"Backup not found: {arn}")
+
     async def backup_anywhere(self, arn: str) -> Source:
-        if own := self._parts.keeper.pins.get(backup.pin_name(arn)):
-            return of_backup(Backup(own))
+        if backup.pin_name(arn) in self._parts.keeper.pins:
+            return await self.own(lambda: self._own_backup(arn))
         pins, unreadable = await self._reader.pins()
         for each in backup.among(pins):
             if each.arn == arn:
@@ -67,7 +91,7 @@ class Sources:
         if own is not None and own.table_id == table_id:
             # An earlier time may be in a line from before a gap.
             if live is None or seconds is None or recovery.holds(live, seconds):
-                return self.of_table(name, seconds)
+                return await self.of_table(name, seconds)
         found, unreadable = await self.windows(name, table_id, seconds)
         fitting = [each for each in found if seconds is None or recovery.holds(each[1], seconds)]
         _refuse_several(name, {t.table_id: recovery.times_of(w)[1] for t, w in fitting})
@@ -77,12 +101,12 @@ class Sources:
                 return await self._checked(in_window(table, window, seconds))
             if seconds is None:  # It may be the empty successor of a table whose key is missing.
                 _refuse_unreadable(unreadable, f" This cluster's has SourceTableId {own.table_id}.")
-            return self.of_table(name, seconds)
+            return await self.of_table(name, seconds)
         _refuse_unreadable(unreadable)
         if found:
             return in_window(*max(found, key=lambda each: each[1].latest), seconds)  # Refuses it.
         if own is not None and table_id is None:
-            return self.of_table(name, seconds)
+            return await self.of_table(name, seconds)
         return await self._deleted(name, table_id, seconds)
 
     async def windows(
@@ -128,11 +152,14 @@ class Sources:
 
     async def _checked(self, source: Source) -> Source:
         try:
-            await self._reader.try_base(source.moment)
-            await self._reader.whole_at(source.moment)
+            await self._read(source.moment)
         except NotRestorable as error:
             _refuse_unreadable([str(error)])
         return source
+
+    async def _read(self, moment: Moment) -> None:
+        await self._reader.try_base(moment)
+        await self._reader.whole_at(moment)
 
 
 def _is_meant(table: Table, name: str | None, table_id: str | None) -> bool:

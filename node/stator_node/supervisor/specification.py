@@ -33,7 +33,7 @@ def specified_tables(
     for descriptor in record.recorded.values():
         recorded.setdefault(descriptor.table_identifier, []).append(descriptor)
     tables = []
-    for name, identifier, status in _wanted(catalog, record.leaving):
+    for name, identifier, status, partitions in _wanted(catalog, record.leaving):
         assert status in ("CREATING", "ACTIVE", "UPDATING", "DELETING")
         wanted = TableSpecification(
             name=name,
@@ -41,25 +41,27 @@ def specified_tables(
             status=status,  # type: ignore[arg-type]  # asserted just before
             recorded=tuple(recorded.get(identifier, ())),
             has_shards=identifier in with_shards,
+            partitions_on_creation=partitions,
         )
         tables.append(wanted)
     return tuple(tables)
 
 
-def _wanted(catalog: Catalog, leaving: Container[int]) -> Iterator[tuple[str, int, str]]:
-    """Name, identifier and status of tables and global indexes, all tables to the planner."""
+def _wanted(catalog: Catalog, leaving: Container[int]) -> Iterator[tuple[str, int, str, int]]:
+    """Name, identifier, status and first partitions of tables and of global indexes."""
     for table in catalog.tables.values():
         if table.status == "DELETING" and table.identifier not in leaving:
             table = table.changed(status="ACTIVE")
         # The partitions of a table that had a stream stay for its readers.
         stays = table.status == "DELETING" and table.latest_stream_label is not None
-        yield table.name, table.identifier, "ACTIVE" if stays else table.status
+        partitions = table.partitions_on_creation
+        yield table.name, table.identifier, "ACTIVE" if stays else table.status, partitions
         for index in table.global_indexes:
             name = f"{table.name}/{index.name}"  # No table can have this name.
-            yield name, index.identifier, _status_of(table, index)
+            yield name, index.identifier, _status_of(table, index), partitions
     for table in catalog.deleted.values():
         status = "ACTIVE" if table.status == DELETED else table.status
-        yield f"{table.name}/{table.identifier}", table.identifier, status
+        yield f"{table.name}/{table.identifier}", table.identifier, status, 1
 
 
 def _status_of(table: Table, index: Index) -> str:

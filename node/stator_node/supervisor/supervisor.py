@@ -166,7 +166,7 @@ class Supervisor:
         return [
             name
             for table in self._catalog.tables.values()
-            if table.status != "DELETING"
+            if table.status != "DELETING" and table.partitions_on_creation
             for name in (
                 table.name,
                 *(f"{table.name}/{i.name}" for i in table.global_indexes if i.status != "DELETING"),

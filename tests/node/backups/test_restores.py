@@ -40,7 +40,7 @@ async def test_while_it_runs_its_table_and_its_backup_are_in_use_also_after_a_re
 
 @with_music
 async def test_after_a_crash_only_the_shares_that_were_not_done_are_copied(music):
-    music.hold_slices(after=3)
+    music.hold_slices(after=4)  # The first is read to try the keys.
     await music.restore(**LATEST)
     await asyncio.sleep(5)
     shown = await music.progress()
@@ -59,11 +59,11 @@ async def test_a_disk_that_fills_at_any_write_and_a_crash_there_only_delay_it(mu
         store.on_write = (lambda: fill_after(writes - 1)) if writes else None
         store.fail_with = None if writes else "No space left on device"
 
-    for number in range(18):
+    for number in range(20):
         await music.restore(f"Copy{number}", BackupArn=music.arn)
         fill_after(number // 2)
         await asyncio.sleep(5)
-        if number == 0:
+        if number == 4:  # The first write of items.
             assert "storage refuses" in (await music.progress())["Message"]
         store.on_write = store.fail_with = None
         if number % 2:

@@ -1,10 +1,12 @@
-"""Restores from the store alone, by a process that knows nothing of the one that wrote it."""
+"""Restores from the store alone, and what is tried of a cluster's own sources beforehand."""
 
 from __future__ import annotations
 
 import asyncio
 
 from stator_node.buckets.bucket import KeyMissing
+from support.archived_table import away
+from support.memory_store import at_once
 from support.restoring import ITEMS, LATEST, Restoring, with_music
 
 COPY = {"TargetTableName": "Copy"}
@@ -80,3 +82,58 @@ async def test_the_latest_state_of_a_deleted_table_is_its_system_backup(music):
 
     assert (await new.restore("Music", **LATEST))["SourceBackupArn"].endswith("-00000000")
     await new.check_copy("Music")
+
+
+def own_restores(music):
+    backup, named = {"BackupArn": music.arn}, {"SourceTableId": music.tables["Music"].table_id}
+    return (
+        ("RestoreTableFromBackup", backup),
+        ("RestoreTableToPointInTime", LATEST),
+        ("StatorRestore", backup),
+        ("StatorRestore", LATEST | named),
+    )
+
+
+@with_music
+async def test_a_key_that_its_own_cluster_has_lost_is_named_before_anything_is_made(music):
+    for part in ("/changes/", "/bases/", "/slices/"):
+        lose_key(music, part)
+        for operation, source in (*own_restores(music), ("StatorRestore", LATEST)):
+            refusal = await music.refusal(operation, **COPY, **source)
+            assert refusal.startswith("ValidationException") and "the key 1234" in refusal
+    assert list(music.tables) == ["Music"] and len(music.process.keeper.pins) == 1
+    assert not music.process.backups.jobs.of("restore")
+
+
+@with_music
+async def test_a_store_that_is_away_or_silent_refuses_no_restore_of_its_own_cluster(music):
+    for trouble in (away, lambda *_: asyncio.sleep(20)):
+        for operation, source in own_restores(music):
+            music.archive.before, name = trouble, f"Copy{len(music.tables)}"
+            async with asyncio.timeout(3):
+                await music.call(operation, TargetTableName=name, **source)
+            music.archive.before = at_once
+            await music.check_copy(name)
+
+
+@with_music
+async def test_nor_does_a_base_that_is_not_written_yet(music):
+    await music.set_recovery(False)
+    await music.call("DeleteBackup", BackupArn=music.arn)
+    await music.until(lambda: not music.archive.objects)
+    music.archive.before = lambda verb, name: (away if "/slices/" in name else at_once)(verb, name)
+    await music.set_recovery(True)
+    await music.call("RestoreTableToPointInTime", **COPY, **LATEST)
+
+    music.archive.before = at_once
+    await music.check_copy()
+
+
+@with_music
+async def test_a_backup_that_is_deleted_while_its_keys_are_tried_is_not_restored(music):
+    music.hold_slices()
+    asked = asyncio.gather(*(music.refusal(o, **COPY, **of) for o, of in own_restores(music)[::2]))
+    await asyncio.sleep(1)
+    await music.call("DeleteBackup", BackupArn=music.arn)
+
+    assert all(each.startswith("BackupNotFoundException") for each in await asked)
