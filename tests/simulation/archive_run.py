@@ -2,7 +2,7 @@
 
 Recovery is switched on amid the writes, and backups are made and deleted. Afterwards the store
 alone must give each backup, and random instants, as the partitions' logs say that the tables were.
-At no instant is a transfer half done.
+At no instant is a transfer half done. Every other seed ends with `restore_run.py`.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import contextlib
 import random
 import uuid
 from dataclasses import replace
+from functools import partial
 
 import orjson
 import pytest
@@ -22,6 +23,7 @@ from simulation.cluster_run import Report
 from simulation.cluster_world import CONSOLE, ClusterWorld, Shape
 from simulation.faults import EVERYTHING, Faults, Rhythm
 from simulation.promise import PromiseBroken
+from simulation.restore_run import RestoreRun
 from simulation.workloads import TABLES
 from stator_core.archive.lines import Moment, NotRestorable
 from stator_core.errors import ServiceUnavailable
@@ -31,6 +33,7 @@ from stator_core.keys.key_format import identifier_of
 from stator_node.archive import archiver, copying, keeper, line_work
 from stator_node.archive.reader import Reader
 from stator_node.archive.wiring import cluster_keeper
+from stator_node.backups import filling
 from stator_node.buckets.bucket import StoreFailed
 from stator_node.doors import StorageFailed
 from support import virtual_time
@@ -47,6 +50,8 @@ SMALLER = (
     (keeper, "ROUND_SECONDS", 0.2),
     (line_work, "RETRY_SECONDS", 0.3),
     (line_work, "BASE_WEIGHT_MIN", 8 * line_work.SEGMENT_WEIGHT),
+    (filling, "WRITER_ITEMS", 2),
+    (filling, "PARTITIONS_MAX", 2),
 )
 
 
@@ -66,6 +71,7 @@ class ArchiveRun:
         self.entries = {}  # the data of every entry of writes that was applied
         self.backups = {}  # by name: those that were answered, and not deleted
         self.is_stormy = self.is_wanted = False
+        self.restore = RestoreRun(self)
 
     def _applied(self, data):
         self.entries[data] = None
@@ -77,6 +83,7 @@ class ArchiveRun:
             node.disk, catalog, view, describe, self.store, node.clock, probes=False
         )
         node.loop.create_task(self.keeper.run())
+        self.restore.serve(node, catalog, view, supervisor)
         for table in TABLES:
             self.bank.start("s", self._administer(self.keeper, table))
 
@@ -93,7 +100,7 @@ class ArchiveRun:
                 if self.is_wanted:
                     await keeping.set_recovery(table, 35)
 
-    async def _trouble(self, verb, name):
+    async def trouble(self, verb, name):
         """Before a request takes effect, and before it is answered."""
         chance = self.world.random
         await asyncio.sleep(chance.expovariate(1 / (0.5 if chance.random() < 0.03 else 0.005)))
@@ -114,7 +121,7 @@ class ArchiveRun:
             lambda: "".join(t.name for t in self.tables.values() if t.status != "ACTIVE")
         )
         self.bank.admit({"g1": CLIENTS})
-        self.store.before = self.store.after = self._trouble
+        self.store.before = self.store.after = self.trouble
         self.is_stormy = self.is_wanted = True
         self.cluster.run(0.4)
         self.bank.commands.weights = COMMANDS
@@ -162,12 +169,7 @@ class ArchiveRun:
         async def restored(table, moment):
             async with reader.state(moment) as state:
                 found = {key: item async for batch in state.items() for key, item in batch}
-            then = {key: item for time, key, item in history if time <= moment.stamp}
-            then = {
-                key: item
-                for key, item in then.items()
-                if item and identifier_of(key) == table.identifier
-            }
+            then = held(history, table, moment)
             if found != then:
                 raise PromiseBroken(f"at {moment} it was {then}, and is restored as {found}")
             return [orjson.loads(item) for item in found.values()]
@@ -192,6 +194,11 @@ class ArchiveRun:
         return {"instants": len(instants), "backups": len(self.backups), "bases": bases}
 
 
+def held(history, table, moment):
+    then = {key: item for time, key, item in history if time <= moment.stamp}
+    return {k: item for k, item in then.items() if item and identifier_of(k) == table.identifier}
+
+
 def run(seed: int) -> Report:
     """Run one seed. Whatever it raises tells the seed."""
     one, names = ArchiveRun(seed), random.Random(seed)
@@ -204,5 +211,9 @@ def run(seed: int) -> Report:
             restored = virtual_time.run(one.judge())
         except NotRestorable as error:
             raise PromiseBroken(str(error)) from error
+        if seed % 2 == 0:  # Their storm is the cheaper one.
+            history = one.history()
+            one.restore.storm(one.trouble)
+            one.restore.judge(partial(held, history))
         seen = one.bank.commands.done, one.cluster.observer.counts
         return Report(seed, one.world.trace_hash(), one.world.events, restored, faults, *seen)

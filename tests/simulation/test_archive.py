@@ -8,6 +8,7 @@ from simulation import archive_run
 from simulation.world import SimulationFailed
 from stator_core.archive import spans
 from stator_node.archive import reader
+from stator_node.backups import item_sinks
 
 pytestmark = pytest.mark.long
 
@@ -15,6 +16,7 @@ pytestmark = pytest.mark.long
 MISTAKES = {
     "no commit time": (reader, "_time", lambda change: change.stamp, "is restored"),
     "a merge covers nothing": (spans, "inherited", lambda *_: (), "is not whole|lacks the segment"),
+    "a batch is lost": (item_sinks, "_listed", lambda _: b"[]", "is filled with"),
 }
 
 

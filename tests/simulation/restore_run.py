@@ -1,0 +1,104 @@
+"""The end of a seed of `archive_run.py`: a real restore into a table with indexes, under faults."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+import orjson
+
+from simulation import cluster_checks
+from simulation.cluster_world import CONSOLE
+from simulation.faults import EVERYTHING, Faults, Rhythm
+from simulation.promise import PromiseBroken
+from simulation.workloads import CALLER, FOLLOWED, execute
+from stator_core.archive.lines import Moment
+from stator_core.errors import InternalServerError, ServiceUnavailable
+from stator_core.requests.backups import recovery
+from stator_node.backups.item_sinks import ClusterSink
+from stator_node.backups.service import BackupService
+from stator_node.cluster.errand import Errands
+from stator_node.pending import wait
+from stator_node.supervisor.table_work import ClusterTableWork
+from stator_node.tables.life import TableLife
+from support.memory_store import MemoryStore, at_once
+
+COPY = "copy"
+STORM_SECONDS = 1.5
+
+
+class RestoreRun:
+    def __init__(self, archived):
+        self.archived, self.cluster, self.bank = archived, archived.cluster, archived.bank
+        self.world = archived.world
+
+    def serve(self, node, catalog, view, supervisor):
+        """In each life of the supervisor."""
+        store, clock = MemoryStore(), node.clock
+        store.archive = self.archived.store
+        # The bank's tables have not got their identifiers from the catalog.
+        next(each for each in catalog.identifiers() if each > FOLLOWED.indexes[-1].identifier)
+        work = ClusterTableWork(catalog, view, supervisor)
+        life = TableLife(catalog, work, clock, delay_seconds=0.0, account=CALLER.account)
+        sink, keeper = ClusterSink(Errands(view, clock, lambda: 0.5)), self.archived.keeper
+        self.service = BackupService(node.disk, catalog, life, sink, keeper, store, clock, None)
+        if COPY in catalog.tables:
+            node.loop.call_soon(life.resume)
+        node.loop.create_task(self.service.run())
+
+    @property
+    def job(self):
+        return self.service.jobs.get("restore", COPY)
+
+    def storm(self, trouble):
+        self._result("s", self._begin())
+        store, peers = self.archived.store, tuple(self.cluster.identities)
+        faults = Faults(
+            self.world, EVERYTHING, rhythm=Rhythm(0.15, 0.3), spared={CONSOLE}, peers=peers
+        )
+        store.before = store.after = trouble
+        faults.begin()
+        self.cluster.run(STORM_SECONDS, until=lambda: self.job.ended is not None)
+        faults.end()
+        store.before = store.after = at_once
+        self.bank.need(lambda: "" if self.job.ended else f"the restore goes on: {self.job}")
+        if self.job.failure:
+            raise PromiseBroken(f"the restore has failed: {self.job.failure}")
+
+    async def _begin(self):
+        # The console's splits were not on record, and some have been merged away since.
+        self.cluster.supervisor._take_id(self.bank.commands._child_id)
+        times = recovery.times_of(self.archived.keeper.window(FOLLOWED))
+        body = {"SourceTableName": FOLLOWED.name, "TargetTableName": COPY, "ClientToken": COPY}
+        body["RestoreDateTime"] = round(self.world.random.uniform(*times), 3)
+        await wait(self.service.operations()["StatorRestore"](body, CALLER))
+
+    def judge(self, held):
+        """`held`: a table's items at a moment, by their keys."""
+        view = self.cluster.console.view
+        self.bank.need(lambda: cluster_checks.why_not_calm(self.cluster))
+        self.bank.need(lambda: "" if COPY in view.tables and not view.tables[COPY].fill else COPY)
+        then = [*map(orjson.loads, held(FOLLOWED, Moment(*self.job.facts["moment"])).values())]
+        by_key = lambda item: item["sk"]["S"]
+        for of in ({}, *({"IndexName": index.name} for index in FOLLOWED.indexes)):
+            found = self._result(CONSOLE, self._scan(of))
+            wanted = [item for item in then if not of or "value" in item]
+            if sorted(found, key=by_key) != sorted(wanted, key=by_key):
+                raise PromiseBroken(f"the copy {of} is filled with {found}, not with {wanted}")
+
+    async def _scan(self, of):
+        body, found = {"TableName": COPY, **of}, []
+        while True:
+            with contextlib.suppress(ServiceUnavailable, InternalServerError):
+                page = orjson.loads(await execute(self.cluster.console, "Scan", dict(body), CALLER))
+                found += page["Items"]
+                if "LastEvaluatedKey" not in page:
+                    return found
+                body["ExclusiveStartKey"] = page["LastEvaluatedKey"]
+            await asyncio.sleep(0.01)
+
+    def _result(self, node, work):
+        task = self.bank.start(node, work)
+        if not self.cluster.run(30, until=task.done):
+            raise PromiseBroken(f"no answer to {work.__name__}")
+        return task.result()
