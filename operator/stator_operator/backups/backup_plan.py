@@ -9,6 +9,7 @@ from stator_operator.backups.outcome import (
     UNDER_WAY_SECONDS,
     Held,
     Outcome,
+    said,
     succeeded,
     time_text,
 )
@@ -17,12 +18,18 @@ from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.custom_resource import GROUP
 
 FINALIZER: Final = f"{GROUP}/backup"
+GONE: Final = "BackupGone"
 NAME_CHARACTERS_MIN = 3  # of DynamoDB's BackupName
 
 
 def arn_of(body: Object) -> str | None:
     arn: str | None = body.get("status", {}).get("backupArn")
     return arn
+
+
+def is_gone(body: Object) -> bool:
+    """It may come back: a supervisor that has lost its record finds its backups again."""
+    return said(body, "Succeeded").get("reason") == GONE
 
 
 def takes_backup_along(body: Object) -> bool:
@@ -50,7 +57,7 @@ def hindered(body: Object, held: Held) -> Outcome:
     """What it means that the pool says nothing of the backup. One that has ended needs no pool."""
     if held.error == "BackupNotFoundException":
         text = "its pool has it no more: `kubectl stator backups` lists what the store has"
-        return Outcome((Condition("Succeeded", False, "BackupGone", text),))
+        return Outcome((Condition("Succeeded", False, GONE, text),))
     if succeeded(body) is not None:
         return Outcome()
     if held.error == "ValidationException":

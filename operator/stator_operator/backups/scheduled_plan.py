@@ -1,7 +1,8 @@
 """Which Backup a ScheduledBackup makes next, and which ones go. Pure.
 
 Its Backups have its label and no owner, so they outlive it. A good one goes only when `history`
-newer ones are good: failures never push the last good backups out.
+newer ones are good: failures never push the last good backups out. One that its pool does not find
+may still be good, so it stays as long.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from stator_operator.backups.backup_plan import is_gone
 from stator_operator.backups.outcome import Outcome, said, succeeded
 from stator_operator.backups.schedule import OVERDUE, runs
 from stator_operator.kubernetes.conditions import Condition
@@ -38,11 +40,11 @@ def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
         and "deletionTimestamp" not in each["metadata"]
     ]
     ended = [each for each in own if succeeded(each) is not None]
-    good = [each for each in ended if succeeded(each)]
-    failed = [each for each in ended if not succeeded(each)]
+    good = sorted(filter(succeeded, ended), key=_time)
+    failed = [each for each in ended if not succeeded(each) and not is_gone(each)]
     fields: Object = {"nextScheduleTime": times.following, "lastBackup": None}
     if good:
-        fields |= {"lastBackup": _name(good[-1]), "lastSuccessfulTime": good[-1]["status"]["time"]}
+        fields |= {"lastBackup": _name(good[-1]), "lastSuccessfulTime": _time(good[-1])}
     conditions = tuple(_as_it_ended(each) for each in ended[-1:])
     make = None if times.due is None else _backup(body, times.due)
     if make is not None:
@@ -51,6 +53,9 @@ def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
         else:
             fields["lastScheduleTime"] = times.due
     delete = [*good[: -spec["history"]], *failed[:-FAILURES_KEPT]]
+    if len(good) >= spec["history"]:
+        oldest_kept = _time(good[-spec["history"]])
+        delete += [each for each in ended if is_gone(each) and _time(each) < oldest_kept]
     return ScheduledPlan(make, delete, Outcome(conditions, fields, times.seconds))
 
 
@@ -72,6 +77,10 @@ def _backup(body: Object, due: str) -> Object:
         },
         "spec": {"tableName": body["spec"]["tableName"], "deletionPolicy": "Retain"},
     }
+
+
+def _time(backup: Object) -> str:
+    return str(backup["status"].get("time", ""))
 
 
 def _name(body: Object) -> str:

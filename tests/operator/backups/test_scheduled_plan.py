@@ -9,8 +9,8 @@ NOW = datetime(2026, 1, 9, 12, tzinfo=UTC)
 SCHEDULE = body_of("ScheduledBackup")
 
 
-def backup(day, status, **spec):
-    ended = {"type": "Succeeded", "status": status, "reason": "Any", "message": ""}
+def backup(day, status, reason="Any", **spec):
+    ended = {"type": "Succeeded", "status": status, "reason": reason, "message": ""}
     body = body_of("Backup", f"one-2026010{day}030000", **spec)
     return body | {"status": {"time": f"day {day}", "conditions": [ended]}}
 
@@ -25,6 +25,20 @@ def test_failures_push_no_good_backup_out_nor_do_those_of_another_table():
     assert planned.outcome.fields["lastSuccessfulTime"] == "day 3"
     assert [each.is_so for each in planned.outcome.conditions] == [False]
     assert planned.make["metadata"]["name"] == "one-20260109030000"
+
+
+def test_backups_that_the_pool_does_not_find_for_now_stay_as_long_as_good_ones():
+    gone = [backup(day, "False", "BackupGone") for day in (1, 3, 4, 5, 6)]
+
+    assert plan(SCHEDULE, [*gone, backup(7, "True")], NOW).delete == []
+    assert plan(SCHEDULE, [*gone, backup(2, "True"), backup(7, "True")], NOW).delete == gone[:1]
+
+
+def test_the_oldest_goes_whatever_its_name():
+    good = [backup(day, "True") for day in (1, 2, 3)]
+    good[0]["metadata"]["name"] = "with-the-label-by-hand"
+
+    assert plan(SCHEDULE, good, NOW).delete == good[:1]
 
 
 def test_a_run_waits_for_the_one_before_and_says_so():
