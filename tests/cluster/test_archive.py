@@ -57,9 +57,10 @@ class Site:
         return stator
 
     def names(self, part=""):
+        """Without claims, which stay for an hour after the last line."""
         found = self.s3.client.list_objects_v2(Bucket=BUCKET, Prefix=self.prefix)
         names = (each["Key"].removeprefix(self.prefix) for each in found.get("Contents", ()))
-        return [name for name in names if part in name and not name.endswith("/")]
+        return [name for name in names if part in name and not re.search("^claims/|/$", name)]
 
     def get(self, name):
         return self.s3.client.get_object(Bucket=BUCKET, Key=self.prefix + name)["Body"].read()
@@ -84,7 +85,7 @@ def set_keys(stator, *keys):
 def kind_of(request):
     """Such as `PUT changes`."""
     parts = re.findall(
-        r"/(data|changes|bases|slices|pins|lines)/", request.target + request.deletes
+        r"/(data|changes|bases|slices|pins|lines|claims)/", request.target + request.deletes
     )
     verb = "LIST" if "list-type" in request.target else request.method
     return f"{'DELETE' if request.deletes else verb} {parts[-1] if parts else 'probe'}"
@@ -162,7 +163,7 @@ def test_killed_at_every_kind_of_request_it_restores_exactly_and_leaves_nothing(
     assert stator.deaths >= {
         (f"{verb} {part}", side)
         for verb in ("PUT", "DELETE")
-        for part in ("changes", "slices", "bases", "lines", "pins")
+        for part in ("changes", "slices", "bases", "lines", "pins", "claims")
         for side in ("before", "after")
     } | {(f"GET {part}", "before") for part in ("changes", "slices", "bases")}
 

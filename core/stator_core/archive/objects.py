@@ -5,6 +5,7 @@ version 2.
 
     lines/LINE                          a `Line`
     pins/OWNER/NAME                     a `Pin`
+    claims/OWNER/RUN-COUNT              empty: a keeper of this owner runs
     data/LINE/changes/PARTITION-AFTER   a segment: its `Cover`s, and records of the feed
     data/LINE/bases/BEGAN-ENDED         a base: its `Slice`s. Written when they all are there
     data/LINE/slices/BEGAN/NAME         stored items, in the order of their keys
@@ -47,6 +48,14 @@ class Slice(NamedTuple):
     end: bytes
     items: int
     size: int
+
+
+def claims_of(owner: str) -> str:
+    return f"claims/{owner}/"
+
+
+def claim_name(owner: str, run: int, count: int) -> str:
+    return f"{claims_of(owner)}{run:016x}-{count:016x}"
 
 
 def data_of(line: str) -> str:

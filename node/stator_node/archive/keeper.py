@@ -25,6 +25,7 @@ from stator_node.archive.line_work import DAY, RETRY_SECONDS, LineWork, Shared
 from stator_node.archive.lost_record import find_all
 from stator_node.archive.partitions import Progress
 from stator_node.archive.record import KeptLine
+from stator_node.archive.removal import CLAIM_SECONDS
 from stator_node.archive.troubles import Trouble
 from stator_node.buckets.bucket import StoreFailed
 from stator_node.pending import Tasks, rest
@@ -56,6 +57,7 @@ class Keeper:
         self._tasks = Tasks()
         self._works: dict[str, LineWork] = {}
         self._held: list[str] = []  # lines that a request is busy with
+        self._passes_on = False  # an extra round tells partitions that a sibling has moved
         self._told_trouble: Trouble | None = None
 
     # `keeping.Keeping`.
@@ -247,6 +249,7 @@ class Keeper:
     async def run(self) -> None:
         """Until cancelled."""
         shared, is_taken_up = self._shared, False
+        self._tasks.start(self._claim())
         if self._probes:
             self._tasks.start(self._probe())
         try:
@@ -287,16 +290,18 @@ class Keeper:
                 self._open(table)  # The record was lost before the store had the line.
         lines = (each.archive_line for each in self._catalog.tables.values())
         works = [self._work(line) for line in lines if line is not None]
-        told = await self._partitions.progress(
-            self._record.owner, {w.name: w.wish() for w in works}
-        )
+        wishes = {each.name: each.wish() for each in works}
+        told = await self._partitions.progress(self._record.owner, wishes)
         self._told_trouble = next((each.trouble for each in told if each.trouble), None)
         by_line = defaultdict(list)
         for each in told:
             by_line[each.line].append(each)
         for work in works:
             self._look_after(work, by_line[work.name])
-        if self._told_trouble is None and any(each.is_awaited() for each in works):
+        self._passes_on = not self._passes_on and any(
+            len(by_line[each.name]) > 1 and each.wish() != wishes[each.name] for each in works
+        )
+        if self._told_trouble is None and (self._passes_on or any(w.is_awaited() for w in works)):
             return HURRIED_SECONDS
         return ROUND_SECONDS if works else IDLE_SECONDS
 
@@ -322,6 +327,18 @@ class Keeper:
                 await self._pins.make_whole(pin)
             await asyncio.sleep(RETRY_SECONDS)
         self._shared.troubles.present.pop(work, None)
+
+    async def _claim(self) -> None:
+        """The first claim is made by whoever first asks whether this keeper is alone."""
+        troubles, work = self._shared.troubles, "claiming the archive"
+        while True:
+            await asyncio.sleep(RETRY_SECONDS if work in troubles.present else CLAIM_SECONDS)
+            with troubles.noted(work):
+                await self._shared.claims.keep_up()
+            with troubles.noted("removing from the archive"):
+                self._shared.claims.check_unshared()
+            for line in self._record.lines if self._pins.are_found else ():
+                self._work(line)  # It may have come with a pin that another keeper has left.
 
     async def _probe(self) -> None:
         archive, troubles, work = self._shared.archive, self._shared.troubles, "trying the archive"

@@ -50,6 +50,7 @@ class Shared:
     partitions: Partitions
     archive: Objects
     pins: Pins
+    claims: removal.Claims
     clock: Clock
     troubles: Troubles = field(default_factory=Troubles)
     news: asyncio.Event = field(default_factory=asyncio.Event)
@@ -189,7 +190,7 @@ class LineWork:
         if not kept.days:
             return
         aged = min(self._shared.now(), kept.aged + stamp_at(int(passed * AGING_RATE_MAX * 1000)))
-        horizon = aged - kept.days * DAY
+        horizon = 0 if self._record.wary_seconds else aged - kept.days * DAY
         earliest = max(kept.earliest, min(horizon, self._vouched))
         days = 0 if 0 < kept.ended < horizon else kept.days
         change = {"aged": aged, "earliest": earliest, "days": days, "weight": self._weight}
@@ -201,13 +202,19 @@ class LineWork:
         kept = self.kept
         line = Line(self.name, kept.table, kept.earliest, kept.days)
         if kept.began and line != self._copied:
-            async with self._shared.tidying:
-                await self._shared.archive.put(objects.LINES + self.name, objects.encode_line(line))
+            shared, name = self._shared, objects.LINES + self.name
+            async with shared.tidying:
+                if self.table() is None and not await shared.claims.is_alone():
+                    await shared.archive.create(name, objects.encode_line(line))
+                    return  # Another may still feed it.
+                await shared.archive.put(name, objects.encode_line(line))
             self._copied = line
 
     async def _tidy(self) -> None:
         shared = self._shared
-        await shared.pins.sweep(shared.now())
+        if not await shared.pins.sweep(shared.now()):
+            self.is_untidy = True
+            return
         kept, is_fed = self.kept, self.table() is not None
         needed = [
             (pin.since, pin.whole_at or needs.FOREVER)
@@ -261,6 +268,11 @@ class LineWork:
                 written, stamp = await shared.partitions.write_slice(table, base.began, start)
             base.slices.append(written)
             base.ended = max(base.ended, stamp)
+        if self.kept.based and not await shared.claims.is_alone():
+            # Only its own segments prove that the line has not gone on with another's changes.
+            self._moved = max(self._moved, base.ended)
+            while self._vouched < base.ended:  # noqa: ASYNC110  # The partitions do it.
+                await asyncio.sleep(RETRY_SECONDS)
         if self.table() is None:  # Its items may have been going meanwhile.
             return
         name = objects.base_name(self.name, base.began, base.ended)

@@ -14,13 +14,16 @@ from stator_core.archive.lines import NotRestorable, Pin
 from stator_node.archive.lost_record import find_pins
 from stator_node.archive.reader import Reader
 from stator_node.archive.record import ArchiveRecord
+from stator_node.archive.removal import Claims
 from stator_node.buckets.bucket import KeyMissing, Objects
 
 
 class Pins:
     """Those that have failed are tried once more after a restart."""
 
-    def __init__(self, record: ArchiveRecord, archive: Objects) -> None:
+    def __init__(self, record: ArchiveRecord, archive: Objects, claims: Claims) -> None:
+        self._claims = claims
+        self._sightings = 0  # of another keeper, when the pins were last read
         self._record = record
         self._archive = archive
         self.waiting = {name: pin for name, pin in record.pins.items() if not pin.whole_at}
@@ -73,15 +76,22 @@ class Pins:
                 self._settle(pin.name)
         return True
 
-    async def sweep(self, now: int) -> None:
-        """On return every copy in the store is of a pin on record. Raises as `find_pins` does."""
+    async def sweep(self, now: int) -> bool:
+        """True: every copy in the store is of a pin on record, and no other keeper may need more.
+
+        Raises as `find_pins` does.
+        """
+        is_alone = await self._claims.is_alone()
         async with self._copying:
-            if not self.are_found:
+            sightings = self._claims.sightings
+            if not self.are_found or (is_alone and sightings != self._sightings):
                 await find_pins(self._record, self._archive, now)
                 self.are_found = True
-            while copy := next(iter(self._record.unpinned), None):
+                self._sightings = sightings if is_alone else -1
+            while is_alone and (copy := next(iter(self._record.unpinned), None)):
                 await self._archive.delete([copy])
                 self._record.forget_copy(copy)
+        return is_alone
 
     def _settle(self, name: str) -> None:
         self.waiting.pop(name, None)

@@ -1,6 +1,7 @@
 """What the keeper must not forget, in the family "meta" beside the catalog. Version 1.
 
     archive/owner        the owner, and whether its lines and pins are still to be found
+    archive/claims       the last claim of each recent run, and how long removal still waits
     archive/lines/LINE   a `KeptLine`
     archive/pins/NAME    a `Pin`, or the name of its copy in the store, which is to go
 
@@ -52,6 +53,8 @@ class ArchiveRecord:
         self._store = store
         self.owner = ""
         self.is_lost = False
+        self.claims: list[tuple[int, int]] = []
+        self.wary_seconds = 0.0
         self.lines: dict[str, KeptLine] = {}
         self.pins: dict[str, Pin] = {}
         self.unpinned: dict[str, str] = {}  # by the name of the copy
@@ -61,6 +64,10 @@ class ArchiveRecord:
                 raise ValueError(f"{key.decode()} is not of version {VERSION}")
             if "owner" in members:
                 self.owner, self.is_lost = members["owner"], members["is_lost"]
+                continue
+            if "claims" in members:
+                self.claims = [(run, count) for run, count in members["claims"]]
+                self.wary_seconds = members["wary_seconds"]
                 continue
             if "copy" in members:
                 self.unpinned[members["copy"]] = members["name"]
@@ -75,6 +82,10 @@ class ArchiveRecord:
     def save_owner(self, owner: str, *, is_lost: bool = False) -> None:
         self._write("owner", {"owner": owner, "is_lost": is_lost})
         self.owner, self.is_lost = owner, is_lost
+
+    def save_claims(self, claims: list[tuple[int, int]], wary_seconds: float) -> None:
+        self._write("claims", {"claims": claims, "wary_seconds": wary_seconds})
+        self.claims, self.wary_seconds = claims, wary_seconds
 
     def save_line(self, line: KeptLine) -> None:
         if self.lines.get(line.name) != line:

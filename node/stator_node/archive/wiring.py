@@ -13,6 +13,7 @@ from stator_node.archive.local import Cursors, LocalPartitions
 from stator_node.archive.pins import Pins
 from stator_node.archive.record import ArchiveRecord
 from stator_node.archive.remote import RemotePartitions
+from stator_node.archive.removal import Claims
 from stator_node.archive.troubles import NoArchive
 from stator_node.buckets.bucket import Objects
 from stator_node.cluster.errand import Errands
@@ -33,7 +34,9 @@ def local_keeper(
     archive = archive or NoArchive()
     record, archivers = ArchiveRecord(commit.store), Archivers(archive, clock, free_bytes)
     partitions = LocalPartitions(catalog, commit, cursors, archivers, clock)
-    shared = Shared(record, catalog, partitions, archive, Pins(record, archive), clock)
+    claims = Claims(record, archive, clock)
+    pins = Pins(record, archive, claims)
+    shared = Shared(record, catalog, partitions, archive, pins, claims, clock)
     return Keeper(shared, probes=False)
 
 
@@ -49,5 +52,7 @@ def cluster_keeper(
 ) -> Keeper:
     record, objects = ArchiveRecord(store), archive or NoArchive()
     partitions = RemotePartitions(Errands(view, clock, lambda: 0.5), describe)
-    shared = Shared(record, catalog, partitions, objects, Pins(record, objects), clock)
+    claims = Claims(record, objects, clock)
+    pins = Pins(record, objects, claims)
+    shared = Shared(record, catalog, partitions, objects, pins, claims, clock)
     return Keeper(shared, probes=probes and archive is not None)

@@ -73,6 +73,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "NoSuchObject": "Warning",
     "AccessRefused": "Warning",
     "KeyMissing": "Warning",
+    "ArchiveShared": "Warning",
     "ObjectDamaged": "Warning",
     "ArchiveLags": "Warning",
     "NoArchive": "Warning",

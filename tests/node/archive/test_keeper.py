@@ -10,40 +10,13 @@ from stator_core.archive.lines import Moment, NotRestorable
 from stator_core.clock import stamp_at
 from stator_node.archive.line_work import DAY
 from stator_node.buckets.bucket import StoreFailed
-from stator_node.doors import FAMILIES
-from support.archived_table import ArchivedTable
+from support.archived_node import copy_of, hours_pass, music, restart
 from support.memory_store import at_once
-from support.one_node import Node, table_body
-from support.slow_disk import SlowDisk
-from support.told_links import LoopClock
 from support.virtual_time import run
 
 
-class SetClock(LoopClock):
-    ahead = 0
-
-    def now(self):
-        return super().now() + self.ahead
-
-
-async def music(days=35, **members):
-    node = Node(clock=SetClock())
-    await node.create(table_body() | members)
-    it = ArchivedTable(node)
-    await it.put("abc", "first")
-    await it.keeper.set_recovery(it.table, days)
-    return it
-
-
-async def restart(it):
-    old = it.process
-    it.process = Node(await old.crash(), object_store=old.object_store, clock=old.clock)
-    await asyncio.sleep(6)  # Its stamps begin up to five seconds ahead.
-
-
-async def hours_pass(hours):
-    asyncio.get_running_loop().jumping.now += hours * 3600
-    await asyncio.sleep(8)
+def unclaimed(it):
+    return {name: each for name, each in it.archive.objects.items() if "claims/" not in name}
 
 
 def feed(it):
@@ -66,13 +39,13 @@ def test_every_moment_comes_back_over_a_restart():
     run(story())
 
 
-def test_an_idle_table_writes_nothing_and_its_window_follows_the_clock():
+def test_an_idle_table_writes_only_its_claim_and_its_window_follows_the_clock():
     async def story():
         it = await music()
         await asyncio.sleep(5)
-        before = dict(it.archive.objects)
+        before = unclaimed(it)
         await asyncio.sleep(120)
-        assert it.archive.objects == before
+        assert (unclaimed(it), len(it.names("claims/"))) == (before, 1)
         assert it.now() - it.window.latest <= stamp_at(1000)
         it.keeper.pin("p", it.table, Moment(it.window.line, it.window.latest), {})
         assert await it.restored((await it.keeper.until_whole("p")).moment) == it.items
@@ -95,7 +68,7 @@ def test_a_backup_without_recovery_ends_its_line_and_leaves_nothing_when_it_goes
         assert (it.table.is_plain, it.window, feed(it)) == (True, None, [])
         it.keeper.unpin("b")
         await restart(it)
-        assert it.archive.objects == {"pins/other/b": foreign}
+        assert unclaimed(it) == {"pins/other/b": foreign}
         await hours_pass(1)
         assert not list(it.process.store.cursor("meta", b"archive/l", b"archive/m"))
 
@@ -240,7 +213,7 @@ def test_switching_off_and_on_begins_a_new_window():
         await asyncio.sleep(3)
         await it.keeper.set_recovery(it.table, 0)
         await asyncio.sleep(3)
-        assert it.archive.objects == {}
+        assert unclaimed(it) == {}
 
     run(story())
 
@@ -248,18 +221,15 @@ def test_switching_off_and_on_begins_a_new_window():
 @pytest.mark.parametrize("hours", [0, 30])
 def test_a_folder_put_back_from_a_copy_keeps_later_backups_and_mixes_no_histories(hours):
     async def story():
-        it, copy = await music(days=1), SlowDisk()
+        it = await music(days=1)
         await asyncio.sleep(5)
-        old, items = it.process, dict(it.items)
-        copy.write(
-            [(f, *e) for f in FAMILIES for e in old.store.cursor(f, b"", b"\xff")], sync=True
-        )
+        start_copy, items = copy_of(it), dict(it.items)
         for step in range(4):
             await it.put("az", str(step))
             await hours_pass(hours)
         pin, pinned = await it.backup("b"), it.items
-        await old.crash()
-        it = ArchivedTable(Node(copy, object_store=old.object_store, clock=old.clock))
+        await it.process.crash()
+        it = start_copy()
         await asyncio.sleep(8)
         assert it.window.earliest > pin.moment.stamp
         assert await it.restored((await it.backup("c")).moment) == items

@@ -106,7 +106,7 @@ async def test_its_source_is_kept_until_it_ends_and_no_longer(music):
     free.set()
 
     await music.check_copy()
-    await music.until(lambda: not music.archive.objects)
+    await music.until(lambda: all("claims/" in name for name in music.archive.objects))
 
 
 @with_music
