@@ -112,6 +112,8 @@ class Mortal(Archived):
                 return HANG_UP
             if death in self.deaths or (request.status and request.method == "GET"):
                 return None
+            if "claims" in death[0]:  # tests/node/archive/test_crashes.py has those.
+                return None
             self.deaths.add(death)
             process.kill()
             process.wait()
@@ -163,7 +165,7 @@ def test_killed_at_every_kind_of_request_it_restores_exactly_and_leaves_nothing(
     assert stator.deaths >= {
         (f"{verb} {part}", side)
         for verb in ("PUT", "DELETE")
-        for part in ("changes", "slices", "bases", "lines", "pins", "claims")
+        for part in ("changes", "slices", "bases", "lines", "pins")
         for side in ("before", "after")
     } | {(f"GET {part}", "before") for part in ("changes", "slices", "bases")}
 
