@@ -120,7 +120,7 @@ async def test_a_store_that_is_away_or_silent_refuses_no_restore_of_its_own_clus
 async def test_nor_does_a_base_that_is_not_written_yet(music):
     await music.set_recovery(False)
     await music.call("DeleteBackup", BackupArn=music.arn)
-    await music.until(lambda: not music.archive.objects)
+    await music.until(lambda: all("claims/" in name for name in music.archive.objects))
     music.archive.before = lambda verb, name: (away if "/slices/" in name else at_once)(verb, name)
     await music.set_recovery(True)
     await music.call("RestoreTableToPointInTime", **COPY, **LATEST)
