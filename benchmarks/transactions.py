@@ -3,7 +3,7 @@
     python benchmarks/transactions.py [--zones 3] [--quick]
 
 One process stands beside Dynoxide, three zones beside etcd. The rows of a table take turns, in
-three rounds of which the middle one counts. Prints as it goes and, unless --quick, writes
+five rounds of which the middle one counts. Prints as it goes and, unless --quick, writes
 benchmarks/results-transactions.md or benchmarks/results-transactions-cluster.md.
 """
 
@@ -26,10 +26,11 @@ from clusters import ZONES, Etcd, load_average, stator_zones
 from load import Connections, Outcome, ask
 from processor_time import given_nanoseconds
 from report import QUIET, processor
-from run import CONNECTIONS, ROUNDS
+from run import CONNECTIONS
 from servers import GENERATOR_CORE, ROOT, SIGNER, Server, servers
 from workloads import ITEMS, create_table, fill, get_item, item, put_item, update_item
 
+ROUNDS = 5
 WARM_UP_REQUESTS = 256
 AIMS = {
     1: "transactions ahead of Dynoxide on disk everywhere and of Dynoxide in memory at 16 and 64\n"
@@ -213,7 +214,7 @@ def foreword(zones: int) -> list[str]:
         "",
         "Each client has one request in flight, and each request a new client token or invocation",
         "id. The run ends before these expire, so deleting them is not measured. Figures are of",
-        "successes, in the middle of three rounds; cancellations are counted over all three.",
+        "successes, in the middle of five rounds; cancellations are counted over all five.",
         "`x` is a figure divided by that of the first row with as many clients.",
         "",
         f"Aims: {AIMS[zones]}.",

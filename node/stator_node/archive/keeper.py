@@ -99,7 +99,7 @@ class Keeper:
         self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0
     ) -> Pin:
         if name not in self.pins:
-            self._check_found()
+            self.check_found()
             self._pins.add(Pin(name, moment, since or moment.stamp, table.unarchived(), note))
             self._take_on(self.pins[name])
         return self.pins[name]
@@ -159,7 +159,7 @@ class Keeper:
                 self._record.save_owner(owner, is_lost=True)
         return self._record.is_lost
 
-    def _check_found(self) -> None:
+    def check_found(self) -> None:
         if self._is_lost():
             self._shared.news.set()
             raise ServiceUnavailable(BEING_FOUND)
@@ -167,7 +167,7 @@ class Keeper:
     @asynccontextmanager
     async def _fed(self, table: Table) -> AsyncIterator[tuple[Table, str]]:
         """The table with a line that all its partitions feed, for a few seconds."""
-        self._check_found()
+        self.check_found()
         line = self._existing(table).archive_line
         if line is None or line not in self._record.lines:
             self._partitions.check_able()

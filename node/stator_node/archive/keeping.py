@@ -20,6 +20,9 @@ class Keeping(Protocol):
     def pins(self) -> Mapping[str, Pin]:
         """This cluster's, by name. The store has a copy of each that is whole."""
 
+    def check_found(self) -> None:
+        """Raise ServiceUnavailable while `pins` may lack some, because the record was lost."""
+
     def window(self, table: Table) -> Window | None:
         """None: recovery is off."""
 

@@ -50,6 +50,7 @@ class TableBackups:
         return backup.among(self._keeper.pins.values())
 
     def find(self, arn: str, caller: Caller) -> Backup:
+        self._keeper.check_found()
         now = self._parts.clock.now()
         return backup.find(self._keeper.pins, arn, caller.account, caller.region, now)
 
@@ -130,6 +131,7 @@ class TableBackups:
         return found.answer("DELETED")
 
     async def _list(self, body: Members, caller: Caller) -> Members:
+        self._keeper.check_found()
         now = self._parts.clock.now()
         kept = (each for each in self.all() if not each.has_expired(now))
         return list_backups.answer(body, kept, caller.account, caller.region)

@@ -129,7 +129,11 @@ async def test_a_backup_has_all_of_a_transaction_that_was_just_answered(cluster,
 async def test_a_supervisor_whose_record_is_lost_finds_pins_and_lines_again(cluster, it):
     pin = await it.backup("b")
     await cluster.until(lambda: cluster.view.tables["Music"].is_plain)
+    it.store_is_away()
     await cluster.lose_record()
+    with pytest.raises(ServiceUnavailable, match="being read"):
+        await cluster.execute("ListBackups")
+    it.store_is_away(False)
     await cluster.until(lambda: it.keeper.pins == {"b": pin})
     await it.keeper.set_recovery(it.table, 7)
     await it.put("a", "second")
