@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from support import blackbox
 
@@ -29,7 +30,13 @@ settings.register_profile(
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
 )
 settings.register_profile("search", settings.get_profile("repeatable"), derandomize=False)
-settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "repeatable"))
+PROFILE = os.environ.get("HYPOTHESIS_PROFILE", "repeatable")
+settings.load_profile(PROFILE)
+if PROFILE == "repeatable":
+    # Hypothesis also draws the constants of whatever source is imported, and has no setting for it.
+    pytest.MonkeyPatch().setattr(providers, "is_local_module_file", lambda _: False)
+
+gc.set_threshold(50_000, 20, 100)  # as in a server: few of the product's objects are in cycles
 
 CreateTable = Callable[..., str]
 
