@@ -9,10 +9,12 @@ runs under --corpus, so a run goes on where the last one ended.
 from __future__ import annotations
 
 import argparse
+import contextlib
+import io
+import multiprocessing
 import os
-import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
+from multiprocessing.process import BaseProcess
 from pathlib import Path
 from random import Random
 
@@ -36,43 +38,59 @@ def main() -> int:
     )
     parser.add_argument("inputs", nargs="*", help="with --target: run these files and stop")
     arguments = parser.parse_args()
-    if arguments.target:
-        fuzz(arguments)
-        return 0
     try:
-        import atheris  # noqa: F401
+        import atheris
     except ImportError:
         print("atheris has no wheel for this Python; the hypothesis tests are what runs here")
         return 0
-    from fuzz.targets import TARGETS
+    # This takes seconds, so it is done once, and the targets' processes are forked.
+    quiet = contextlib.redirect_stderr(io.StringIO())
+    with quiet, atheris.instrument_imports(include=["stator_core", "stator_node"]):
+        from fuzz.targets import TARGETS
+    if arguments.target:
+        fuzz(arguments.target, arguments)
+        return 0
+    arguments.corpus.mkdir(parents=True, exist_ok=True)
+    names, cores, codes = list(TARGETS), os.cpu_count() or 1, []
+    for first in range(0, len(names), cores):
+        running = [start(target, arguments) for target in names[first : first + cores]]
+        codes += [finish(*each) for each in running]
+    return 1 if any(codes) else 0
 
-    with ThreadPoolExecutor(os.cpu_count() or 1) as threads:
-        found = list(threads.map(lambda target: fuzz_apart(target, arguments), TARGETS))
-    return 1 if any(found) else 0
+
+def start(target: str, arguments: argparse.Namespace) -> tuple[BaseProcess, Path]:
+    """A process that fuzzes the target, and the file that it writes to."""
+    log = arguments.corpus / f"{target}.log"
+
+    def run() -> None:
+        with log.open("wb") as output:
+            os.dup2(output.fileno(), 1)
+            os.dup2(output.fileno(), 2)
+        fuzz(target, arguments)
+
+    process = multiprocessing.get_context("fork").Process(target=run, name=target)
+    process.start()
+    return process, log
 
 
-def fuzz_apart(target: str, arguments: argparse.Namespace) -> int:
-    """Fuzz a target in a process of its own; says what came of it. Returns its exit code."""
-    command = [sys.executable, __file__, "--target", target, "--corpus", str(arguments.corpus)]
-    command += ["--seconds", str(arguments.seconds), "--seed", str(arguments.seed)]
-    done = subprocess.run(command, capture_output=True, text=True, errors="replace")
-    lines = done.stderr.splitlines() + done.stdout.splitlines()
+def finish(process: BaseProcess, log: Path) -> int | None:
+    """Wait for it, and say what came of it. Returns its exit code."""
+    process.join()
+    target, lines = process.name, log.read_text(errors="replace").splitlines()
     runs = next((line for line in reversed(lines) if line.startswith("Done ")), "no runs counted")
-    if done.returncode:
+    if process.exitcode:
         print(f"{target}: FOUND SOMETHING", *lines[-TAIL_LINES:], sep="\n    ", flush=True)
     else:
         print(f"{target}: nothing found. {runs}", flush=True)
-    return done.returncode
+    return process.exitcode
 
 
-def fuzz(arguments: argparse.Namespace) -> None:
+def fuzz(target: str, arguments: argparse.Namespace) -> None:
     """Fuzz a target here; does not return."""
     import atheris
 
-    with atheris.instrument_imports(include=["stator_core", "stator_node"]):
-        from fuzz import targets
+    from fuzz import targets
 
-    target, inputs = arguments.target, arguments.inputs
     folder = arguments.corpus / target
     folder.mkdir(parents=True, exist_ok=True)
     for number, seed in enumerate(targets.SEEDS[target]):
@@ -95,7 +113,7 @@ def fuzz(arguments: argparse.Namespace) -> None:
 
     json = target in targets.JSON_STARTS_AT
     atheris.Setup(
-        [sys.argv[0], *options, *(inputs or [str(folder)])],
+        [sys.argv[0], *options, *(arguments.inputs or [str(folder)])],
         targets.TARGETS[target],
         **({"custom_mutator": mutator} if json else {}),
     )
