@@ -11,7 +11,7 @@ from pathlib import Path
 
 # Files, and single tests that leave their file's lane.
 LANES = {
-    "life": ("test_image.py", "test_pool_life_in_a_cluster.py", "test_upgrade_in_a_cluster.py"),
+    "life": ("test_pool_life_in_a_cluster.py", "test_upgrade_in_a_cluster.py"),
     "chart": (
         "test_cert_manager.py",
         "test_chart_in_a_cluster.py",
@@ -23,7 +23,13 @@ LANES = {
         "test_tables_in_a_cluster.py",
         "test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another",
     ),
-    "no-nodes": ("test_control_plane.py", "test_operator.py", "test_pool_objects.py"),
+    "no-nodes": (
+        "test_alerts.py",
+        "test_chart.py",
+        "test_control_plane.py",
+        "test_operator.py",
+        "test_pool_objects.py",
+    ),
 }
 REST = "rest"
 # What the clusters of all lanes need together.
