@@ -17,6 +17,7 @@ from support.table_bodies import attributes, create_body, keys
 
 SECRET_VALUE = "nobody-may-read-this"
 KEYS = 40
+NOT_TWICE = ("CreateTable", "DeleteBackup", "RestoreTableToPointInTime")
 
 
 class Said(NamedTuple):
@@ -35,7 +36,8 @@ class Archived:
 
     def call(self, operation, **members):
         with contextlib.closing(Connection(self.server.url)) as connection:
-            answer = connection.call(operation, members)
+            ask = connection.call if operation in NOT_TWICE else connection.surely
+            answer = ask(operation, members)
         assert answer.error is None, answer.text
         return answer.body
 

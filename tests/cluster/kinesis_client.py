@@ -21,6 +21,8 @@ from support.blackbox import CACHE
 SOURCES = Path(__file__).resolve().parent / "kinesis_client"
 VERSIONS = ("version1", "version3")  # of the library
 PROGRAM = "StreamFollower"
+# It lives for seconds: the second compiler and a parallel collector would only cost.
+JAVA = ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 BUILD_SECONDS = 600.0
 STOP_SECONDS = 30.0
 
@@ -91,7 +93,7 @@ class Follower:
         self.log = folder / f"{application}.log"
         with self.log.open("ab") as log:
             self._process = subprocess.Popen(
-                ["java", "-cp", f"{built}:{built}/*", PROGRAM, url, arn, application],
+                [*JAVA, "-cp", f"{built}:{built}/*", PROGRAM, url, arn, application],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=log,

@@ -13,7 +13,7 @@ import pytest
 from cluster.zones import TABLE, ZONES, Zones
 from stator_node.commands import cluster_file
 from stator_node.transport.tls_files import TlsFiles
-from support.blackbox import boto3_client, wait_for
+from support.blackbox import boto3_client, surely, wait_for
 from support.certificates import Authority, laid, refusal_of
 
 ANSWER_SECONDS = 5.0
@@ -95,8 +95,8 @@ def answers_plainly(port: int) -> bool:
 
 def test_clients_and_people_notice_nothing(secured: Zones) -> None:
     client = boto3_client(secured.url)
-    client.put_item(TableName=TABLE, Item={"pk": {"S": "kept"}})
-    found = client.get_item(TableName=TABLE, Key={"pk": {"S": "kept"}}, ConsistentRead=True)
+    surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "kept"}})
+    found = surely(client.get_item, TableName=TABLE, Key={"pk": {"S": "kept"}}, ConsistentRead=True)
 
     assert found["Item"] == {"pk": {"S": "kept"}}
     assert len(secured.status()["nodes"]) == len(ZONES), "`stator cluster` has a certificate, too"

@@ -14,7 +14,7 @@ from cluster.separate import ZONES as PLACES
 from cluster.separate import Pods, client_of, create_music, has, put
 from cluster.zones import TABLE, Zones
 from stator_core.partitions.catalog_rebuilding import NUMBERS_MARGIN
-from support.blackbox import boto3_client, boto3_streams, wait_for, wait_until_active
+from support.blackbox import boto3_client, boto3_streams, surely, wait_for, wait_until_active
 from support.stream_reader import StreamReader
 
 INDEX = {
@@ -46,7 +46,7 @@ def test_without_its_control_folder_a_cluster_has_all_its_tables(
         client = boto3_client(zones.url)
         described, arns = make_tables(client)
         for number in range(30):
-            client.put_item(TableName="Rich", Item=item(number))
+            surely(client.put_item, TableName="Rich", Item=item(number))
         load.wait_for_success()
         highest = max(each["partition_id"] for each in zones.status()["partitions"])
         client.close()
@@ -62,7 +62,7 @@ def test_without_its_control_folder_a_cluster_has_all_its_tables(
         assert {**now, **COUNTED} == {**described, **COUNTED}
         tags = client.list_tags_of_resource(ResourceArn=now["TableArn"])["Tags"]
         assert tags == RICH["Tags"]
-        client.put_item(TableName="Rich", Item=item(30))
+        surely(client.put_item, TableName="Rich", Item=item(30))
         wait_for(lambda: of_index(client) == 31 or None, "the index has it all")
         for arn, count in zip(arns, (31, 1), strict=True):
             follow(StreamReader(streams, arn), count)
@@ -90,7 +90,7 @@ def make_tables(client: Any) -> tuple[Any, list[str]]:
     """The description of one, and the streams of that and of one that is deleted."""
     client.create_table(**{**RICH, "TableName": "Gone", "DeletionProtectionEnabled": False})
     wait_until_active(client, "Gone")
-    client.put_item(TableName="Gone", Item=item(0))
+    surely(client.put_item, TableName="Gone", Item=item(0))
     gone = client.describe_table(TableName="Gone")["Table"]["LatestStreamArn"]
     client.delete_table(TableName="Gone")
     client.get_waiter("table_not_exists").wait(TableName="Gone", WaiterConfig={"Delay": 1})
@@ -105,7 +105,8 @@ def item(number: int) -> Any:
 
 
 def of_index(client: Any) -> int:
-    count: int = client.query(
+    count: int = surely(
+        client.query,
         TableName="Rich",
         IndexName="by-kind",
         KeyConditionExpression="kind = :kind",
@@ -118,7 +119,7 @@ def follow(reader: StreamReader, count: int) -> None:
     """Read a stream from its beginning until it has brought so many changes."""
 
     def is_read() -> bool | None:
-        reader.turn()
+        surely(reader.turn)
         return True if len(reader.records) >= count else None
 
     wait_for(is_read, f"{count} changes")
@@ -141,7 +142,7 @@ def test_a_supervisor_with_an_empty_folder_takes_up_the_cluster_though_a_node_is
     supervisor, gateway = pods.start_supervisor(), pods.start_gateway()
     client = client_of(gateway)
     create_music(client)
-    put(client, "before")
+    surely(put, client, "before")
     supervisor.kill()
     pods.nodes[PLACES[0]].kill()
     shutil.rmtree(tmp_path / "steering")

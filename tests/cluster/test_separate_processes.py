@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from cluster.separate import ZONES, Pods, Process, client_of, create_music, has, put
-from support.blackbox import wait_for
+from support.blackbox import surely, wait_for
 
 
 @pytest.fixture
@@ -74,7 +74,7 @@ def test_items_are_served_while_nobody_steers_by_a_new_gateway_too(pods: Pods) -
     supervisor, first = start(pods)
     client = client_of(first)
     create_music(client)
-    put(client, "before")
+    surely(put, client, "before")
 
     supervisor.kill()
     put(client, "without")
@@ -130,7 +130,7 @@ def test_a_node_is_ready_when_it_has_what_was_written_without_it(pods: Pods) -> 
     client = client_of(gateway)
     create_music(client)
     first, *others = ZONES
-    put(client, "with all three")
+    surely(put, client, "with all three")
     pods.nodes[first].kill()
     for number in range(20):
         wait_for(lambda n=number: written(client, f"without {n}"), "a write without it")
@@ -167,7 +167,7 @@ def test_a_fenced_node_ends_and_writes_go_on_without_it(pods: Pods) -> None:
     client = client_of(gateway)
     create_music(client)
     for zone in ZONES:
-        put(client, f"before {zone}")
+        surely(put, client, f"before {zone}")
         pods.fence_of(zone).write_text("true")
         wait_for(lambda zone=zone: pods.nodes[zone].has_ended() or None, f"the end of {zone}")
         wait_for(lambda zone=zone: written(client, f"without {zone}"), f"a write without {zone}")
@@ -185,7 +185,7 @@ def test_nodes_that_come_back_elsewhere_find_each_other_while_nobody_steers(pods
     supervisor, gateway = start(pods)
     client = client_of(gateway)
     create_music(client)
-    put(client, "before")
+    surely(put, client, "before")
     supervisor.kill()
 
     for zone in ZONES[:2]:

@@ -15,7 +15,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from cluster.copies import assert_copies_agree
 from cluster.zones import Zones
 from stator_node.commands.cluster import NotDone, status_tables
-from support.blackbox import boto3_client, boto3_streams, wait_for, wait_until_active
+from support.blackbox import boto3_client, boto3_streams, surely, wait_for, wait_until_active
 from support.stream_load import CREATE_TABLE, TABLE, CountingLoad
 from support.stream_reader import StreamReader
 
@@ -59,20 +59,20 @@ def test_every_change_comes_once_and_in_order_through_splits_and_lost_leaders(
         follow(200)
     finally:
         load.end()
-    consume(consumer, lambda: not consumer.turn())
+    consume(consumer, lambda: not surely(consumer.turn))
     zones.wait_until_whole()
-    load.check(client, consumer.read_all())
+    load.check(client, surely(consumer.read_all))
     for partition in zones.partitions(TABLE):
         assert partition["stream"]["open_shards"] == 1
         assert 0 < partition["stream"]["oldest_record_seconds"] < SECONDS_MAX * 3
     wait_for(lambda: iterator_ages(zones) == [0, 0, 0] or None, "everything is read")
     # Who comes later reads the same, shard by shard.
-    load.check(client, StreamReader(streams, arn).read_all())
+    load.check(client, surely(StreamReader(streams, arn).read_all))
     shards = streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"]
     print(f"{load.acknowledged} writes, {len(consumer.records)} records, {len(shards)} shards")
     assert len(shards) == 5
     assert len(consumer.finished) == 2
-    client.put_item(TableName=TABLE, Item={"pk": {"S": "unread"}, "n": {"N": "1"}})
+    surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "unread"}, "n": {"N": "1"}})
     wait_for(lambda: sum(iterator_ages(zones)) >= 1_000 or None, "a record grows old")
     assert "ITERATOR AGE" in status_tables(zones.status())
     consume(consumer, lambda: iterator_ages(zones) == [0, 0, 0])
@@ -80,7 +80,7 @@ def test_every_change_comes_once_and_in_order_through_splits_and_lost_leaders(
     client.delete_table(TableName=TABLE)
     wait_for(lambda: TABLE not in client.list_tables()["TableNames"] or None, "no table")
     late = StreamReader(streams, arn)
-    late.read_all()
+    surely(late.read_all)
     assert len(late.finished) == 5
     assert {each["eventID"] for each in late.records} == {r["eventID"] for r in consumer.records}
     client.close()
@@ -112,7 +112,7 @@ def test_a_follower_too_slow_for_the_log_gets_the_feed_with_its_state(zones: Zon
 
     wait_for(lambda: replica()["lag"] == 0 or None, "a follower that has everything", SECONDS_MAX)
     reader = StreamReader(streams, made["TableDescription"]["LatestStreamArn"])
-    keys = [record["dynamodb"]["Keys"]["pk"]["S"] for record in reader.read_all()]
+    keys = [record["dynamodb"]["Keys"]["pk"]["S"] for record in surely(reader.read_all)]
     assert keys == [f"{number}" for number in range(CHANGES)]
     assert_copies_agree(zones, SLOW)
     client.close()

@@ -10,7 +10,7 @@ import pytest
 
 from cluster.keeper import Keeper
 from cluster.separate import ZONES, Pods, client_of, create_music, has, put
-from support.blackbox import wait_for
+from support.blackbox import surely, wait_for
 
 
 @pytest.fixture
@@ -49,7 +49,7 @@ def test_a_wish_outlives_the_supervisor_that_was_told_of_it(pods: Pods) -> None:
     client = client_of(pods.start_gateway())
     with Keeper(pods.operator_port) as keeper:
         create_music(client)
-        put(client, "a")
+        surely(put, client, "a")
         wanted = keeper.objects["Music"]
     index = {
         "IndexName": "by-pk",

@@ -15,7 +15,7 @@ from pods import ZONE, pod_spec, restricted_container
 from pools import ZONES, Pool, is_serving
 from stator_operator import naming
 from stator_operator.objects.stateful_set import FOLDER
-from support.blackbox import wait_for
+from support.blackbox import surely, wait_for
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.kubectl import Kubectl
 
@@ -161,7 +161,7 @@ def test_machines_that_are_drained_one_after_the_other_take_one_copy_away_at_a_t
     assert away.at_most == 1
     made.wait_until_well()
     with made.client() as client:
-        assert client.scan(TableName=TABLE, ConsistentRead=True)["Count"] == 40
+        assert surely(client.scan, TableName=TABLE, ConsistentRead=True)["Count"] == 40
 
 
 def drain(made: Pool, machine: str) -> None:

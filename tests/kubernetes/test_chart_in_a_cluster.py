@@ -28,7 +28,7 @@ from gateways import MORE, TABLE, Gateway, access_keys, gateway_of, is_there
 from operators import SETTLED_SECONDS
 from pods import secrets_hurried, shown_certificate
 from resource_changes import an_object
-from support.blackbox import boto3_client, wait_for
+from support.blackbox import boto3_client, surely, wait_for
 from testbed.chart import CHART, RELEASE, ZONES, Helm, Object
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.given import GivenCluster
@@ -431,7 +431,7 @@ def _is_taken(client: Any) -> bool | None:
 def test_clients_are_shown_a_certificate_where_the_pool_says_so(
     release: Release, client: Any, tmp_path: Path
 ) -> None:
-    client.put_item(TableName=TABLE, Item={"pk": {"S": "under TLS"}})
+    surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "under TLS"}})
     gateways = release.values["pool"]["spec"]["gateway"]
     gateways["tlsSecretName"] = "default-tls"
     release.install(CHART)
@@ -466,7 +466,7 @@ def test_uninstalling_leaves_what_serves_and_a_deleted_pool_its_volumes(
     release: Release, client: Any
 ) -> None:
     kubectl = release.kubectl
-    client.put_item(TableName=TABLE, Item={"pk": {"S": "kept"}})
+    surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "kept"}})
     pods, keys = release.pool_pods(), release.access_keys()
 
     release.helm("uninstall", RELEASE, release.own, "--wait")

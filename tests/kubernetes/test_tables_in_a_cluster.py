@@ -15,7 +15,7 @@ from gateways import AnyCluster
 from operators import OperatorProcess, define_resources
 from pools import POOL, STORAGE, Pool
 from resource_changes import an_object
-from support.blackbox import wait_for, wait_until_active
+from support.blackbox import surely, wait_for, wait_until_active
 from testbed.kubectl import Kubectl
 
 Object = dict[str, Any]
@@ -201,7 +201,8 @@ def an_object_changes_its_table(place: Place, client: Any) -> None:
         return True if active and shown["DeletionProtectionEnabled"] else None
 
     wait_for(is_there, "the index is ACTIVE", 60)
-    found = client.query(
+    found = surely(
+        client.query,
         TableName="Films",
         IndexName="ByYear",
         KeyConditionExpression="#y = :y",

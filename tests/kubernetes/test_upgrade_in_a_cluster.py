@@ -18,7 +18,7 @@ from gateways import (
 )
 from operators import SETTLED_SECONDS
 from released import releases
-from support.blackbox import wait_for
+from support.blackbox import surely, wait_for
 from testbed.chart import CHART, RELEASE, ZONES, Helm
 from testbed.cluster import STORAGE_CLASS
 from testbed.given import GivenCluster
@@ -101,7 +101,7 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
         with gateway.client() as client:
             wait_for_supervisor(client)
             create_table(client)
-            client.put_item(TableName=TABLE, Item={"pk": {"S": "before"}})
+            surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "before"}})
 
         with gateway.under_load(tmp_path, seed=1) as load:
             load.wait_for_success(60, MORE)

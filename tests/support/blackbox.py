@@ -25,6 +25,7 @@ from urllib.parse import urlsplit
 
 import boto3
 from botocore.config import Config
+from botocore.exceptions import ClientError
 
 ROOT = Path(__file__).resolve().parents[2]
 STATOR = Path(sys.executable).parent / "stator"
@@ -35,6 +36,7 @@ READY = re.compile(r"Stator is ready: https?://[\w.]+:(\d+) \(gRPC [\w.]+:(\d+)\
 READY_SECONDS = 30.0
 STOP_SECONDS = 20.0
 ANSWER_SECONDS = 30.0
+SURELY_SECONDS = 30.0
 
 REGION = "us-east-1"
 ACCESS_KEY = "AKIASTATORTESTS00001"
@@ -209,6 +211,13 @@ class Connection:
         text = body if isinstance(body, bytes) else json.dumps(body).encode()
         return self.send("POST", "/", text, standard_headers(operation) | headers)
 
+    def surely(self, operation: str, body: Any) -> Answer:
+        """A call that is safe to repeat, repeated while it gets a 5xx: leaders may change."""
+        deadline = time.monotonic() + SURELY_SECONDS
+        while (answer := self.call(operation, body)).status >= 500 and time.monotonic() < deadline:
+            time.sleep(0.1)
+        return answer
+
     def send(self, method: str, path: str, body: bytes, headers: dict[str, str]) -> Answer:
         """One request; a connection that the server has closed since is opened again once."""
         try:
@@ -276,13 +285,29 @@ def _boto3_settings(url: str, access_key: str, secret: str, tries: int = 1) -> d
 
 
 def wait_for(look: Callable[[], Any], what: str, seconds: float = READY_SECONDS) -> Any:
-    """Ask until there is an answer; fails the test when time is up."""
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
+    """Ask until there is an answer; fails the test when time is up.
+
+    The longer it has waited, the less often it asks: questions slow down what is awaited.
+    """
+    began = time.monotonic()
+    while (waited := time.monotonic() - began) < seconds:
         if (found := look()) is not None:
             return found
-        time.sleep(0.01)
+        time.sleep(min(max(0.01, waited / 20), 0.2))
     raise AssertionError(f"{what}: not in {seconds} s")
+
+
+def surely(method: Callable[..., Any], *given: Any, **members: Any) -> Any:
+    """A call of boto3 that is safe to repeat, repeated while it gets a 5xx: leaders may change."""
+    deadline = time.monotonic() + SURELY_SECONDS
+    while True:
+        try:
+            return method(*given, **members)
+        except ClientError as error:
+            status = error.response["ResponseMetadata"]["HTTPStatusCode"]
+            if status < 500 or time.monotonic() > deadline:
+                raise
+        time.sleep(0.1)
 
 
 def wait_until_active(client: Any, name: str) -> None:
