@@ -18,7 +18,7 @@ import pytest
 
 from stator_node.gateway.access_key_forms import parse_file
 from support.blackbox import boto3_client, wait_for, wait_until_active
-from support.history_doors import Boto3Door, GrpcDoor
+from support.history_doors import Boto3Door, Door, GrpcDoor
 from support.history_load import Load, judged_load
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
@@ -55,12 +55,15 @@ class Gateway:
 
         A table has one load of each seed in its life: a history begins with nothing.
         """
-        doors = [
+        doors = self.doors()
+        with judged_load(doors, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
+            yield load
+
+    def doors(self) -> list[Door]:
+        return [
             *(Boto3Door(f"http://{self.http}", self.key) for _ in range(BOTO3_CLIENTS)),
             *(GrpcDoor(lambda: self.grpc, self.key) for _ in range(GRPC_CLIENTS)),
         ]
-        with judged_load(doors, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
-            yield load
 
 
 @contextmanager

@@ -7,17 +7,19 @@ import time
 
 import pytest
 
-from gateways import MORE, TABLE, create_table
+from gateways import MORE, PAUSE_SECONDS, TABLE, create_table
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, POOL, Pool
 from resource_changes import an_object
 from stator_node.plugin.__main__ import run
 from stator_node.plugin.command_line import parse
-from support.blackbox import wait_for
+from support.blackbox import surely, wait_for
+from support.history_load import Load, judged_with_copy
 from support.s3_server import BUCKET, CREDENTIALS, REGION, S3Server
 from testbed.nodes import GATEWAY
 
 KEYS = secrets.token_hex(32)
+ROUNDING_SECONDS = 0.01
 
 
 @pytest.fixture
@@ -67,18 +69,24 @@ def until_all(pool, kind, condition):
 
 def items(client, table):
     pages = client.get_paginator("scan").paginate(TableName=table, ConsistentRead=True)
-    return {item["pk"]["S"]: item for page in pages for item in page["Items"]}
+    return {item["pk"]["S"]: item for item in surely(pages.build_full_result)["Items"]}
+
+
+def put_mark(client, key):
+    surely(client.put_item, TableName=TABLE, Item={"pk": {"S": key}})
 
 
 def until_all_is_archived(client):
+    """The latest restorable time, once it is past now."""
     now = time.time()
 
     def is_archived():
-        said = client.describe_continuous_backups(TableName=TABLE)["ContinuousBackupsDescription"]
-        latest = said["PointInTimeRecoveryDescription"]["LatestRestorableDateTime"]
-        return latest.timestamp() > now + 1 or None
+        said = surely(client.describe_continuous_backups, TableName=TABLE)
+        recovery = said["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
+        latest = recovery["LatestRestorableDateTime"]
+        return latest.timestamp() if latest.timestamp() > now + 1 else None
 
-    wait_for(is_archived, "the last write is in the store", 60)
+    return wait_for(is_archived, "the last write is in the store", 60)
 
 
 def listed_backups(pool):
@@ -89,7 +97,7 @@ def listed_backups(pool):
 
 
 @pytest.mark.timeout(600, func_only=True)
-def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypatch):
+def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypatch, request):
     lost, new = pools
     monkeypatch.setenv("KUBECTL", lost.kubectl.command()[0])
     lost.wait_until("Ready")
@@ -104,17 +112,21 @@ def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypat
         (table,) = lost.kubectl.items("tables", lost.own)
         patch = '--patch={"spec": {"pointInTimeRecovery": {}}}'
         lost.kubectl("patch", "table", table["metadata"]["name"], "--type=merge", patch, lost.own)
-        with gateway.under_load(tmp_path, seed=1) as load:
-            load.wait_for_success(60, MORE)
-            client.put_item(TableName=TABLE, Item={"pk": {"S": "before"}})
-            leap_days = {"schedule": "0 3 29 2 *", "timeZone": "Europe/Berlin", "immediate": True}
-            apply(lost, "ScheduledBackup", "rare", tableName=TABLE, **leap_days)
-            until_all(lost, "sbak", "Succeeded")
-            client.put_item(TableName=TABLE, Item={"pk": {"S": "after"}})
-            load.wait_for_success(60, MORE)
-        last = items(client, TABLE)
-        until_all_is_archived(client)
-    lost.kubectl("delete", "namespace", lost.namespace, seconds=LIFE_SECONDS)
+        load = Load(gateway.doors(), tmp_path, 1, table=TABLE, pause_seconds=PAUSE_SECONDS)
+        load.start()
+        request.addfinalizer(load.abandon)
+        load.wait_for_success(60, MORE)
+        put_mark(client, "before")
+        leap_days = {"schedule": "0 3 29 2 *", "timeZone": "Europe/Berlin", "immediate": True}
+        apply(lost, "ScheduledBackup", "rare", tableName=TABLE, **leap_days)
+        until_all(lost, "sbak", "Succeeded")
+        put_mark(client, "after")
+        load.wait_for_success(60, MORE)
+        restorable = until_all_is_archived(client)
+        load.wait_for_success(60)
+        load.raise_failure()
+        lost.kubectl("delete", "namespace", lost.namespace, seconds=LIFE_SECONDS)
+        load.stopping.set()
 
     new.wait_until("Archiving")
     (backup,) = listed_backups(new)
@@ -125,5 +137,8 @@ def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypat
     until_all(new, "tables", "Ready")
     assert len(new.kubectl.items("tables", new.own)) == 2
     with new.client() as client:
-        assert items(client, TABLE) == last
+        restored = items(client, TABLE)
         assert items(client, "Earlier").keys() & {"before", "after"} == {"before"}
+    load.abandon()
+    assert restored.keys() - {*load.registers, *load.counters} == {"before", "after"}
+    judged_with_copy(load, restored, restorable - ROUNDING_SECONDS)

@@ -20,7 +20,14 @@ from pathlib import Path
 from typing import Any
 
 from cluster import judge
-from simulation.history import HistoryWriter, Operation, operations_of, read_events
+from simulation.history import (
+    HistoryWriter,
+    Operation,
+    events_of,
+    operations_of,
+    read_events,
+    write_events,
+)
 from simulation.linearizability import check
 from support.blackbox import wait_for
 from support.history_doors import ANSWER_SECONDS, Door
@@ -207,16 +214,18 @@ class Load:
         self.raise_failure()
 
     def abandon(self) -> None:
-        """The test has failed: leave nothing open that would fail the next one."""
+        """The test has failed, or the table is gone: leave nothing open."""
         with suppress(Exception):
             self.stop()
         self._sink.close()
 
     def raise_failure(self) -> None:
         """A client that ended by an answer which no client should have is a test that failed."""
-        for client in self._clients:
-            if client.failure is not None:
-                raise client.failure
+        if failures := self.failures():
+            raise failures[0]
+
+    def failures(self) -> list[BaseException]:
+        return [client.failure for client in self._clients if client.failure is not None]
 
     def read_all(self) -> None:
         """Read every key once more into the history, when all is well again: each at a door."""
@@ -272,10 +281,33 @@ def judged(load: Load) -> None:
     operations = operations_of(read_events(load.path))
     print(f"{len(operations)} operations: {dict(load.outcomes)}, errors: {dict(load.errors)}")
     assert_counts(operations)
+    assert_linearizable(operations, load.path)
+
+
+def judged_with_copy(load: Load, items: dict[str, Body], since: float) -> None:
+    """Of a load whose table was taken away under it, and the items of a copy of that table.
+
+    The copy counts as a read of every key that began at `since` (of the wall clock) and ends now.
+    So it has all that was acknowledged by then, and only what the table has held.
+    """
+    for failure in load.failures():
+        assert "ResourceNotFound" in repr(failure), failure
+    now = time.monotonic_ns()
+    began = now - int((time.time() - since) * 1e9)
+    operations = operations_of(read_events(load.path))
+    for key in (*load.registers, *load.counters):
+        found = item_of(items.get(key))
+        operations.append(Operation(f"copy-{key}", "read", key, None, "ok", found, began, now))
+    print(f"{len(operations)} operations: {dict(load.outcomes)}, errors: {dict(load.errors)}")
+    write_events(load.path, events_of(operations))
+    assert_linearizable(operations_of(read_events(load.path)), load.path)
+
+
+def assert_linearizable(operations: list[Operation], path: Path) -> None:
     ours = check(operations)
     assert ours.answer == "linearizable", ours.explanation
     try:
-        theirs = judge.verdict(load.path)
+        theirs = judge.verdict(path)
     except judge.NoGo as error:
         print(f"judged by ourselves alone: {error}")
         return
