@@ -175,7 +175,7 @@ def _builder(base: str) -> str:
         import pip
     except ImportError as failure:
         raise Missing("an image is built with pip, which this Python has not") from failure
-    image = BUILDER.format(digest=f"{base.rpartition(':')[2]}-{pip.__version__}")
+    image = BUILDER.format(digest=base.rpartition(":")[2])
     if _exists(image):
         return image
     text = f"""\
