@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 import functools
+import gc
 import re
 import subprocess
 from collections.abc import Iterator
@@ -159,7 +160,9 @@ def text_of(path: str) -> str:
 
 @functools.cache
 def tree_of(path: str) -> ast.Module:
-    return ast.parse(text_of(path), filename=path)
+    tree = ast.parse(text_of(path), filename=path)
+    gc.freeze()  # The trees stay to the end, and walking them would take most of the time.
+    return tree
 
 
 def python_files(*folders: str) -> list[str]:
