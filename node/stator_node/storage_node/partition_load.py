@@ -182,7 +182,8 @@ class PartitionLoads:
         counted, sample, began = load.counted, load.sample, self._clock.monotonic()
         if counted is None or sample is None or began < load.walk_at:
             return
-        applied = hosted.log.applied
+        assert load.sampled is not None
+        _, applied = load.sampled  # Writes since the sample skew the figures until the next walk.
         if not is_walk_due(load.walk, sample, applied - load.walked_index, began):
             return
         figures, size = Figures(), 0

@@ -234,3 +234,25 @@ def test_free_space_is_that_of_the_folders_disk(tmp_path: Path) -> None:
     assert 0 < loads.free_bytes() < FREE_BYTES_UNKNOWN * 1024
     unknown = PartitionLoads(MemoryItemStore(), ManualClock(), None)
     assert unknown.free_bytes() == FREE_BYTES_UNKNOWN
+
+
+def test_writes_between_a_sample_and_its_walk_leave_the_count_exact(measured, monkeypatch) -> None:
+    step, sample = HASH_SPACE // 3_000, measured.loads._sample
+    batches = [range(1, 3_000, 2), range(0, 3_000, 2)]
+
+    async def sample_and_rest(*of) -> None:
+        await sample(*of)
+        if batches:
+            for number in batches.pop():
+                measured.put(number * step, 30)
+            measured.held.log.applied += 1
+
+    async def main() -> None:
+        for _ in range(3):
+            await measured.loads._walk(measured.held, measured.loads._present(measured.held))
+            measured.clock.advance(ROUND_SECONDS)
+
+    monkeypatch.setattr(measured.loads, "_sample", sample_and_rest)
+    run(main())
+
+    assert measured.report["item_count"] == 3_000
