@@ -54,7 +54,7 @@ def main() -> None:
         lambda server: cost_and_lag(server, seconds),
         lambda server: moving(server, items, options.zones),
     ]
-    lines = foreword(options.zones)
+    lines = foreword(options.zones, items)
     with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
         for part in parts:
             server = stator_single() if options.zones == 1 else stator_zones()
@@ -280,13 +280,13 @@ def head(title: str, *columns: str) -> list[str]:
     return ["", f"## {title}", "", f"| {' | '.join(columns)} |", "| --- " * len(columns) + "|"]
 
 
-def foreword(zones: int) -> list[str]:
+def foreword(zones: int, items: int) -> list[str]:
     load = load_average()
     busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
     return [
         f"# Benchmarks of backups: {'one process' if zones == 1 else 'three zones'}",
         "",
-        f"Written by `python benchmarks/backups.py --zones {zones}` on",
+        f"Written by `python benchmarks/backups.py --zones {zones} --items {items}` on",
         f"{datetime.now(UTC):%Y-%m-%d}: {processor()}, {os.cpu_count()} cores,",
         f"Python {platform.python_version()}.",
         "Server and load share the machine. The store is a folder on the data's disk, so no",
