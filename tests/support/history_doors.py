@@ -35,6 +35,8 @@ NOT_BEGUN = "ServiceUnavailable"
 CONDITION_FALSE = "ConditionalCheckFailedException"
 # What gRPC says of a call that found no connection to go through.
 NO_CONNECTION = "failed to connect to all addresses"
+# What the gRPC door says where the HTTP door refuses the connection.
+STOPPING = "This server is stopping"
 
 Body = dict[str, Any]
 
@@ -153,7 +155,8 @@ class GrpcDoor:
         said_by_server = _has_details(error.__cause__)
         is_begun = NO_CONNECTION not in (error.message or "") and not said_by_server
         if isinstance(error, ServiceUnavailable):
-            name = NOT_BEGUN if said_by_server else f"gRPC: {error.message}"
+            is_answer = said_by_server and STOPPING not in (error.message or "")
+            name = NOT_BEGUN if is_answer else f"gRPC: {error.message}"
             return Heard("unknown" if is_begun else "not_done", error=name)
         assert isinstance(error, InternalServerError), error
         return Heard("unknown", error=error.name())
