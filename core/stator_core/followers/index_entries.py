@@ -74,10 +74,17 @@ def entries_of_change(table: Table, index: Index, change: Change) -> list[IndexE
     return _entries(table, index, before, after, change.stamp)
 
 
-def entries_of_item(table: Table, index: Index, key: bytes, stored: bytes) -> list[IndexEntry]:
-    """The entry of an item that is stored under this key. Raises item_format.Damaged."""
+def entries_of_item(
+    table: Table, index: Index, key: bytes, stored: bytes, stamp_max: int = 2**64
+) -> list[IndexEntry]:
+    """The entry of an item that is stored under this key. Raises item_format.Damaged.
+
+    `stamp_max` lies below all later changes, which the stamp of another Region's clock may not.
+    """
     found = item_format.read(key, stored)
-    return _entries(table, index, None, orjson.loads(found.payload), found.timestamp)
+    return _entries(
+        table, index, None, orjson.loads(found.payload), min(found.timestamp, stamp_max)
+    )
 
 
 def _entries(

@@ -7,7 +7,7 @@ tests/core/formats/test_item_format.py pin the layout: DO NOT CHANGE IT, make a 
 
     checksum u64 | version u8 | flags u8 | timestamp u64 | origin region u16 | item size u32 | JSON
 
-Integers are big-endian. The timestamp is of `clock.py`. The region is 0 where there is only one.
+Integers are big-endian. The timestamp is of `clock.py`. The region is 0 outside global tables.
 The size is DynamoDB's, of capacity and the 400 KB. The checksum is xxh3_64 over the key and all
 that follows it, so an item under a wrong key is as damaged as one with a flipped bit.
 """
@@ -114,6 +114,12 @@ def payloads_of(found: Sequence[tuple[bytes, bytes]]) -> list[bytes]:
 def size_of(stored: bytes) -> int:
     """DynamoDB's size of a stored item, from its header alone: for counting, not for answers."""
     return int.from_bytes(stored[_SIZE_AT:HEADER_BYTES], "big")
+
+
+def version_of(stored: bytes) -> tuple[int, int]:
+    """The timestamp and the region of a stored item, from its header alone."""
+    _, _, timestamp, origin_region, _ = _unpack_from(stored, _CHECKSUM_BYTES)
+    return timestamp, origin_region
 
 
 def read(key: bytes, stored: bytes) -> StoredItem:

@@ -1,4 +1,4 @@
-"""The bytes of locks, decisions and memos, version 1: the family `transactions`.
+"""The bytes of locks, decisions, memos and tombstones, version 1: the family `transactions`.
 
 Written by `transactions/steps.py`. Each value is in the item format, which gives it a checksum, a
 timestamp and a size, and its payload begins with this version. Golden bytes in
@@ -8,6 +8,7 @@ tests/core/formats/test_transaction_format.py pin the layout: DO NOT CHANGE IT, 
     "lock/" item key              prepared at   attempt | home | token | effect u8 | item's JSON
     "decision/" anchor attempt    commit time   the anchors of the items that were locked
     "memo/" anchor name           kept until    fingerprint | answer
+    "tombstone/" item key         deleted at    nothing; the header has the Region
 
 An anchor is the 12 bytes of table and hash that begin an item's key; `home` is one. So every record
 lies in one partition's range, and goes with it. An attempt, a name and a fingerprint have 16 bytes.
@@ -28,7 +29,8 @@ VERSION: Final = b"\x01"
 LOCK: Final = b"lock/"
 DECISION: Final = b"decision/"
 MEMO: Final = b"memo/"
-KINDS: Final = (DECISION, LOCK, MEMO)
+TOMBSTONE: Final = b"tombstone/"  # of a global table: `regions/versions.py`
+KINDS: Final = (DECISION, LOCK, MEMO, TOMBSTONE)
 ANCHOR_BYTES: Final = 12
 DIGEST_BYTES: Final = 16
 NO_DIGEST: Final = bytes(DIGEST_BYTES)
@@ -121,7 +123,21 @@ def read_memo(key: bytes, stored: bytes) -> Memo:
     return Memo(until, content[:DIGEST_BYTES], content[DIGEST_BYTES:])
 
 
-READERS: Final = {DECISION: read_decision, LOCK: read_lock, MEMO: read_memo}
+def tombstone_write(item_key: bytes, version: tuple[int, int]) -> StoredWrite:
+    key = TOMBSTONE + item_key
+    return "transactions", key, item_format.encode(key, VERSION, 0, *version)
+
+
+def read_tombstone(key: bytes, stored: bytes) -> tuple[int, int]:
+    return _read(key, stored)[2:]
+
+
+READERS: Final = {
+    DECISION: read_decision,
+    LOCK: read_lock,
+    MEMO: read_memo,
+    TOMBSTONE: read_tombstone,
+}
 
 
 def _write(key: bytes, content: bytes, timestamp: int, size: int = 0) -> StoredWrite:

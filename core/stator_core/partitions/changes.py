@@ -41,6 +41,7 @@ from stator_core.partitions.state import (
 )
 from stator_core.raft.messages import Configuration
 from stator_core.tables import table
+from stator_core.tables.status import DELETED
 from stator_core.tables.table import Table
 
 MERGING: Final = frozenset(
@@ -283,7 +284,23 @@ def _followers_of(state: PartitionState, description: Table, stamp: int) -> tupl
     if description.archive_line is not None:  # A base has what was there before.
         names.append(archive_follower(description.archive_line))
         kept.setdefault(names[-1], Follower(names[-1], stamp))
-    return tuple(kept.get(name) or Follower(name, stamp, start) for name in names)
+    followers = tuple(kept.get(name) or Follower(name, stamp, start) for name in names)
+    return followers + region_followers(description, state.followers, stamp, start)
+
+
+def region_followers(
+    description: Table, known: tuple[Follower, ...], stamp: int, start: str
+) -> tuple[Follower, ...]:
+    """One for each peer. A new round is filled from the key `start`, and goes on with the feed."""
+    if description.replication is None or description.status == DELETED:
+        return ()
+    followers = []
+    for peer in description.replication.peers:
+        last = next((each for each in known if each.name.startswith(peer.feed_name)), None)
+        if last is None or last.name != peer.follower_name:
+            last = Follower(peer.follower_name, stamp if last is None else last.delivered, start)
+        followers.append(last)
+    return tuple(followers)
 
 
 def empties_expiries(before: PartitionState, after: PartitionState) -> bool:

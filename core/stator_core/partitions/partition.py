@@ -21,14 +21,16 @@ from stator_core.followers import expiry
 from stator_core.followers.indexes import IndexChange, index_changes
 from stator_core.followers.stream import NEW_IMAGES, OLD_IMAGES
 from stator_core.formats import change_format, item_format
-from stator_core.formats.change_format import ChangeFlag
+from stator_core.formats.change_format import ChangeFlag, Version
 from stator_core.formats.entry_format import StoredFamily, StoredWrite
 from stator_core.keys import keys
 from stator_core.limits import ITEM_COLLECTION_BYTES_MAX
+from stator_core.regions.versions import following, tombstone_writes, version_of
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.items.update_item import UpdateItem
+from stator_core.tables.replication import region_number
 from stator_core.tables.table import Table
 from stator_core.values.item import Item
 
@@ -36,7 +38,7 @@ WriteRequest = PutItem | UpdateItem | DeleteItem
 GIGABYTE = 1024**3
 
 NOTHING = b"{}"
-_EXISTED, _EXISTS = ChangeFlag.EXISTED.value, ChangeFlag.EXISTS.value  # An enum's | is slow.
+_EXISTED, _EXISTS, _BY_SERVICE, _ARRIVED, _SILENT = map(int, ChangeFlag)  # An enum's | is slow.
 
 
 @dataclass(slots=True)
@@ -47,6 +49,7 @@ class View:
     whose feed a change is noted in; where one process holds all tables, a table's identifier stands
     for it. With `feeds_indexes` global indexes follow the feed; else they are written at once.
     `commit_time` is a transaction's; once that `is_promised`, no limit refuses the write.
+    `record` reads tombstones, and `arrived` is the version of a write from another Region.
     """
 
     item: Callable[[bytes], bytes | None]
@@ -55,6 +58,8 @@ class View:
     feeds_indexes: bool = False
     commit_time: int = 0
     is_promised: bool = False
+    record: Callable[[bytes], bytes | None] = lambda _: None
+    arrived: Version | None = None
 
 
 @dataclass(slots=True)
@@ -86,17 +91,25 @@ def evaluate_write(
     before: Item | None = None
     before_size = 0
     before_payload = after_payload = b""
-    if not is_blind and (stored := view.item(key)) is not None:
+    stored = None if is_blind else view.item(key)
+    if stored is not None:
         before_payload, before_size = item_format.payload_and_size(key, stored)
         if needs_item:
             before = orjson.loads(before_payload)
     evaluated = request.evaluate(table, before, before_size)
-    after = evaluated.item
+    after, versions, stamp, region = evaluated.item, None, timestamp, 0
+    if table.replication is not None:
+        replaced, own = (
+            version_of(key, stored, view.record),
+            region_number(table.replication.region),
+        )
+        stamp, region = view.arrived or following(replaced, timestamp, own, by_service=by_service)
+        versions = (stamp, region), replaced
     if after is None:
-        value, unchanged = None, not (is_blind or before_payload)
+        value, unchanged = None, not (is_blind or stored or versions)
     else:
-        after_payload = orjson.dumps(after)
-        value, unchanged = item_format.encode(key, after_payload, evaluated.size, timestamp), False
+        after_payload, unchanged = orjson.dumps(after), False
+        value = item_format.encode(key, after_payload, evaluated.size, stamp, region)
     if table.is_plain and not report and evaluated.attributes is None:
         return Evaluation(key, value, [], NOTHING, unchanged)
     changes: list[IndexChange] = []
@@ -105,16 +118,13 @@ def evaluate_write(
         changes = index_changes(table, before, after)
         at_once = [each for each in changes if not (view.feeds_indexes and each.index.is_global)]
         beside = index_writes(at_once, timestamp)
-    is_recorded = before_payload != after_payload
-    if table.stream_view is not None or (view.feeds_indexes and table.global_indexes):
-        # The same attributes in another order are no change. The archive does not mind them.
-        if is_recorded and len(before_payload) == len(after_payload):
-            is_recorded = (before or orjson.loads(before_payload)) != after
-    elif table.archive_line is None:
-        is_recorded = False
-    if is_recorded:
-        images = before_payload, after_payload
-        beside.append(_change_write(table, view, key, timestamp, images, by_service))
+    images = before_payload, after_payload
+    is_recorded = _is_recorded(table, view, images, before, after)
+    if is_recorded or versions:
+        flags = (_BY_SERVICE if by_service else 0) | (0 if is_recorded else _SILENT)
+        beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
+    if versions:
+        beside += tombstone_writes(key, *versions, existed=bool(stored), exists=bool(value))
     if table.expires_by is not None:
         seconds = (expiry.second_of(item, table.expires_by) for item in (before, after))
         beside += expiry.changes(_partition_of(table, view), key, *seconds)
@@ -136,27 +146,41 @@ def evaluate_write(
     return Evaluation(key, value, beside, orjson.dumps(answer), unchanged)
 
 
+def _is_recorded(
+    table: Table, view: View, images: tuple[bytes, bytes], before: Item | None, after: Item | None
+) -> bool:
+    """Whether the item has changed, and something follows that. `before` may not be parsed yet."""
+    old, new = images
+    if old == new:
+        return False
+    if table.stream_view is None and not (view.feeds_indexes and table.global_indexes):
+        return table.archive_line is not None
+    # The same attributes in another order are no change. The archive does not mind them.
+    return len(old) != len(new) or (before or orjson.loads(old)) != after
+
+
 def _change_write(
     table: Table,
     view: View,
     key: bytes,
     stamp: int,
     images: tuple[bytes, bytes],
-    by_service: bool,
+    flags: int,
+    versions: tuple[Version, Version] | None,
 ) -> StoredWrite:
     """The record of one change. `images` are the item's JSON before and after, empty for none."""
     before, after = images
-    flags = (_EXISTED if before else 0) | (_EXISTS if after else 0)
-    if by_service:
-        flags |= ChangeFlag.BY_SERVICE
+    flags |= (_EXISTED if before else 0) | (_EXISTS if after else 0)
+    if view.arrived:
+        flags |= _ARRIVED
     # Index entries follow from both images, and a restore takes changes back by them.
     if table.archive_line is None and not (view.feeds_indexes and table.global_indexes):
         if table.stream_view not in OLD_IMAGES:
             before = b""
-        if table.stream_view not in NEW_IMAGES:
+        if table.stream_view not in NEW_IMAGES and versions is None:
             after = b""
     record_key = change_format.change_key(_partition_of(table, view), stamp)
-    record = change_format.encode(record_key, flags, key, before, after, view.commit_time)
+    record = change_format.encode(record_key, flags, key, before, after, view.commit_time, versions)
     return "changes", record_key, record
 
 

@@ -43,7 +43,7 @@ OwnedRange = tuple[StoredFamily, bytes, bytes]
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """How far something that follows from the items has come: an index, a line, or EXPIRIES.
+    """How far something that follows from the items has come: an index, line, Region or EXPIRIES.
 
     All changes with stamps up to `delivered` have reached it. `filled` is the stored key, in
     hexadecimal, up to which the items that were there before it have; None: all of them.

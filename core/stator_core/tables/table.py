@@ -13,6 +13,8 @@ from typing import Any, Literal
 
 import orjson
 
+from stator_core.tables.replication import Replication, replication_of
+
 KeyType = Literal["S", "N", "B"]
 # What is changing in a table, apart from its indexes: `status.py` refuses changes by it.
 ChangeUnderWay = Literal["THROUGHPUT", "BILLING_MODE", "STREAM", "TABLE_CLASS", "ENCRYPTION"]
@@ -22,6 +24,7 @@ DESCRIPTOR_VERSION = 1
 STREAM_TAG = "aws:stream:"
 ARCHIVE_TAG = "aws:archive"  # likewise: "DAYS LINE", where the table feeds a line
 FILL_TAG = "aws:fill"  # likewise
+REPLICATION_TAG = "aws:replication"  # likewise
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,6 +162,7 @@ class Table:
     change_under_way: ChangeUnderWay | None = None
     archive_line: str | None = None  # the line of the archive that its changes go to
     recovery_days: int = 0  # 0: no point-in-time recovery; a line is then fed only for a backup
+    replication: Replication | None = None  # None: no global table. One has a stream.
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
@@ -189,7 +193,7 @@ class Table:
         in_force = ttl is not None and ttl.status in ("ENABLING", "ENABLED")
         set_derived(self, "expires_by", ttl.attribute_name if ttl and in_force else None)
         plain = not self.indexes and self.stream_view is None and self.expires_by is None
-        set_derived(self, "is_plain", plain and self.archive_line is None)
+        set_derived(self, "is_plain", plain and not (self.archive_line or self.replication))
 
     @property
     def is_being_filled(self) -> bool:
@@ -226,6 +230,8 @@ def to_json(table: Table) -> dict[str, Any]:
     stored["tags"] += [[STREAM_TAG + key, value] for key, value in stored.pop("stream_tags")]
     if (fill := stored.pop("fill")) is not None:
         stored["tags"].append([FILL_TAG, orjson.dumps(fill).decode()])
+    if (replication := stored.pop("replication")) is not None:
+        stored["tags"].append([REPLICATION_TAG, orjson.dumps(replication).decode()])
     line, days = stored.pop("archive_line"), stored.pop("recovery_days")
     if line is not None:
         stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
@@ -261,6 +267,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if fill := dict(tags).get(FILL_TAG):
         members["fill"] = Fill(**orjson.loads(fill))
         tags = [each for each in tags if each[0] != FILL_TAG]
+    if replication := dict(tags).get(REPLICATION_TAG):
+        members["replication"] = replication_of(orjson.loads(replication))
+        tags = [each for each in tags if each[0] != REPLICATION_TAG]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

@@ -157,7 +157,7 @@ def finish(table: Table, lock: Lock, fate: int, ground: Ground) -> list[StoredWr
     else:
         request = DeleteItem(table.name, keys.stored_key_attributes(table, None, lock.item_key))
     of = ground.view
-    view = View(of.item, of.index, of.partition_id, of.feeds_indexes, fate, is_promised=True)
+    view = View(of.item, of.index, of.partition_id, of.feeds_indexes, fate, True, of.record)
     return _writes_of(evaluate_write(table, request, view, ground.stamp())) + unlocked
 
 

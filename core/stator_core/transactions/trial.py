@@ -64,6 +64,7 @@ def try_actions(
         return written[key] if key in written else below.index(key)
 
     view = View(below.item, index, below.partition_id, below.feeds_indexes, commit_time)
+    view.record = below.record
     for action in actions:
         lock = ground.lock(action.key)
         try:

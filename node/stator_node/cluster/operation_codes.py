@@ -32,6 +32,7 @@ class OperationCode(IntEnum):
     INDEX_WRITE = 26  # its body: `stator_core.followers.index_entries`
     READ_CHANGES = 27  # its body: `feed_reading.py`
     ARCHIVE_CUT = 28  # with 52 and 53: `storage_node/archive_requests.py`
+    REPLICATE = 29  # with 54 and 55: `storage_node/replication_requests.py`
     SNAPSHOT_CHUNK = 32
     REPORT = 33
     CREATE_PARTITION = 34
@@ -53,6 +54,8 @@ class OperationCode(IntEnum):
     TABLES_GONE = 51
     ARCHIVE_SLICE = 52
     ARCHIVE_PROGRESS = 53
+    REPLICATION_PROGRESS = 54
+    REPLICATION_CONFLICTS = 55
     CLUSTER_STATUS = 64
     CLUSTER_DRAIN = 65
     CLUSTER_REMOVE = 66

@@ -118,6 +118,7 @@ class GroupCommit:
         """`sync=False` acknowledges what only the operating system holds (a power cut loses it)."""
         self.store = store
         self.open = OpenRecords()
+        self.on_written: Callable[[Group], None] | None = None  # It may not be durable yet.
         self.collecting = Group()
         self.syncing: Group | None = None
         self.failed: str | None = None  # the store's own words, while it refuses
@@ -177,6 +178,8 @@ class GroupCommit:
                 group.prefixes.add(index_key[:PREFIX_BYTES])
                 if family == "indexes":
                     group.index_values[index_key] = index_value
+                elif family == "transactions":
+                    group.records[index_key] = index_value
         return group
 
     def stage_together(self, operations: Sequence[Operation]) -> Group:
@@ -271,6 +274,8 @@ class GroupCommit:
             pauses = pauses or stall_pauses()
             self._loop.call_later(next(pauses), self._commit, pauses)
             return
+        if self.on_written is not None:
+            self.on_written(group)
         if inline:
             self._pace.end()
             # What these answers bring in is committed by a later turn of the loop, as anything is.

@@ -155,6 +155,8 @@ class RaftCommit:
                 self.collecting_bytes += len(index_key) + len(index_value or b"")
                 if family == "indexes":
                     group.index_values[index_key] = index_value
+                elif family == "transactions":
+                    group.records[index_key] = index_value
         return group
 
     def stage_together(self, operations: Sequence[Operation]) -> Group:

@@ -59,7 +59,9 @@ class Replica:
         self._clock = clock
         self._stamps = stamps
         is_one_of_many = partition_id is not None
-        self._view = View(commit.item, commit.index_entry, partition_id, is_one_of_many)
+        self._view = View(
+            commit.item, commit.index_entry, partition_id, is_one_of_many, record=commit.record
+        )
 
     def write(
         self, table: Table, request: WriteRequest, *, by_service: bool = False

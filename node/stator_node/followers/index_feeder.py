@@ -293,7 +293,7 @@ class Feed:
         found = self.hosted.commit.store.cursor("items", self._fill_at, end).take(SLICE_RECORDS)
         entries: list[IndexEntry] = []
         for key, value in found:
-            entries += index_entries.entries_of_item(*described, key, value)
+            entries += index_entries.entries_of_item(*described, key, value, self._cursor)
         if await self._deliver(entries):
             self._fill_at = found[-1][0] + b"\x00" if len(found) == SLICE_RECORDS else None
         return True

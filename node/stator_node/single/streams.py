@@ -6,7 +6,7 @@
 Each table is a feed of its own; its identifier stands for the partition. In: descriptors that the
 catalog is about to store (`Catalog.feeds`): what follows from them for the shards goes into the
 same batch. Out: the `StreamSource` of `operations/streams.py`. `run` rolls open shards after four
-hours and deletes what is older than a day. A feed also keeps what the archive still lacks.
+hours and deletes what is older than a day. A feed also keeps what the archive or a Region lacks.
 
 Invariants: a shard is on disk before anybody is shown it; a record lies in exactly one shard of its
 stream, because the stamps at which shards begin and end come from the clock of the writes; a feed
@@ -18,7 +18,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -33,6 +33,8 @@ from stator_core.formats import change_format, item_format
 from stator_core.formats.change_format import ChangeDamaged
 from stator_core.limits import GET_RECORDS_BYTES_MAX
 from stator_core.partitions import feed_keeping
+from stator_core.partitions.changes import region_followers
+from stator_core.partitions.state import Follower, follower_of, place_key
 from stator_core.requests.streams.get_records import FeedPage
 from stator_core.tables import table
 from stator_core.tables.table import Table
@@ -59,6 +61,7 @@ class Feed:
     shards: Shards = ()
     trimmed: int = 0
     archived: int = 0  # the cursor of the table's last line; 0: it had none
+    followers: tuple[Follower, ...] = ()  # the other Regions
 
 
 def read_feeds(store: ItemStore) -> Iterator[Feed]:
@@ -73,6 +76,7 @@ def read_feeds(store: ItemStore) -> Iterator[Feed]:
                 stream_shards.from_json(members["shards"]),
                 int(members["trimmed"]),
                 int(members.get("archived", 0)),
+                tuple(map(follower_of, members.get("followers", ()))),
             )
         except (AttributeError, KeyError, TypeError) as error:
             raise ValueError(f"{key.decode()}: no feed: {error!r}") from None
@@ -87,7 +91,8 @@ class LocalStreams:
         self._commit = commit
         self._store = commit.store
         self._clock = clock
-        self._feeds = {feed.table.identifier: feed for feed in read_feeds(self._store)}
+        self.feeds = {feed.table.identifier: feed for feed in read_feeds(self._store)}
+        self.on_described: Callable[[int], None] | None = None
         catalog.feeds = self
 
     # What follows from a descriptor: `catalog.Feeds`.
@@ -96,7 +101,7 @@ class LocalStreams:
         self, descriptor: Table, *, gone: bool
     ) -> tuple[list[Operation], Callable[[], None]]:
         """What is to be stored with a descriptor or its removal, and what to call once it is."""
-        before = self._feeds.get(descriptor.identifier, Feed(descriptor))
+        before = self.feeds.get(descriptor.identifier, Feed(descriptor))
         stamp = self._next_stamp()
         shards = stream_shards.described(
             before.shards,
@@ -106,18 +111,26 @@ class LocalStreams:
             stamp,
         )
         if gone:
-            descriptor = descriptor.unarchived()
+            descriptor = descriptor.unarchived().changed(replication=None)
         line = descriptor.archive_line
-        if not shards and line is None and descriptor.identifier not in self._feeds:
+        if not shards and line is None and descriptor.identifier not in self.feeds:
             return [], lambda: None
         archived = before.archived
         if line is not None:
             archived = self.archived(descriptor.identifier, line) or stamp
-        after = replace(before, table=descriptor, shards=shards, archived=archived)
-        return self._stored(after), lambda: self._keep(after)
+        start = place_key(descriptor.identifier, 0).hex()
+        followers = region_followers(descriptor, before.followers, stamp, start)
+        after = Feed(descriptor, shards, before.trimmed, archived, followers)
+
+        def stored() -> None:
+            self._keep(after)
+            if self.on_described is not None:
+                self.on_described(descriptor.identifier)
+
+        return self._stored(after), stored
 
     def _keep(self, feed: Feed) -> None:
-        self._feeds[feed.table.identifier] = feed
+        self.feeds[feed.table.identifier] = feed
 
     def _stored(self, feed: Feed) -> list[Operation]:
         """The operations that store a feed. With them goes the mark above its stamps."""
@@ -127,19 +140,27 @@ class LocalStreams:
     # How far the archive is: `archive.local.Cursors`.
 
     def archived(self, identifier: int, line: str) -> int | None:
-        feed = self._feeds.get(identifier)
+        feed = self.feeds.get(identifier)
         return feed.archived if feed is not None and feed.table.archive_line == line else None
 
     def note_archived(self, identifier: int, cursor: int) -> None:
         """Durable with the next sync, so before a trim. Raises StorageFailed."""
-        feed = replace(self._feeds[identifier], archived=cursor)
+        feed = replace(self.feeds[identifier], archived=cursor)
+        self._store.write([feed_operation(feed)], sync=False)
+        self._keep(feed)
+
+    def note_follower(self, identifier: int, follower: Follower) -> None:
+        """The same for a Region."""
+        feed = self.feeds[identifier]
+        followers = (follower if each.name == follower.name else each for each in feed.followers)
+        feed = replace(feed, followers=tuple(followers))
         self._store.write([feed_operation(feed)], sync=False)
         self._keep(feed)
 
     # What readers ask: `stream_operations.StreamSource`.
 
     def streams(self, horizon: int, table_arn: str | None = None) -> Iterator[Stream]:
-        for feed in list(self._feeds.values()):
+        for feed in list(self.feeds.values()):
             if table_arn is not None and feed.table.arn != table_arn:
                 continue
             present = self._catalog.tables.get(feed.table.name)
@@ -204,10 +225,10 @@ class LocalStreams:
 
     def begin(self) -> None:
         """Do what a crash, or a version without shards, has left to do. Raises StorageFailed."""
-        for feed in list(self._feeds.values()):
+        for feed in list(self.feeds.values()):
             self._delete_trimmed(feed)
         for described in self._catalog.tables.values():
-            feed = self._feeds.get(described.identifier, Feed(described))
+            feed = self.feeds.get(described.identifier, Feed(described))
             if described.stream_view is not None and not feed.shards:
                 self._catalog.save(described)
 
@@ -216,10 +237,11 @@ class LocalStreams:
         if self._commit.failed is not None:
             return
         now = self._milliseconds()
-        for feed in list(self._feeds.values()):
+        for feed in list(self.feeds.values()):
             if stream_shards.is_due(feed.shards, stamp_at(now)):
                 feed = self._roll(feed)
             horizon, oldest = stream.horizon_at(now), partial(self._oldest_change, feed)
+            horizon = min([horizon, *(each.delivered + 1 for each in feed.followers)])
             if feed.table.archive_line is not None:
                 horizon = min(horizon, feed.archived + 1) if feed.shards else feed.archived + 1
             elif not feed.shards:  # Its line has ended.
@@ -254,7 +276,7 @@ class LocalStreams:
         self._delete_trimmed(trimmed)
         if is_over:
             self._store.write([("meta", _key(trimmed), None)], sync=True)
-            del self._feeds[trimmed.table.identifier]
+            del self.feeds[trimmed.table.identifier]
 
     def _delete_trimmed(self, feed: Feed) -> None:
         bounds = change_format.feed_bounds(feed.table.identifier, until=feed.trimmed)
@@ -278,6 +300,7 @@ def feed_operation(feed: Feed) -> Operation:
             "shards": stream_shards.to_json(feed.shards),
             "trimmed": feed.trimmed,
             **({"archived": feed.archived} if feed.archived else {}),
+            **({"followers": list(map(asdict, feed.followers))} if feed.followers else {}),
         }
     )
     return "meta", key, item_format.encode(key, payload, len(payload), 0)

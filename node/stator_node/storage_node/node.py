@@ -29,6 +29,7 @@ from stator_node.followers.index_feeder import IndexFeeder
 from stator_node.movable_clock import MovableClock
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.sync_loop import SyncLoop
+from stator_node.replication.progress import Carrier
 from stator_node.storage_node import (
     fill_requests,
     member_requests,
@@ -42,6 +43,7 @@ from stator_node.storage_node.item_requests import ItemRequests
 from stator_node.storage_node.node_requests import NodeRequests
 from stator_node.storage_node.partition_load import PartitionLoads
 from stator_node.storage_node.partition_requests import PartitionRequests
+from stator_node.storage_node.replication_requests import ReplicationRequests
 from stator_node.transactions.homes import Homes
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Links
@@ -73,6 +75,12 @@ class Node:
     background: list[asyncio.Task[None]]
     ended: asyncio.Event  # the pod must end: its disk refuses
     failed: bool = False
+
+    def replicate_by(self, carrier: Carrier) -> ReplicationRequests:
+        """Serve global tables too; before the start."""
+        replication = ReplicationRequests(self.host, carrier)
+        self.background.append(replication.dock(self.items, self.requests))
+        return replication
 
     async def hand_over(self) -> None:
         """Lead nothing any more, and let gateways hear of it; nothing else changes.

@@ -141,7 +141,8 @@ class Participant:
             elif item is None:
                 seen.append((self._version_of_absent(key), None, 0))
             else:
-                seen.append((item.timestamp, orjson.Fragment(item.payload), item.size))
+                version = item.timestamp, item.origin_region
+                seen.append((version, orjson.Fragment(item.payload), item.size))
         return orjson.dumps(seen)
 
     def is_settled(self, body: bytes) -> bytes:

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from stator_core.followers.stream import ShardIterator, Stream, read_iterator, record
 from stator_core.followers.stream_shards import Shard
-from stator_core.formats.change_format import Change
+from stator_core.formats.change_format import Change, ChangeFlag
 from stator_core.limits import (
     GET_RECORDS_BYTES_MAX,
     GET_RECORDS_LIMIT_MAX,
@@ -59,6 +59,7 @@ class RecordsAnswer:
         self._size = 0
         self._more = True
         self._ended = False
+        self._passed = 0
         self.complete = False
 
     @property
@@ -72,6 +73,9 @@ class RecordsAnswer:
         assert not self.complete
         self._more, self._ended = page.more, page.ended
         for change in page.changes:
+            if ChangeFlag.SILENT in change.flags:
+                self.position, self._passed = change.stamp + 1, self._passed + 1
+                continue
             shown = record(self._stream, self._shard, change)
             self._size += shown["dynamodb"]["SizeBytes"]
             is_full = len(self._records) == self._request.limit
@@ -81,6 +85,7 @@ class RecordsAnswer:
             self._records.append(shown)
             self.position = change.stamp + 1
         self.complete = not self._more or len(self._records) == self._request.limit
+        self.complete |= self._passed >= PAGE_RECORDS
 
     def answer(self, now_milliseconds: int) -> dict[str, Any]:
         answer: dict[str, Any] = {"Records": self._records}

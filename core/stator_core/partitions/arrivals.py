@@ -1,0 +1,64 @@
+"""What a write of another Region does to a partition: nothing, unless it wins.
+
+A winner is written like a client's write, so indexes, streams, expiry and backups follow it. No
+limit or lock refuses it: a transaction that ends later replaces it, as any concurrent write may.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import orjson
+from xxhash import xxh3_64_intdigest
+
+from stator_core.errors import DynamoDBError, ValidationException
+from stator_core.formats import item_format
+from stator_core.formats.change_format import Version
+from stator_core.keys import keys, rules
+from stator_core.partitions.partition import View, WriteRequest
+from stator_core.regions import batches
+from stator_core.regions.batches import DELETION, Write
+from stator_core.regions.versions import NEVER_WRITTEN, version_of
+from stator_core.requests.items.delete_item import DeleteItem
+from stator_core.requests.items.put_item import PutItem
+from stator_core.tables.replication import Replication
+from stator_core.tables.table import Table
+from stator_core.values.item import validate_item
+
+
+class Beaten(NamedTuple):
+    """`is_lost`: it had another value, and the winner's writer is not known to have seen it."""
+
+    version: Version
+    is_lost: bool
+
+
+def beaten_by(write: Write, key: bytes, view: View, replication: Replication) -> Beaten | None:
+    """What is here under a stored key, if the write wins over it. Raises Damaged."""
+    stored = view.item(key)
+    digest = DELETION if stored is None else xxh3_64_intdigest(item_format.payload_of(key, stored))
+    here = version_of(key, stored, view.record)
+    if (write.version, write.digest) <= (here, digest):
+        return None
+    is_forgotten = write.digest == DELETION and write.version[0] < replication.forgets_before
+    if is_forgotten and here == NEVER_WRITTEN:
+        return None
+    return Beaten(here, write.replaced < here and digest != write.digest)
+
+
+def request_of(table: Table, write: Write) -> WriteRequest:
+    """Raises ValidationException where it is no item of this table."""
+    key = batches.stored_key(table, write)
+    request: WriteRequest
+    try:
+        if write.item:
+            item = orjson.loads(write.item)
+            request = PutItem(table.name, item, validate_item(item))
+            rules.check_item_key(table, item)
+        else:
+            request = DeleteItem(table.name, keys.stored_key_attributes(table, None, key))
+        if keys.item_key(table, request.key_item()) == key:
+            return request
+    except (ValueError, LookupError, DynamoDBError):
+        pass
+    raise ValidationException(f"A replicated write is no item with the keys of {table.name}")

@@ -1,0 +1,79 @@
+"""What this room needs of the network, and what it tells `regions/` about links and conflicts."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Any, NamedTuple, Protocol
+
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.tables.replication import Peer
+from stator_core.tables.table import Table
+
+# Brings a body to a peer's `Arrivals.take`, and its answer back. Raises DynamoDBError within
+# seconds, with a message for people.
+Carrier = Callable[[Peer, bytes], Awaitable[bytes]]
+
+
+class Progress(NamedTuple):
+    """One partition's link to one peer. It holds the hashes from `first` to `last`."""
+
+    identifier: int
+    follower: str
+    first: int
+    last: int
+    is_filled: bool
+    lag_seconds: float
+    pending: int
+    trouble: str | None
+
+
+class LinkState(NamedTuple):
+    """A table's link to one peer. `is_heard`: every partition has told of the present round.
+
+    `is_filled`: the peer has all that was here when that round began, or something newer.
+    `lag_seconds` is the age of the oldest of the `pending` changes.
+    """
+
+    is_heard: bool
+    is_filled: bool
+    lag_seconds: float
+    pending: int
+    trouble: str | None
+
+
+class Conflict(NamedTuple):
+    """A write of this Region was replaced by a concurrent one. Times are epoch seconds."""
+
+    time: float
+    key: dict[str, Any]
+    lost_time: float
+    winner_time: float
+    winner_region: str
+
+
+class Replicating(Protocol):
+    """The partitions of one process or of a cluster, as the catalog's process reaches them."""
+
+    def check_able(self) -> None:
+        """Raise ServiceUnavailable while a storage node is too old, or has no Region."""
+
+    async def progress(self) -> list[Progress]:
+        """Of all leaders that answer within a second."""
+
+    async def conflicts(self, table: Table) -> list[Conflict]:
+        """Of the last hour, newest first. A process forgets them when it ends."""
+
+
+def link_state(told: Iterable[Progress], table: Table, peer: Peer) -> LinkState:
+    own = sorted(each for each in told if each[:2] == (table.identifier, peer.follower_name))
+    reached = 0
+    for each in own:
+        if each.first <= reached:
+            reached = max(reached, each.last + 1)
+    return LinkState(
+        reached == HASH_SPACE,
+        reached == HASH_SPACE and all(each.is_filled for each in own),
+        max((each.lag_seconds for each in own), default=0.0),
+        sum(each.pending for each in own),
+        next((each.trouble for each in own if each.trouble), None),
+    )

@@ -1,0 +1,74 @@
+"""A cluster's partitions, for its gateways and its supervisor.
+
+`storage_node/replication_requests.py` answers, and has the bodies.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+import orjson
+
+from stator_core.errors import DynamoDBError, ServiceUnavailable
+from stator_core.regions import batches
+from stator_core.regions.batches import Head, Write
+from stator_core.tables.table import Table
+from stator_node.cluster.errand import Errands
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.pending import wait
+from stator_node.replication.arrivals import Arrivals
+from stator_node.replication.progress import Conflict, Progress
+from stator_node.replication.taking import CONFLICTS_MAX
+from stator_node.transactions.parts import send_parts
+from stator_node.transport.frame_format import Status
+
+REPLICATION = "replication"  # in the report of every node that can reach other Regions
+ANSWER_SECONDS = 1.0
+BATCH_SECONDS = 4.0
+NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no Region yet: try again."
+
+
+class ClusterReplication:
+    """The `progress.Replicating` of a cluster."""
+
+    def __init__(self, errands: Errands) -> None:
+        self.arrivals = Arrivals(errands.view.all_tables, self._deliver)
+        self._errands = errands
+        self._view = errands.view
+
+    def check_able(self) -> None:
+        self._view.check_informed()
+        if not self._view.all_know(REPLICATION):
+            raise ServiceUnavailable(NOT_ALL_ABLE)
+
+    async def progress(self) -> list[Progress]:
+        return [Progress(*each) for each in await self._of_all(OperationCode.REPLICATION_PROGRESS)]
+
+    async def conflicts(self, table: Table) -> list[Conflict]:
+        told = await self._of_all(OperationCode.REPLICATION_CONFLICTS, b"%d" % table.identifier)
+        return sorted(map(Conflict._make, told), key=lambda each: -each.time)[:CONFLICTS_MAX]
+
+    async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
+        winners: list[int] = []
+        for part, answer in await send_parts(
+            self._errands,
+            OperationCode.REPLICATE,
+            range(len(writes)),
+            lambda number: batches.stored_key(table, writes[number]),
+            lambda part: batches.encode(head, (writes[number] for number in part)),
+            BATCH_SECONDS,
+        ):
+            if isinstance(answer, DynamoDBError):
+                raise answer
+            winners += (part[number] for number in orjson.loads(answer))
+        return winners
+
+    async def _of_all(self, code: OperationCode, body: bytes = b"") -> list[Any]:
+        asked = [
+            wait(self._view.links.request(node.node_id, 0, code, 0, body, ANSWER_SECONDS))
+            for node in self._view.fresh()
+            if REPLICATION in node.report
+        ]
+        answers = [each for each in await asyncio.gather(*asked) if each.status is Status.RESULT]
+        return [each for answer in answers for each in orjson.loads(answer.body)]

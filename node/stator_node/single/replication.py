@@ -1,0 +1,104 @@
+"""Global tables in one process, where each table is one partition. Its feed has the cursors."""
+
+from __future__ import annotations
+
+import orjson
+
+from stator_core.keys.key_format import HASH_SPACE, identifier_of
+from stator_core.partitions.state import Follower
+from stator_core.regions.batches import Head, Write
+from stator_core.tables.table import Table
+from stator_node.commit.group_commit import Commit, Group, GroupCommit
+from stator_node.commit.raft_commit import NotLeading
+from stator_node.commit.replica import Replica
+from stator_node.doors import Clock
+from stator_node.pending import wait
+from stator_node.replication import forgetting
+from stator_node.replication.arrivals import Arrivals
+from stator_node.replication.progress import Carrier, Conflict, Progress
+from stator_node.replication.senders import Senders
+from stator_node.replication.taking import Taking
+from stator_node.single.streams import Feed, LocalStreams
+from stator_node.tables.catalog import Catalog
+
+
+class LocalReplication:
+    """The `progress.Replicating` of one process."""
+
+    def __init__(
+        self,
+        catalog: Catalog,
+        commit: GroupCommit,
+        replica: Replica,
+        streams: LocalStreams,
+        carrier: Carrier,
+        clock: Clock,
+    ) -> None:
+        self.arrivals = Arrivals(lambda: catalog.tables, self._deliver)
+        self._commit = commit
+        self._replica = replica
+        self._streams = streams
+        self._senders = Senders(carrier, clock)
+        self._taking = Taking(clock)
+
+    async def run(self) -> None:
+        """Until cancelled."""
+        streams = self._streams
+        self._commit.on_written, streams.on_described = self._written, self._wake
+        try:
+            for identifier in streams.feeds:
+                self._wake(identifier)
+            await forgetting.run(lambda: map(self._source, streams.feeds))
+        finally:
+            self._commit.on_written = streams.on_described = None
+            self._senders.tasks.cancel()
+
+    def check_able(self) -> None:
+        """There is no other process."""
+
+    async def progress(self) -> list[Progress]:
+        return self._senders.progress()
+
+    async def conflicts(self, table: Table) -> list[Conflict]:
+        return self._taking.conflicts(table.identifier)
+
+    async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
+        return list(orjson.loads(await wait(self._taking.take(self._replica, table, head, writes))))
+
+    def _written(self, group: Group) -> None:
+        for identifier in set(map(identifier_of, group.values)):
+            self._wake(identifier)
+
+    def _wake(self, identifier: int) -> None:
+        if identifier in self._streams.feeds:
+            self._senders.wake(self._source(identifier))
+
+    def _source(self, identifier: int) -> LocalSource:
+        return LocalSource(self._streams, self._commit, identifier)
+
+
+class LocalSource:
+    def __init__(self, streams: LocalStreams, commit: Commit, identifier: int) -> None:
+        self.partition_id = identifier
+        self.commit = commit
+        self._streams = streams
+
+    def table(self) -> Table:
+        return self._feed().table
+
+    def held(self) -> tuple[int, int]:
+        return 0, HASH_SPACE
+
+    def follower(self, name: str) -> Follower | None:
+        return next((each for each in self._feed().followers if each.name == name), None)
+
+    def note(self, follower: Follower) -> None:
+        self._streams.note_follower(self.partition_id, follower)
+
+    def repair(self) -> None:
+        """There is no other copy here."""
+
+    def _feed(self) -> Feed:
+        if self.partition_id not in self._streams.feeds:
+            raise NotLeading
+        return self._streams.feeds[self.partition_id]

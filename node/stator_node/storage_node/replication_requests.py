@@ -1,0 +1,131 @@
+"""Docks global tables to a storage node: its senders, and what `replication/remote.py` asks.
+
+REPLICATE               a batch                 the numbers of its winners
+REPLICATION_PROGRESS                            a `Progress` of each sender
+REPLICATION_CONFLICTS   a table's identifier    its `Conflict`s
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from functools import partial
+
+import orjson
+
+from stator_core.exposition import Family
+from stator_core.formats.entry_format import EntryKind
+from stator_core.partitions.changes import follow_body
+from stator_core.partitions.state import Follower, PartitionState
+from stator_core.raft.refusals import Refusal
+from stator_core.regions import batches
+from stator_core.tables.table import Table
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.commit.group_commit import Commit
+from stator_node.commit.raft_commit import NotLeading
+from stator_node.commit.replica import Replica
+from stator_node.operations.fence import Fence
+from stator_node.partitions.host import PartitionHost
+from stator_node.partitions.hosted import HostedPartition
+from stator_node.pending import Pending
+from stator_node.replication import forgetting
+from stator_node.replication.progress import Carrier
+from stator_node.replication.remote import REPLICATION
+from stator_node.replication.senders import Senders
+from stator_node.replication.taking import Taking
+from stator_node.storage_node.node_requests import NodeRequests
+from stator_node.storage_node.partition_requests import OfBytes, PartitionRequests, RequestKinds
+from stator_node.transport.frame_format import Status
+from stator_node.transport.server import Request
+
+
+class ReplicationRequests:
+    def __init__(self, host: PartitionHost, carrier: Carrier) -> None:
+        self._host = host
+        self._senders = Senders(carrier, host.clock)
+        self._taking = Taking(host.clock)
+
+    def dock(self, items: PartitionRequests, requests: NodeRequests) -> asyncio.Task[None]:
+        """The senders end when the task is cancelled."""
+        host, codes = self._host, (OperationCode.REPLICATE,)
+        items.dock(RequestKinds(self._of, writes=codes, in_steps=codes))
+        requests.dock({OperationCode.REPLICATION_PROGRESS: self._progress})
+        requests.dock({OperationCode.REPLICATION_CONFLICTS: self._conflicts})
+        requests.reported[REPLICATION] = lambda: batches.VERSION
+        host.on_followed = partial(self._wake, host.on_followed)
+        life = host.loop.create_task(forgetting.run(self._led))
+        life.add_done_callback(lambda _: self._senders.tasks.cancel())
+        return life
+
+    def families(self) -> Iterator[Family]:
+        yield from self._senders.families()
+        yield self._taking.family()
+
+    def _of(self, hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+        def replicate(body: bytes) -> Pending[bytes]:
+            assert hosted.state is not None
+            table, (head, writes) = hosted.state.table, batches.decode(body)
+            fence.guard = None  # One locked item would hold up all that is behind it.
+            fence.check_all([batches.stored_key(table, each) for each in writes])
+            return self._taking.take(replica, table, head, writes)
+
+        return {OperationCode.REPLICATE: replicate}
+
+    def _wake(self, others: Callable[[HostedPartition], None], hosted: HostedPartition) -> None:
+        others(hosted)
+        if hosted.state is not None and hosted.state.table.replication is not None:
+            source = HostedSource(self._host, hosted)
+            if source.is_led():
+                self._senders.wake(source)
+
+    def _led(self) -> Iterator[HostedSource]:
+        sources = (HostedSource(self._host, each) for each in self._host.partitions.values())
+        return filter(HostedSource.is_led, sources)
+
+    def _progress(self, request: Request) -> None:
+        request.answer(Status.RESULT, orjson.dumps(self._senders.progress(), default=list))
+
+    def _conflicts(self, request: Request) -> None:
+        found = self._taking.conflicts(int(request.body))
+        request.answer(Status.RESULT, orjson.dumps(found, default=list))
+
+
+class HostedSource:
+    """The `sender.Source` of a replicated partition. Its cursors are in the log."""
+
+    def __init__(self, host: PartitionHost, hosted: HostedPartition) -> None:
+        self.partition_id = hosted.partition_id
+        self.commit: Commit = hosted.commit
+        self._host = host
+        self._hosted = hosted
+        self._term = hosted.raft.term
+
+    def is_led(self) -> bool:
+        hosted = self._hosted
+        is_here = self._host.partitions.get(self.partition_id) is hosted
+        is_here &= hosted.state is not None and not hosted.state.is_of_deleted
+        return is_here and hosted.may_propose and hosted.raft.term == self._term
+
+    def table(self) -> Table:
+        return self._state().table
+
+    def held(self) -> tuple[int, int]:
+        held = self._state().descriptor.range
+        return held.start, held.end
+
+    def follower(self, name: str) -> Follower | None:
+        return self._state().follower(name)
+
+    def note(self, follower: Follower) -> None:
+        try:
+            self._hosted.propose_change(EntryKind.FOLLOW, follow_body(follower))
+        except Refusal:
+            raise NotLeading from None
+
+    def repair(self) -> None:
+        self._host.rebuild(self._hosted)
+
+    def _state(self) -> PartitionState:
+        if self._hosted.state is None or not self.is_led():
+            raise NotLeading
+        return self._hosted.state
