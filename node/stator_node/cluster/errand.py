@@ -252,6 +252,11 @@ def _holds_all(partition: PartitionDescriptor, places: Sequence[int]) -> bool:
     return all(place in partition.range for place in places)
 
 
+def refusal(error: DynamoDBError) -> bytes:
+    """What a REFUSED carries: enough to raise the same error at the gateway."""
+    return orjson.dumps({"name": error.name(), "message": error.message, "members": error.members})
+
+
 def refused_error(body: bytes) -> DynamoDBError:
     """The error that a partition answered with."""
     members = orjson.loads(body)

@@ -13,6 +13,7 @@ from typing import Any
 
 from stator_node.buckets.settings import beside
 from stator_node.commands import options
+from stator_node.commands.regions import flags as region_flags
 from stator_node.commands.settings import (
     ClusterSettings,
     DrainSettings,
@@ -29,6 +30,7 @@ NO_MEMBERS = (
     *("command", "tls_certificate", "tls_key", "tls_authority", "tls_peer_name"),
     *("https_certificate", "https_key"),
     *("archive", "archive_keys", "store_endpoint", "store_region", "store_credentials"),
+    *region_flags.FLAGS,
 )
 
 
@@ -66,6 +68,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     options.add_memory(parser)
     options.add_tls(parser, "with --zones 3: ")
     options.add_store(parser, "FOLDER/archive")
+    region_flags.add(parser, own=False)
 
 
 def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
@@ -78,9 +81,8 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
             "have it on their disks, and elections lean on that"
         )
     store = options.store_of(parser, parsed, beside(parsed.folder))
-    return LocalSettings(
-        **_members(parsed), store=store, tls=tls, https=options.https_of(parser, parsed)
-    )
+    https, regions = options.https_of(parser, parsed), region_flags.of_local(parser, parsed)
+    return LocalSettings(**_members(parsed), store=store, tls=tls, https=https, regions=regions)
 
 
 def add_verify(parser: argparse.ArgumentParser) -> None:
@@ -115,6 +117,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
     options.add_health_port(parser, required=False)
     options.add_tls(parser, "")
     options.add_store(parser)
+    region_flags.add(parser, others=False)
 
 
 def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
@@ -122,6 +125,7 @@ def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -
         **_members(parsed),
         store=options.store_of(parser, parsed),
         tls=options.tls_of(parser, parsed),
+        regions=region_flags.of_pod(parser, parsed),
     )
 
 
@@ -137,13 +141,16 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     )
     options.add_health_port(parser, required=False)
     options.add_tls(parser, "")
+    region_flags.add(parser)
+    options.add_port(parser, "--region-port", f"port for other Regions ({region_flags.PORT})")
 
 
 def gateway_settings(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> GatewaySettings:
     tls = options.tls_of(parser, parsed)
-    return GatewaySettings(**_members(parsed), tls=tls, https=options.https_of(parser, parsed))
+    https, regions = options.https_of(parser, parsed), region_flags.of_pod(parser, parsed)
+    return GatewaySettings(**_members(parsed), tls=tls, https=https, regions=regions)
 
 
 def add_supervisor(parser: argparse.ArgumentParser) -> None:
@@ -171,6 +178,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_health_port(parser, required=False)
     options.add_tls(parser, "")
     options.add_store(parser)
+    region_flags.add(parser)
 
 
 def supervisor_settings(
@@ -179,7 +187,8 @@ def supervisor_settings(
     tls = options.tls_of(parser, parsed)
     if parsed.tables_by_operator and parsed.operator_port is None:
         parser.error("--tables-by-operator needs --operator-port, where the operator asks")
-    return SupervisorSettings(**_members(parsed), store=options.store_of(parser, parsed), tls=tls)
+    store, regions = options.store_of(parser, parsed), region_flags.of_pod(parser, parsed)
+    return SupervisorSettings(**_members(parsed), store=store, tls=tls, regions=regions)
 
 
 def add_drain(parser: argparse.ArgumentParser) -> None:

@@ -10,9 +10,20 @@ from pathlib import Path
 
 from stator_node.buckets.settings import StoreSettings
 from stator_node.gateway.door_files import DoorFiles
+from stator_node.transport.links import Address
 from stator_node.transport.tls_files import TlsFiles
 
 Seed = tuple[str, int]  # a host's name, whose every address counts, and a port
+
+
+@dataclass(frozen=True, slots=True)
+class RegionSettings:
+    """Which Region a process is of. Without these, all Regions are one."""
+
+    own: str
+    endpoints: dict[str, str]  # HOST:PORT by Region; the own may be among them
+    tls: Path | None
+    listens: Address | None  # None: it only calls
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +47,7 @@ class LocalSettings:
     memory: int | None = None  # bytes; None: by the container's limit
     deduplicate_retries: bool = False
     store: StoreSettings | None = None
+    regions: RegionSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +75,7 @@ class NodeSettings:
     fence_file: Path | None = None  # None: nobody can keep it out
     memory: int | None = None  # bytes; None: by the container's limit
     store: StoreSettings | None = None  # None: there is no archive
+    regions: RegionSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +96,7 @@ class GatewaySettings:
     tls: TlsFiles | None
     https: DoorFiles | None
     deduplicate_retries: bool
+    regions: RegionSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +116,7 @@ class SupervisorSettings:
     health_port: int | None
     tls: TlsFiles | None
     store: StoreSettings | None = None  # None: there is no archive
+    regions: RegionSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)

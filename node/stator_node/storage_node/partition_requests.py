@@ -34,6 +34,7 @@ from stator_core.formats.item_format import Damaged
 from stator_core.partitions import descriptor as partition_descriptor
 from stator_core.tables.table import Index, Table
 from stator_core.transactions.trial import ONGOING
+from stator_node.cluster.errand import refusal
 from stator_node.commit.open_records import ItemsLocked, LockGuard
 from stator_node.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.commit.replica import Replica
@@ -293,8 +294,3 @@ def redirect(hosted: HostedPartition) -> bytes:
             "term": hosted.raft.term,
         }
     )
-
-
-def refusal(error: DynamoDBError) -> bytes:
-    """What a REFUSED carries: enough to raise the same error at the gateway."""
-    return orjson.dumps({"name": error.name(), "message": error.message, "members": error.members})

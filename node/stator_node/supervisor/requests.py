@@ -24,12 +24,12 @@ from stator_core.placement.types import (
     SplitPartition,
     TransferLeader,
 )
+from stator_node.cluster.errand import refusal
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView, NodeView
 from stator_node.doors import Caller, Clock, StorageFailed
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending, as_pending, wait
-from stator_node.storage_node.partition_requests import refusal
 from stator_node.supervisor import status as cluster_status
 from stator_node.supervisor.supervisor import Supervisor
 from stator_node.transport.frame_format import Hello, Status

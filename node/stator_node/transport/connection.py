@@ -52,6 +52,7 @@ class FrameConnection(asyncio.Protocol):
 
     def __init__(self, owner: Owner, queue_bytes_max: int = QUEUE_BYTES_MAX) -> None:
         self.peer_host = "unknown"
+        self.tls: object = None  # the transport's `ssl_object`
         self._owner = owner
         self._queue_bytes_max = queue_bytes_max
         self._transport: asyncio.Transport | None = None  # None: not yet open, or being closed
@@ -145,7 +146,8 @@ class FrameConnection(asyncio.Protocol):
         peer = transport.get_extra_info("peername")
         if isinstance(peer, tuple):
             self.peer_host = str(peer[0])
-        strange = stranger(transport.get_extra_info("ssl_object"))
+        self.tls = transport.get_extra_info("ssl_object")
+        strange = stranger(self.tls)
         if strange is not None:
             self.refuse(strange)
             return

@@ -116,7 +116,8 @@ class Link:
         if not self.is_up or connection is None:
             return
         if connection.silent_for() > SILENT_SWEEPS_MAX:
-            connection.abort(f"silent for {SILENT_SWEEPS_MAX * SWEEP_SECONDS:g} s")
+            seconds = SILENT_SWEEPS_MAX * SWEEP_SECONDS * self.links.patience
+            connection.abort(f"silent for {seconds:g} s")
         else:
             connection.send(Kind.PING, CLOCK.pack(int(now * 1000)))
 
@@ -132,21 +133,21 @@ class Link:
         """Connect, wait for the end, connect again, ever more slowly."""
         loop = asyncio.get_running_loop()
         pause = RECONNECT_SECONDS_MIN
-        peer = f"node {self.node_id}"
+        peer, seconds = f"node {self.node_id}", CONNECT_SECONDS * self.links.patience
         while True:
             self._woken.clear()
             attempt = self._attempt = _Attempt(self)
             is_absent = False
             began = loop.time()
             try:
-                async with asyncio.timeout(CONNECT_SECONDS):
+                async with asyncio.timeout(seconds):
                     await loop.create_connection(
                         attempt.connect, self.address.host, self.address.port, ssl=self.links.tls
                     )
                     await attempt.settled.wait()
                 await attempt.ended.wait()
             except TimeoutError:
-                attempt.give_up(f"no HELLO within {CONNECT_SECONDS:g} s")
+                attempt.give_up(f"no HELLO within {seconds:g} s")
             except (OSError, ValueError, OverflowError) as error:  # Or no host, or no port.
                 is_absent = isinstance(error, ConnectionError)
                 attempt.give_up(str(error) or type(error).__name__)
@@ -292,8 +293,13 @@ class Links:
         chance: Callable[[], float],
         *,
         tls: ssl.SSLContext | None = None,
+        patience: int = 1,
     ) -> None:
-        """`chance` gives numbers in [0, 1) that spread reconnections."""
+        """`chance` gives numbers in [0, 1) that spread reconnections.
+
+        `patience` multiplies the times for connecting and for silence, where peers are far away.
+        """
+        self.patience = patience
         self.hello = hello
         self.clock = clock
         self.chance = chance
@@ -409,7 +415,7 @@ class Links:
 
     async def _sweep(self) -> None:
         while True:
-            await asyncio.sleep(SWEEP_SECONDS)
+            await asyncio.sleep(SWEEP_SECONDS * self.patience)
             now = self.clock.monotonic()
             for link in tuple(self._links.values()):
                 link.sweep(now)

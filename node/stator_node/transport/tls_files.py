@@ -90,6 +90,12 @@ def _state_of(path: Path) -> object:
     return found.st_ino, found.st_size, found.st_mtime_ns
 
 
+def dns_names(connection: ssl.SSLObject) -> list[str]:
+    """Those of the other side's certificate."""
+    alternatives = (connection.getpeercert() or {}).get("subjectAltName", ())
+    return [str(each[1]) for each in alternatives if each[0] == "DNS"]
+
+
 def stranger(connection: object) -> str | None:
     """Why the other side of a connection is no pod of this cluster, for both logs; None if it is.
 
@@ -97,9 +103,7 @@ def stranger(connection: object) -> str | None:
     """
     if not isinstance(connection, ssl.SSLObject) or not isinstance(connection.context, PodContext):
         return None
-    wanted = connection.context.peer_name
-    alternatives = (connection.getpeercert() or {}).get("subjectAltName", ())
-    names = [str(each[1]) for each in alternatives if each[0] == "DNS"]
+    wanted, names = connection.context.peer_name, dns_names(connection)
     if wanted is None or wanted in names:
         return None
     shown = ", ".join(names)[:SHOWN_CHARACTERS_MAX] or "no DNS name"

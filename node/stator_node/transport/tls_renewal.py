@@ -28,7 +28,7 @@ class Listener(Protocol):
 class Renewal:
     """Keeps the links and the servers of a process at what its files say."""
 
-    def __init__(self, files: TlsFiles, links: Links, *listeners: Listener) -> None:
+    def __init__(self, files: TlsFiles, links: Links | None, *listeners: Listener) -> None:
         """Without `listeners` for a process that only connects."""
         self._files = files
         self._links = links
@@ -55,7 +55,8 @@ class Renewal:
         except (TlsRefused, OSError) as error:
             self._complaints.say("TLS files", f"they have changed, and the old ones stay: {error}")
             return
-        self._links.renew(client)
+        if self._links is not None:
+            self._links.renew(client)
         self._seen = signature
         self._complaints.well("TLS files")
 

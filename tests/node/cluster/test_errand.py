@@ -26,12 +26,12 @@ from stator_node.cluster.errand import (
     TOTAL_SECONDS_MAX,
     Errands,
     Scattered,
+    refusal,
     refused_error,
 )
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
 from stator_node.pending import Pending, wait
-from stator_node.storage_node.partition_requests import refusal
 from stator_node.transport.frame_format import EVENTUAL, Status
 from stator_node.transport.links import Address, Answer
 from support.told_links import (

@@ -16,11 +16,11 @@ from stator_core.errors import (
     ServiceUnavailable,
 )
 from stator_core.tables.description import NOTHING_COUNTED
+from stator_node.cluster.errand import refusal
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending, wait
 from stator_node.routing.remote_tables import RemoteTables
-from stator_node.storage_node.partition_requests import refusal
 from stator_node.tables.life import OPERATIONS
 from stator_node.tables.reading import TableReading
 from stator_node.transport.frame_format import Hello, Status

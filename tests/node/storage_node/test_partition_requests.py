@@ -8,11 +8,10 @@ import orjson
 import pytest
 
 from stator_core.errors import ConditionalCheckFailedException, ServiceUnavailable
-from stator_node.cluster.errand import refused_error
+from stator_node.cluster.errand import refusal, refused_error
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commit import raft_commit
 from stator_node.pending import wait
-from stator_node.storage_node.partition_requests import refusal
 from stator_node.transport.frame_format import EVENTUAL, Status
 from support import virtual_hosts
 from support.small_cluster import SmallCluster

@@ -1,0 +1,83 @@
+"""Has each request answered by the Region that its signature names.
+
+It stands between the doors and the router, so the door that a request came to has checked its key.
+On the link a request is {"operation", "body", "access_key", "endpoint", "invocation"}.
+Invariants: a request is sent once, and never passed on again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+import orjson
+
+from stator_core.errors import AccessDeniedException, InternalServerError, ValidationException
+from stator_node.borders.calls import RegionCalls, RegionUnreachable
+from stator_node.borders.words import Call, Members, members_of
+from stator_node.doors import Caller, Executor
+from stator_node.pending import Pending, Tasks, as_pending, wait
+
+
+class Forwarding:
+    """A `doors.Executor`. Requests go to the Regions of `endpoints` alone, and come from those."""
+
+    def __init__(
+        self,
+        executor: Executor,
+        region: str,
+        account: str,
+        endpoints: Mapping[str, str],
+        calls: RegionCalls,
+    ) -> None:
+        self.operations = executor.operations
+        self._execute = executor.execute
+        self._region = region
+        self._account = account
+        self._endpoints = endpoints
+        self._calls = calls
+        self._tasks = Tasks()
+
+    def execute(self, operation: str, body: Members, caller: Caller) -> bytes | Pending[bytes]:
+        if caller.region == self._region:
+            return self._execute(operation, body, caller)
+        if caller.region in self._endpoints:
+            return self._tasks.start(self._forward(operation, body, caller))
+        return self._execute(operation, body, replace(caller, region=self._region))
+
+    async def serve(self, sender: str, request: bytes) -> bytes:
+        """Answer what another Region has forwarded."""
+        if sender not in self._endpoints:
+            raise AccessDeniedException(f"The --regions of {self._region} do not name {sender}")
+        match members_of(request):
+            case {
+                "operation": str(operation),
+                "body": dict(body),
+                "access_key": str(key),
+                "endpoint": str(endpoint),
+                "invocation": str(invocation),
+            }:
+                caller = Caller(key, self._account, self._region, endpoint, invocation)
+                return await wait(as_pending(self._execute(operation, body, caller)))
+        raise ValidationException("The forwarded request cannot be read")
+
+    async def _forward(self, operation: str, body: Members, caller: Caller) -> bytes:
+        members = {
+            "operation": operation,
+            "body": body,
+            "access_key": caller.access_key,
+            "endpoint": caller.endpoint,
+            "invocation": caller.invocation,
+        }
+        try:
+            request = orjson.dumps(members)
+        except orjson.JSONEncodeError:
+            raise ValidationException("Nesting Levels have exceeded supported limits") from None
+        try:
+            region = caller.region
+            return await self._calls.call(region, self._endpoints[region], Call.CLIENT, request)
+        except RegionUnreachable as error:
+            if not error.was_sent:
+                raise
+            message = f"The request may or may not have taken effect. {error.message}"
+            raise InternalServerError(message) from None

@@ -1,0 +1,1 @@
+"""What makes a process part of a Region: its flags, and the wiring that they turn on."""
