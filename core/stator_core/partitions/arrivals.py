@@ -1,7 +1,7 @@
 """What a write of another Region does to a partition: nothing, unless it wins.
 
 A winner is written like a client's write, so indexes, streams, expiry and backups follow it. No
-limit or lock refuses it: a transaction that ends later replaces it, as any concurrent write may.
+limit refuses it. It passes a lock that is newer, whose transaction then replaces it.
 """
 
 from __future__ import annotations

@@ -99,11 +99,9 @@ def evaluate_write(
     evaluated = request.evaluate(table, before, before_size)
     after, versions, stamp, region = evaluated.item, None, timestamp, 0
     if table.replication is not None:
-        replaced, own = (
-            version_of(key, stored, view.record),
-            region_number(table.replication.region),
-        )
-        stamp, region = view.arrived or following(replaced, timestamp, own, by_service=by_service)
+        replaced = version_of(key, stored, view.record)
+        own, time = region_number(table.replication.region), view.commit_time or timestamp
+        stamp, region = view.arrived or following(replaced, time, own, by_service=by_service)
         versions = (stamp, region), replaced
     if after is None:
         value, unchanged = None, not (is_blind or stored or versions)

@@ -22,6 +22,7 @@ from stator_core.regions import batches
 from stator_core.tables.table import Table
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commit.group_commit import Commit
+from stator_node.commit.open_records import ItemsLocked
 from stator_node.commit.raft_commit import NotLeading
 from stator_node.commit.replica import Replica
 from stator_node.operations.fence import Fence
@@ -65,8 +66,10 @@ class ReplicationRequests:
         def replicate(body: bytes) -> Pending[bytes]:
             assert hosted.state is not None
             table, (head, writes) = hosted.state.table, batches.decode(body)
-            fence.guard = None  # One locked item would hold up all that is behind it.
-            fence.check_all([batches.stored_key(table, each) for each in writes])
+            stamps = {batches.stored_key(table, each): each.version[0] for each in writes}
+            fence.guard = None  # One busy item would hold up all that is behind it.
+            fence.check_all(list(stamps))
+            _check_older_locks(replica, stamps)
             return self._taking.take(replica, table, head, writes)
 
         return {OperationCode.REPLICATE: replicate}
@@ -88,6 +91,13 @@ class ReplicationRequests:
     def _conflicts(self, request: Request) -> None:
         found = self._taking.conflicts(int(request.body))
         request.answer(Status.RESULT, orjson.dumps(found, default=list))
+
+
+def _check_older_locks(replica: Replica, stamps: dict[bytes, int]) -> None:
+    """Raises ItemsLocked where a transaction would end on top of a write that came after it."""
+    locks = filter(None, map(replica.ground().lock, stamps))
+    if older := [each for each in locks if each.prepared_at <= stamps[each.item_key]]:
+        raise ItemsLocked(older)
 
 
 class HostedSource:
