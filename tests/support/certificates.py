@@ -93,3 +93,12 @@ def refusal_of(host: str, port: int, files: TlsFiles) -> str:
     payload = heard[FRAME_HEADER.size :]
     assert (length, kind) == (len(payload) + 1, Kind.REFUSED)
     return decode_refusal(payload)
+
+
+def region_folder(folder: Path, region: str, signer: Authority, trusted=None) -> Path:
+    """What `--region-tls` names; files that are there are replaced."""
+    folder.mkdir(exist_ok=True)
+    files = *signer.sign(region, dns=f"{region}.region.stator"), (trusted or signer).certificate
+    for file, name in zip(files, ("tls.crt", "tls.key", "ca.crt"), strict=True):
+        shutil.copy(file, folder / name)
+    return folder

@@ -1,0 +1,86 @@
+"""A request is answered by the Region that its signature names."""
+
+import asyncio
+
+import orjson
+import pytest
+
+from stator_core import errors
+from stator_node.borders.forwarding import Forwarding
+from stator_node.borders.words import Call
+from stator_node.doors import Caller
+from stator_node.pending import as_pending, wait
+from support.border import HOST, open_border
+from support.virtual_hosts import run
+
+
+class Telling:
+    operations = frozenset({"PutItem"})
+
+    def __init__(self, place):
+        self.place = place
+
+    def execute(self, operation, body, caller):
+        return orjson.dumps({"place": self.place, operation: body, "caller": caller})
+
+
+def door_of_eu(border, known_to_us=("eu",)):
+    border.handle = Forwarding(Telling("us"), "us", "2", dict.fromkeys(known_to_us), None).serve
+    door = Forwarding(Telling("eu"), "eu", "1", {"us": border.endpoint}, border.calls)
+
+    async def put(region, **body):
+        answer = door.execute("PutItem", body, Caller("key", "1", region, "door:1", "call"))
+        return orjson.loads(await wait(as_pending(answer)))
+
+    return put
+
+
+@pytest.mark.parametrize(
+    "signed, place, account", [("eu", "eu", "1"), ("us", "us", "2"), ("local", "eu", "1")]
+)
+def test_the_signature_chooses_the_region_and_other_names_stay_here(signed, place, account):
+    async def story():
+        async with open_border() as border:
+            answer = await door_of_eu(border)(signed, a=1)
+            assert Caller(**answer.pop("caller")) == Caller("key", account, place, "door:1", "call")
+            assert answer == {"place": place, "PutItem": {"a": 1}}
+
+    run(story())
+
+
+def test_a_write_whose_link_breaks_gets_500_and_is_not_sent_again():
+    async def story():
+        async with open_border() as border:
+            put, border.handle = door_of_eu(border), border.stall
+            writing = asyncio.create_task(put("us"))
+            await asyncio.sleep(1)
+            await border.port.stop()
+            with pytest.raises(errors.InternalServerError, match="may or may not"):
+                await writing
+            with pytest.raises(errors.ServiceUnavailable):
+                await put("us")
+            await border.port.start(HOST, border.number)
+            await asyncio.sleep(20)
+            assert len(border.taken) == 1
+
+    run(story())
+
+
+def test_a_region_serves_only_the_clients_of_those_that_its_flag_names():
+    async def story():
+        async with open_border() as border:
+            with pytest.raises(errors.AccessDeniedException, match="do not name eu"):
+                await door_of_eu(border, known_to_us=())("us")
+
+    run(story())
+
+
+def test_what_cannot_be_written_or_read_is_refused():
+    async def story():
+        async with open_border() as border:
+            with pytest.raises(errors.ValidationException, match="Nesting"):
+                await door_of_eu(border)("us", a=orjson.loads("[" * 300 + "]" * 300))
+            with pytest.raises(errors.ValidationException, match="cannot be read"):
+                await border.send(b'{"operation":1}', call=Call.CLIENT)
+
+    run(story())

@@ -1,0 +1,92 @@
+"""A Region's port: who may speak, and how much. TLS is tried on real sockets."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+from stator_core.errors import ValidationException
+from stator_node.borders.calls import RegionUnreachable
+from stator_node.borders.words import Call
+from support import frame_peers
+from support.border import open_border
+from support.certificates import Authority, region_folder
+from support.virtual_hosts import run
+
+
+@pytest.mark.parametrize("size, most", [(0, 256), (13 << 20, 4)])
+def test_what_is_under_way_is_bounded_and_messages_still_pass(size, most):
+    async def story():
+        async with open_border() as border:
+            released, body, sent = asyncio.Event(), bytes(size), []
+
+            async def hold(sender, body):
+                await released.wait()
+                return b"{}"
+
+            border.handle = hold
+            while len(sent) < most:
+                sent.append(asyncio.create_task(border.send(body)))
+                await frame_peers.until(lambda: len(border.taken) == len(sent))
+            error = await border.failure(body=body)
+            assert "busy" in error.message and not error.was_sent
+            assert await border.calls.ask("us", border.endpoint, {}) == {"eu": {}}
+            released.set()
+            await asyncio.gather(*sent)
+            assert await border.send(body) == b"{}"
+
+    run(story())
+
+
+@pytest.mark.parametrize("call", [Call.MESSAGE, Call.CLIENT + 1])
+def test_a_call_that_cannot_be_read_is_refused_and_the_link_goes_on(call):
+    async def story():
+        async with open_border() as border:
+            with pytest.raises(ValidationException):
+                await border.send(b"[", call=call)
+            assert await border.send() == b"{}"
+
+    run(story())
+
+
+@pytest.mark.parametrize(
+    "side, name, is_stranger, reason, said",
+    [
+        ("eu", "eu", True, "CertificateRefused", "unknown ca"),
+        ("us", "us", True, "CertificateRefused", "verify failed"),
+        ("eu", "asia", False, "CertificateRefused", "lacks the DNS name eu.region.stator"),
+        ("us", "asia", False, "WrongRegion", "asia.region.stator"),
+    ],
+)
+def test_certificates_are_checked_both_ways(tmp_path, side, name, is_stranger, reason, said):
+    ours = Authority(tmp_path, "ours")
+    folders = [region_folder(tmp_path / each, each, ours) for each in ("eu", "us")]
+    region_folder(tmp_path / side, name, Authority(tmp_path, "odd") if is_stranger else ours, ours)
+
+    async def story():
+        async with open_border(*folders) as border:
+            error = await border.failure()
+            assert said in error.message
+            assert (error.reason, border.taken) == (reason, [])
+
+    frame_peers.run(story())
+
+
+@pytest.mark.long
+def test_files_that_come_late_or_are_replaced_are_taken_up_on_both_sides(tmp_path):
+    first, second, third = (Authority(tmp_path, name) for name in "abc")
+    eu, us = tmp_path / "eu", region_folder(tmp_path / "us", "us", first)
+
+    async def story():
+        async with open_border(eu, us) as border:
+            assert "ca.crt" in (await border.failure()).message
+            region_folder(eu, "eu", second)
+            assert "verify failed" in (await border.failure()).message
+            region_folder(eu, "eu", third)
+            region_folder(us, "us", third)
+            while not border.taken:
+                await asyncio.sleep(0.1)
+                with contextlib.suppress(RegionUnreachable):
+                    await border.send()
+
+    frame_peers.run(story())
