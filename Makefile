@@ -6,6 +6,7 @@ PYTHON ?= python3
 FOLDER ?= data
 PORT ?= 8000
 ZONES ?= 1
+REGIONS ?= 1
 GRPC_PORT ?= 8001
 # Peers that tests and benchmarks compare with are built once, outside the tree.
 export STATOR_CACHE ?= $(HOME)/.cache/stator
@@ -36,8 +37,23 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1)
+run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1)
+ifeq ($(REGIONS),1)
 	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES)
+else ifeq ($(REGIONS),2)
+	@region() { \
+		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) \
+			--port $$(($(PORT) + $$2)) --grpc-port $$(($(GRPC_PORT) + $$2)) \
+			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12)); }; \
+	end() { trap '' INT TERM HUP; kill $$first $$second 2>/dev/null; wait; exit $$1; }; \
+	trap 'end 0' INT TERM HUP; \
+	region eu-west-1 0 & first=$$!; \
+	region us-east-1 10 & second=$$!; \
+	while kill -0 $$first 2>/dev/null && kill -0 $$second 2>/dev/null; do sleep 1; done; \
+	end 1
+else
+	@echo "REGIONS is 1 or 2; for more see docs/how-to/make-a-global-table.md"; exit 2
+endif
 
 setup: .venv/installed-development ## install the product and everything its tests need into .venv
 

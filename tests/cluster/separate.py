@@ -70,6 +70,7 @@ class Pods:
         self.operator_port = free_port()
         self.nodes: dict[str, Process] = {}
         self.environment: dict[str, str] = {}  # of those that are started from now on
+        self.options: tuple[str, ...] = ()  # likewise
         self._others: list[Process] = []
 
     @property
@@ -129,7 +130,7 @@ class Pods:
 
     def _process(self, name: str, *words: str, awaited: str = "/ready") -> Process:
         folder = self._folder / f"{name}-log"
-        process = Process(folder, *words, health_port=free_port(), awaited=awaited)
+        process = Process(folder, *words, *self.options, health_port=free_port(), awaited=awaited)
         process.environment = self.environment
         self._others.append(process)
         process.start()

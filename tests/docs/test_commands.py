@@ -2,17 +2,19 @@
 
 The blocks of a page run in order in one shell, in an empty folder, beside a server on free ports
 that keeps its data in `data` there, as `make run` has it. Ports 8000 and 8001 of the page become
-the server's; nothing else is changed.
+the server's, and those of Regions free ones; nothing else is changed.
 """
 
 from __future__ import annotations
 
 import contextlib
 import os
+import re
 import signal
 import subprocess
 import sys
 import threading
+from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -39,7 +41,7 @@ class Machine:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.http_port, self.grpc_port = blackbox.free_port(), blackbox.free_port()
+        self.ports = defaultdict(blackbox.free_port)
         self.server: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
@@ -64,7 +66,7 @@ class Machine:
 
     def local(self, text: str) -> str:
         """The text with this machine's ports and programs."""
-        ports = text.replace("8000", str(self.http_port)).replace("8001", str(self.grpc_port))
+        ports = re.sub(r"\b80[01][0-2]\b", lambda port: str(self.ports[port[0]]), text)
         return ports.replace(".venv/bin/", "")
 
     def run(self, page: list[Block]) -> list[str]:

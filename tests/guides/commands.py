@@ -738,11 +738,7 @@ SECTIONS = (
 
 # The guides' other commands, by the feature that they wait for.
 WAITING: dict[str, tuple[str, ...]] = {
-    "global tables": (
-        "update-table --replica-updates",
-        "describe-table --query Table.Replicas",
-        "get-item --region ap-south-1 (what was written in us-east-2)",
-        "create-table --replication-group --global-table-replication-mode",
-        "create-global-table",
+    "strong consistency over Regions": (
+        "create-table --replication-group --global-table-replication-mode (options the CLI lacks)",
     ),
 }

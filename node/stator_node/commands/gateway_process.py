@@ -20,10 +20,12 @@ from stator_node.cluster.view import ClusterView
 from stator_node.commands import process
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.process import CannotStart
+from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import GatewaySettings, Seed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.operations.request_figures import CountedExecutor
 from stator_node.operations.streams import StreamOperations
+from stator_node.replication.remote import ClusterReplication
 from stator_node.routing.remote_tables import RemoteTables
 from stator_node.routing.router import ClusterRouter
 from stator_node.routing.streams import ClusterStreams
@@ -67,8 +69,10 @@ async def _serve(settings: GatewaySettings) -> int:
     process.stop_on_signals(stopped)
     background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view)]
     background += renewing(settings.tls, links)
+    region, take = Region(settings.regions), ClusterReplication(errands).arrivals.take
     try:
-        counted = CountedExecutor(router, clock)
+        front = await region.listen(router, settings.account, take, tables)
+        counted = CountedExecutor(front, clock)
         doors = await FrontDoors.open(settings, counted, access_keys, clock)
         await pods.look()  # Who has not been met may know of tables that nobody else does.
         await view.first_news(lambda: not stopped.is_set())
@@ -79,6 +83,7 @@ async def _serve(settings: GatewaySettings) -> int:
         logger.info("stopping: no new requests are taken")
         await doors.close()
     finally:
+        await region.close()
         for task in background:
             task.cancel()
         links.close()

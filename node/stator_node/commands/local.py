@@ -23,15 +23,17 @@ from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.process import CannotStart
+from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import LocalSettings
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
-from stator_node.doors import Clock, StorageFailed
+from stator_node.doors import Clock, Executor, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
 from stator_node.operations.streams import StreamOperation, StreamOperations
 from stator_node.single.expiries import LocalExpiries
+from stator_node.single.replication import LocalReplication
 from stator_node.single.router import Router
 from stator_node.single.streams import LocalStreams
 from stator_node.single.table_work import LocalTableWork
@@ -94,13 +96,21 @@ async def _serve_store(
     scratch = settings.folder / SCRATCH
     scan: StreamOperation = lambda body, caller: router.execute("Scan", body, caller)
     backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scan, scratch)
-    router = Router(
-        catalog, replica, tables, StreamOperations(streams, lasting), backups.operations()
-    )
+    region = Region(settings.regions)
+    region.check_name(catalog, "--region")
+    if region.calls is not None:
+        items = LocalReplication(catalog, commit, replica, streams, region.calls.carry, lasting)
+        region.control(catalog, tables, items, lasting)
+    others = backups.operations() | region.operations()
+    router: Executor = Router(catalog, replica, tables, StreamOperations(streams, lasting), others)
+    front = router
+    if region.calls is not None:
+        front = await region.listen(router, settings.account, items.arrivals.take)
+        region.begin(items.run)
     expiries = LocalExpiries(catalog, replica, lasting, round_seconds=settings.ttl_round_seconds)
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake
-    doors = await FrontDoors.open(settings, router, access_keys, clock, side_doors(lasting))
+    doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
     tables.resume()
@@ -117,6 +127,7 @@ async def _serve_store(
     await stopped.wait()
     logger.info("stopping: no new requests are taken")
     await doors.close()
+    await region.close()
     for task in background:
         task.cancel()
     await tables.stop()

@@ -34,12 +34,15 @@ from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.commands.options import store_flags
 from stator_node.commands.process import CannotStart
+from stator_node.commands.regions.flags import for_node
+from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import LocalSettings
 from stator_node.doors import Clock, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
 from stator_node.operations.streams import StreamOperation, StreamOperations
+from stator_node.replication.remote import ClusterReplication
 from stator_node.routing.router import ClusterRouter
 from stator_node.routing.streams import ClusterStreams
 from stator_node.storage import node_identity
@@ -155,6 +158,8 @@ def _node_options(settings: LocalSettings) -> tuple[str, ...]:
     """The words of a storage process' command line that are as in ours. Raises CannotStart."""
     memory = allowance(settings.memory, processes=settings.zones + 1)
     words = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
+    if settings.regions is not None:
+        words += for_node(settings.regions)
     if settings.store is not None:
         words += store_flags(settings.store)
         try:
@@ -277,24 +282,30 @@ async def _serve_clients(
     sink, scratch = ClusterSink(errands), settings.folder / SCRATCH
     scan: StreamOperation = lambda body, caller: router.execute("Scan", body, caller)
     backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scan, scratch)
-    operations = tables.operations() | backups.operations()
+    region, items = Region(settings.regions), ClusterReplication(errands)
+    region.check_name(catalog, "--region")
+    region.control(catalog, tables, items, lasting)
+    operations = tables.operations() | backups.operations() | region.operations()
     requests = SupervisorRequests(hello.cluster_id, view, supervisor, lasting, operations)
     router = _router(view, errands, operations, catalog, lasting)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     await record.serve(server)
-    doors = await FrontDoors.open(settings, router, access_keys, clock, side_doors(lasting))
+    front = await region.listen(router, settings.account, items.arrivals.take)
+    doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
     background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]
     background += renewing(settings.tls, view.links, server)
     background += following(lasting, view)
     tables.resume()
+    region.begin()
     process.settle()
     doors.say_ready(f"data in {settings.folder}")
     await stopped.wait()
     logger.info("stopping: no new requests are taken")
     await record.close()
     await doors.close()
+    await region.close()
     for task in background:
         task.cancel()
     await supervisor.stop()

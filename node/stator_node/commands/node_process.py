@@ -18,6 +18,7 @@ from typing import Any
 
 from stator_core.formats.log_format import LogDamaged
 from stator_core.raft.settings import Settings
+from stator_node.borders.calls import RegionCalls
 from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
@@ -149,6 +150,9 @@ async def _serve_until(
     settings: NodeSettings, node: Node, health: Health, stopped: asyncio.Event, fence: Fence
 ) -> None:
     """Serve until the process is stopped or fenced, or the disk refuses."""
+    regions = settings.regions
+    calls = regions and RegionCalls(regions.own, SystemClock(), tls=regions.tls)
+    replicated = node.replicate_by(calls.carry).families if calls else lambda: iter(())
     await node.server.start(settings.host, settings.port)
     node.host.start()
     links = node.links
@@ -160,7 +164,11 @@ async def _serve_until(
     process.settle()
     health.catches_up(
         node.hand_over,
-        lambda: (*storage_families(node.requests.report()), *node.archivers.families()),
+        lambda: (
+            *storage_families(node.requests.report()),
+            *node.archivers.families(),
+            *replicated(),
+        ),
     )
     node.background.append(loop.create_task(_become_ready(node, health)))
     announce(
@@ -170,6 +178,8 @@ async def _serve_until(
     await _first(node.ended.wait(), stopped.wait(), fence.goes_up())
     health.ends()
     await node.stop()
+    if calls is not None:
+        calls.close()
 
 
 async def _sync_leftovers(store: QueuedStore, node: Node) -> None:

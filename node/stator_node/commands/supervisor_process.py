@@ -30,11 +30,13 @@ from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, Place
 from stator_node.commands.process import CannotStart
+from stator_node.commands.regions.wiring import HEAR, Region
 from stator_node.commands.settings import SupervisorSettings
 from stator_node.doors import Caller, StorageFailed
 from stator_node.health import Health
 from stator_node.operations.streams import StreamOperation
 from stator_node.printing import announce, host_and_port
+from stator_node.replication.remote import ClusterReplication
 from stator_node.routing.router import ClusterRouter
 from stator_node.storage.control_store import ControlStore
 from stator_node.storage.folder import DataFolder, FolderRefused
@@ -130,17 +132,14 @@ async def _steer_on(
     keeper = cluster_keeper(store, catalog, view, describe, archive, clock)
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=True)
     tables = TableLife(
-        catalog,
-        work,
-        clock,
-        delay_seconds=settings.table_delay_seconds,
-        account=settings.account,
+        catalog, work, clock, delay_seconds=settings.table_delay_seconds, account=settings.account
     )
     errands = Errands(view, clock, random.random)
     sink, scratch = ClusterSink(errands), _scratch(settings)
     scan = partial(ClusterRouter(view, errands, {}).execute, "Scan")
     backups = BackupService(store, catalog, tables, sink, keeper, objects, clock, scan, scratch)
     operations: dict[str, StreamOperation] = {**tables.operations(), **backups.operations()}
+    region = _region(settings, catalog, tables, errands)
     caller = Caller("operator", settings.account, settings.region)
     archived = OperatorBackups(backups.operations(), keeper if objects else None, caller)
     kept: OperatorTables | None = None
@@ -152,6 +151,9 @@ async def _steer_on(
         kept = OperatorTables(catalog, view, supervisor, work, wanted, asks, clock)
         operations |= asks.operations()
         operations["UpdateContinuousBackups"] = wanted.update_continuous_backups
+        if region.tables is not None:
+            region.tables.change_by(asks.operations())
+    operations |= {**region.operations(), HEAR: region.heard_by_gateway}
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     asked = OperatorRequests(
@@ -161,16 +163,13 @@ async def _steer_on(
     await _listen(settings, server, door)
     _say_where(settings, hello, server.port)
     listeners = (server,) if settings.operator_port is None else (server, door)
-    background = [
-        asyncio.create_task(supervisor.run()),
-        asyncio.create_task(keeper.run()),
-        asyncio.create_task(backups.run()),
-        *renewing(settings.tls, view.links, *listeners),
-    ]
+    background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]
+    background += renewing(settings.tls, view.links, *listeners)
     tables.resume()
+    region.begin()
     if kept is not None:
         background.append(asyncio.create_task(wanted.run()))
-    health.tells(keeper.families)
+    health.tells(lambda: (*keeper.families(), *region.families()))
     health.has_caught_up()
     announce(f"Stator supervisor is ready on {host_and_port(settings.host, server.port)}")
     await stopped.wait()
@@ -179,8 +178,23 @@ async def _steer_on(
         task.cancel()
     await door.stop()
     await server.stop()
+    await region.close()
     await supervisor.stop()
     await tables.stop()
+
+
+def _region(
+    settings: SupervisorSettings, catalog: Catalog, tables: TableLife, errands: Errands
+) -> Region:
+    """Under a wrong name it steers all the same: the pool needs its repairs."""
+    region = Region(settings.regions)
+    try:
+        region.check_name(catalog, "--own-region")
+    except CannotStart as error:
+        logger.error("global tables are not kept: %s", error)
+    else:
+        region.control(catalog, tables, ClusterReplication(errands), SystemClock())
+    return region
 
 
 def _scratch(settings: SupervisorSettings) -> Path:

@@ -68,11 +68,11 @@ class RemoteTables:
         """The operations by DynamoDB's names."""
 
         def operation(name: str) -> StreamOperation:
-            return lambda body, caller: self._tasks.start(self._answer(name, body, caller))
+            return lambda body, caller: self._tasks.start(self.answer(name, body, caller))
 
         return {name: operation(name) for name in (*OPERATIONS, *service.OPERATIONS)}
 
-    async def _answer(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
+    async def answer(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + COMING_SECONDS_MAX
         while True:
