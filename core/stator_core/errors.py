@@ -214,6 +214,22 @@ class ImportConflictException(DynamoDBError):
     pass
 
 
+class GlobalTableNotFoundException(DynamoDBError):
+    pass
+
+
+class GlobalTableAlreadyExistsException(DynamoDBError):
+    pass
+
+
+class ReplicaNotFoundException(DynamoDBError):
+    pass
+
+
+class ReplicaAlreadyExistsException(DynamoDBError):
+    pass
+
+
 class InternalServerError(DynamoDBError):
     http_status = 500
 

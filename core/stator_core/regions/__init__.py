@@ -1,4 +1,5 @@
-"""Global tables: which write of an item wins, and what Regions send each other.
+"""Global tables: which write of an item wins, what Regions send each other, who is a member.
 
-In: stored items, tombstones and change records. Out: versions, and batches of writes.
+In: stored items, tombstones, change records and other Regions' facts. Out: versions, batches of
+writes, and the descriptors of replicas.
 """

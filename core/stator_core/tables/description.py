@@ -63,7 +63,7 @@ def description(
         ],
         "TableName": table.name,
         "KeySchema": key_schema_members(table.key_schema),
-        "TableStatus": table.status,
+        "TableStatus": table.shown_status,
         "CreationDateTime": milliseconds(table.created),
         "ProvisionedThroughput": _throughput(table.throughput, now),
         "TableSizeBytes": statistics.size_bytes,
@@ -84,6 +84,8 @@ def description(
     warm = _table_warm_throughput(table)
     if warm is not None:
         shown["WarmThroughput"] = warm
+    if table.replication is not None:
+        _add_replicas(shown, table, table.replication.shown)
     return shown
 
 
@@ -155,6 +157,14 @@ def _add_billing_mode(shown: dict[str, Any], table: Table) -> None:
     if table.status != "CREATING":
         summary["LastUpdateToPayPerRequestDateTime"] = milliseconds(changed)
     shown["BillingModeSummary"] = summary
+
+
+def _add_replicas(shown: dict[str, Any], table: Table, members: dict[str, Any]) -> None:
+    units = effective_warm_throughput(table.billing_mode, table.throughput, table.warm_throughput)
+    warm = {"WarmThroughput": _warm(*units, "ACTIVE")}
+    shown.update(members, Replicas=[each | warm for each in members.get("Replicas", ())])
+    if table.billing_mode == "PROVISIONED":
+        shown.pop("BillingModeSummary", None)
 
 
 def _add_indexes(

@@ -38,13 +38,18 @@ class Peer:
 class Replication:
     """`region` is this replica's own. Tombstones with stamps below `forgets_before` may go.
 
-    `agreed` is JSON: what the Regions tell each other about members and settings.
+    `agreed` is JSON: what the Regions tell each other about members and settings. The rest follows
+    from it: DescribeTable shows `status` in place of the table's own, and the members of `shown`.
+    A replica `is_closed` to clients while it is filled, and while it is drained for its deletion.
     """
 
     region: str
     peers: tuple[Peer, ...] = ()
     forgets_before: int = 0
     agreed: dict[str, Any] = field(default_factory=dict, hash=False)
+    status: str | None = None
+    is_closed: bool = False
+    shown: dict[str, Any] = field(default_factory=dict, hash=False)
 
     def peer(self, region: str) -> Peer | None:
         return next((each for each in self.peers if each.region == region), None)

@@ -206,17 +206,29 @@ def check_absent(existing: Table | None) -> None:
     """CreateTable: refuse a name that is taken, in whatever state its table is."""
     if existing is None:
         return
-    if existing.status == "CREATING":
+    if existing.shown_status == "CREATING":
         raise _in_use(f"Table is being created: {existing.name}")
     raise ResourceInUseException(f"Table already exists: {existing.name}")
 
 
 def check_changeable(table: Table) -> None:
     """UpdateTable and the tag operations: nothing changes in CREATING or DELETING."""
-    if table.status == "CREATING":
+    if table.shown_status == "CREATING":
         raise _in_use(f"Table is being created: {table.name}")
-    if table.status == "DELETING":
+    if table.shown_status == "DELETING":
         raise _in_use(f"Table is being deleted: {table.name}")
+
+
+def check_replicas_rest(table: Table) -> None:
+    """UpdateTable: nothing changes while a replica is being made or removed."""
+    if table.replication is not None:
+        states = {each["ReplicaStatus"] for each in table.replication.shown.get("Replicas", ())}
+        if table.replication.status or states & {"CREATING", "DELETING"}:
+            raise replicas_in_use()
+
+
+def replicas_in_use() -> DynamoDBError:
+    return ResourceInUseException("The resource which you are attempting to change is in use.")
 
 
 def check_change_allowed(table: Table, change: Change) -> None:

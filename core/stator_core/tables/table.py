@@ -25,6 +25,7 @@ STREAM_TAG = "aws:stream:"
 ARCHIVE_TAG = "aws:archive"  # likewise: "DAYS LINE", where the table feeds a line
 FILL_TAG = "aws:fill"  # likewise
 REPLICATION_TAG = "aws:replication"  # likewise
+PARTED_TAG = "aws:parted"  # likewise
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,6 +164,7 @@ class Table:
     archive_line: str | None = None  # the line of the archive that its changes go to
     recovery_days: int = 0  # 0: no point-in-time recovery; a line is then fed only for a backup
     replication: Replication | None = None  # None: no global table. One has a stream.
+    parted: str | None = None  # None: it never had another replica; else why it has none now
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
@@ -175,6 +177,7 @@ class Table:
     # The attribute whose times the service deletes by; None: it deletes nothing.
     expires_by: str | None = field(init=False, compare=False, repr=False)
     is_plain: bool = field(init=False, compare=False, repr=False)  # nothing follows from a write
+    is_served: bool = field(init=False, compare=False, repr=False)  # clients reach its items
 
     def __post_init__(self) -> None:
         assert len(self.key_schema.hash) == 1
@@ -194,6 +197,15 @@ class Table:
         set_derived(self, "expires_by", ttl.attribute_name if ttl and in_force else None)
         plain = not self.indexes and self.stream_view is None and self.expires_by is None
         set_derived(self, "is_plain", plain and not (self.archive_line or self.replication))
+        is_closed = self.replication is not None and self.replication.is_closed
+        set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
+
+    @property
+    def shown_status(self) -> str:
+        """As clients know it."""
+        if self.replication is None or self.status == "DELETING":
+            return self.status
+        return self.replication.status or self.status
 
     @property
     def is_being_filled(self) -> bool:
@@ -232,6 +244,8 @@ def to_json(table: Table) -> dict[str, Any]:
         stored["tags"].append([FILL_TAG, orjson.dumps(fill).decode()])
     if (replication := stored.pop("replication")) is not None:
         stored["tags"].append([REPLICATION_TAG, orjson.dumps(replication).decode()])
+    if (parted := stored.pop("parted")) is not None:
+        stored["tags"].append([PARTED_TAG, parted])
     line, days = stored.pop("archive_line"), stored.pop("recovery_days")
     if line is not None:
         stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
@@ -270,6 +284,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if replication := dict(tags).get(REPLICATION_TAG):
         members["replication"] = replication_of(orjson.loads(replication))
         tags = [each for each in tags if each[0] != REPLICATION_TAG]
+    if parted := dict(tags).get(PARTED_TAG):
+        members["parted"] = parted
+        tags = [each for each in tags if each[0] != PARTED_TAG]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

@@ -54,8 +54,8 @@ def next_step(desired: DesiredTable, present: Table | None) -> Step | Waiting | 
     """What to do next. `contradiction` has found nothing."""
     if present is None:
         return Step("CreateTable", desired.body)
-    if present.status in ("CREATING", "DELETING"):
-        return Waiting(f"the table is {present.status}")
+    if present.shown_status in ("CREATING", "DELETING"):
+        return Waiting(f"the table is {present.shown_status}")
     for at_once in (_protection, _tags, _time_to_live):
         step = at_once(desired, present)
         if step is not None:
@@ -123,7 +123,7 @@ def _time_to_live(desired: DesiredTable, present: Table) -> Step | None:
 def _stream(desired: DesiredTable, present: Table) -> Step | None:
     wanted = desired.create.stream
     view = None if wanted is None else wanted.view_type
-    if view == present.stream_view:
+    if view == present.stream_view or (view is None and present.replication is not None):
         return None
     if present.stream_view is not None:
         return _update(present, {"StreamSpecification": {"StreamEnabled": False}})

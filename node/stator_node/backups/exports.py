@@ -68,7 +68,7 @@ class Exports:
         now, others = round(parts.clock.now(), 3), parts.jobs.of(KIND)
         job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
         if job is None:
-            if table is None or table.status in ("CREATING", "DELETING"):
+            if table is None or table.shown_status in ("CREATING", "DELETING"):
                 raise TableNotFoundException(f"Table not found: {asked['TableArn']}")
             shown = export_table.description(asked, table, now)
             moment, since = export_table.needed(shown, table, parts.keeper.window(table))

@@ -142,7 +142,7 @@ class ClusterView:
                 found = None
         if found is None:
             self.check_informed()
-        if found is None or found.status not in ("ACTIVE", "UPDATING"):
+        if found is None or not found.is_served:
             raise ResourceNotFoundException("Requested resource not found")
         return found
 

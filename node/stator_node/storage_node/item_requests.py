@@ -117,7 +117,7 @@ def served_table(hosted: HostedPartition) -> Callable[[], Table]:
 
     def table() -> Table:
         state = hosted.state
-        if state is not None and state.table.status in ("ACTIVE", "UPDATING"):
+        if state is not None and state.table.is_served:
             return state.table
         raise ResourceNotFoundException("Requested resource not found")
 

@@ -289,7 +289,7 @@ def _parsed(body: Members) -> DesiredTable:
 
 
 def _deletion(desired: DesiredTable | None, present: Table) -> Step | Waiting:
-    if present.status == "DELETING":
+    if present.shown_status == "DELETING":
         return Waiting("the table is DELETING")
     is_kept = desired is None or desired.create.deletion_protection
     if present.deletion_protection and not is_kept:

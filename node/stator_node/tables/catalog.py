@@ -176,7 +176,7 @@ class Catalog:
         self.tables[descriptor.name] = descriptor
         # One that is found in DELETING at the start is not served: some items may be gone.
         goes_on = descriptor.status == "DELETING" and descriptor.name in self._serving
-        if descriptor.status in SERVING or goes_on:
+        if descriptor.is_served or goes_on:
             self._serving[descriptor.name] = descriptor
         else:
             self._serving.pop(descriptor.name, None)

@@ -18,6 +18,7 @@ import logging
 import uuid
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Protocol
 
 import orjson
@@ -38,6 +39,7 @@ from stator_core.tables.table import Index, Table
 from stator_node.doors import Caller, Clock, StorageFailed
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending
+from stator_node.tables import no_regions
 from stator_node.tables.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.tables.reading import READS, TableReading
 
@@ -57,7 +59,7 @@ CHANGES = (
     "UntagResource",
     "UpdateTimeToLive",
 )
-OPERATIONS = (*CHANGES, *READS)
+OPERATIONS = (*CHANGES, *READS, *no_regions.OPERATIONS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,12 +113,14 @@ class TableLife:
         self._work = work
         self._clock = clock
         self._delay_seconds = delay_seconds
-        self._account = account
+        self.account = account
         self._reading = TableReading(lambda: catalog.tables, work.statistics, clock, account)
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._due: dict[str, float] = {}  # when the delay of a table's change ends: loop time
         # Awaited before the items of a table in DELETING go; again after a crash.
         self.before_deletion: Callable[[Table], Awaitable[None]] | None = None
+        # What a change becomes for a global table. Raises DynamoDBError.
+        self.amend: Callable[[Change, Caller], Change] = lambda change, _: change
         self.statistics = work.statistics
         self.storage_failed = work.storage_failed
 
@@ -128,6 +132,7 @@ class TableLife:
 
         return {
             **{operation: change(operation) for operation in CHANGES},
+            **{name: partial(no_regions.answer, name) for name in no_regions.OPERATIONS},
             **self._reading.operations(),
             "DescribeTable": self._describe,
         }
@@ -172,7 +177,7 @@ class TableLife:
             "UntagResource": self._untagging,
             "UpdateTimeToLive": self._time_to_live,
         }
-        return preparing[operation]
+        return lambda body, caller, ids: self.amend(preparing[operation](body, caller, ids), caller)
 
     def _describe(self, body: dict[str, Any], caller: Caller) -> bytes | Pending[bytes]:
         table = self._reading.table(describe_table.parse(body).table_name)
@@ -215,14 +220,17 @@ class TableLife:
             )
         self._check_operations()
         table = request.table(
-            identifiers, str(uuid.uuid4()), self._clock.now(), caller.region, self._account
+            identifiers, str(uuid.uuid4()), self._clock.now(), caller.region, self.account
         )
         return Change(None, table, orjson.dumps(request.answer(table)))
 
-    def _update(self, body: dict[str, Any], _: Caller, identifiers: Iterator[int]) -> Change:
+    def _update(self, body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
         request = update_table.parse(body)
         now = self._clock.now()
         before = self._reading.table(request.table_name)
+        if request.replicas is not None:
+            request.replicas.check(before, caller.region, [caller.region])
+            raise no_regions.refusal("A change of replicas")
         self._check_operations()
         updated = request.apply(before, now, identifiers)
         answer = request.answer(before, updated, self._work.statistics(updated))

@@ -60,6 +60,8 @@ def check_stream_changes(table: Table, wanted: StreamSpecification) -> None:
     """A stream is only enabled where there is none; its view type cannot change while it lives."""
     if wanted.enabled and table.stream is not None:
         raise ValidationException(f"Table already has an enabled stream: TableName: {table.name}")
+    if not wanted.enabled and table.replication is not None:
+        raise ValidationException("Disabling Stream is not allowed for a Global Table replica.")
     if not wanted.enabled and table.stream is None:
         raise ValidationException(f"Table has no stream to disable: TableName: {table.name}")
 

@@ -43,6 +43,11 @@ from stator_core.requests.tables.members import (
     read_table_name,
     refuse_unsupported,
 )
+from stator_core.requests.tables.replica_updates import (
+    REPLICA_MEMBERS,
+    ReplicaUpdate,
+    parse_replica_update,
+)
 from stator_core.requests.tables.settings import (
     STANDARD,
     check_encryption_changes,
@@ -79,6 +84,7 @@ from stator_core.tables.status import (
     TABLE_TRANSITIONS,
     check_change_allowed,
     check_changeable,
+    check_replicas_rest,
     holding_change,
 )
 from stator_core.tables.table import (
@@ -90,16 +96,10 @@ from stator_core.tables.table import (
 )
 
 SHAPE = Structure(
-    "UpdateTableInput", {**TABLE_MEMBERS, "GlobalSecondaryIndexUpdates": INDEX_UPDATES}
+    "UpdateTableInput",
+    {**TABLE_MEMBERS, **REPLICA_MEMBERS, "GlobalSecondaryIndexUpdates": INDEX_UPDATES},
 )
-UNSUPPORTED = (
-    "ReplicaUpdates",
-    "MultiRegionConsistency",
-    "GlobalTableWitnessUpdates",
-    "GlobalTableSettingsReplicationMode",
-    "DisassociationProtectionEnabled",
-    "VectorIndexUpdates",
-)
+UNSUPPORTED = ("GlobalTableSettingsReplicationMode", "VectorIndexUpdates")
 
 ON_DEMAND_START = Units(ON_DEMAND_WARM_READ_UNITS, ON_DEMAND_WARM_WRITE_UNITS)
 
@@ -119,6 +119,7 @@ class UpdateTable:
     deletion_protection: bool | None
     on_demand_throughput: OnDemandThroughput | None
     warm_throughput: WarmUnits | None
+    replicas: ReplicaUpdate | None = None  # it comes alone, and is not for `apply`
 
     def apply(self, table: Table, now: float, identifiers: Iterator[int]) -> Table:
         """The table after the change began, at `now` (epoch seconds).
@@ -128,6 +129,7 @@ class UpdateTable:
         does not exist, LimitExceededException for a second index at a time, ValidationException
         for the rest. Pure: the same table, time and identifiers give the same result.
         """
+        check_replicas_rest(table)
         check_changeable(table)
         self._check_fits(table)
         check_index_updates(table, self.index_updates)
@@ -304,12 +306,13 @@ def parse(body: dict[str, Any]) -> UpdateTable:
     table_name = read_table_name(body)
     _check_members(body)
     refuse_unsupported(body, UNSUPPORTED)
+    replicas = parse_replica_update(body)
     on_demand = parse_on_demand(body.get("OnDemandThroughput"))
     warm = parse_warm(body.get("WarmThroughput"))
     wanted = wanted_changes(body)
     entries = body.get("GlobalSecondaryIndexUpdates")
     index_updates = parse_index_updates(entries or [], body.get("AttributeDefinitions"))
-    if not wanted and body.get("OnDemandThroughput") is None:
+    if not wanted and not replicas and body.get("OnDemandThroughput") is None:
         raise ValidationException(NO_CHANGE)
     if entries == []:
         raise ValidationException(f"{INVALID}List of GlobalSecondaryIndexUpdates is empty")
@@ -328,6 +331,7 @@ def parse(body: dict[str, Any]) -> UpdateTable:
         deletion_protection=body.get("DeletionProtectionEnabled"),
         on_demand_throughput=on_demand,
         warm_throughput=warm,
+        replicas=replicas,
     )
 
 

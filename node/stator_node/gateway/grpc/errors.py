@@ -79,6 +79,10 @@ STATUS_OF: dict[type[DynamoDBError], grpc.StatusCode] = {
     errors.InvalidExportTimeException: Code.OUT_OF_RANGE,
     errors.ExportConflictException: Code.INVALID_ARGUMENT,
     errors.ImportConflictException: Code.INVALID_ARGUMENT,
+    errors.GlobalTableNotFoundException: Code.NOT_FOUND,
+    errors.GlobalTableAlreadyExistsException: Code.ALREADY_EXISTS,
+    errors.ReplicaNotFoundException: Code.NOT_FOUND,
+    errors.ReplicaAlreadyExistsException: Code.ALREADY_EXISTS,
     errors.InternalServerError: Code.INTERNAL,
     errors.ServiceUnavailable: Code.UNAVAILABLE,
 }

@@ -1,0 +1,87 @@
+"""From a replica as it is to the settings that its Regions have agreed on, request by request."""
+
+from __future__ import annotations
+
+from stator_core.regions.agreement import Agreement
+from stator_core.regions.settings import Settings, index_names, settings_of, wanted_of
+from stator_core.requests.tables import create_table
+from stator_core.requests.tables.throughput import REMOVE_CAP
+from stator_core.tables.arn import kms_key_arn
+from stator_core.tables.table import Table
+from stator_core.wishes import table_steps
+from stator_core.wishes.desired_table import DesiredTable
+from stator_core.wishes.table_steps import Members, Step, Waiting
+
+UNITS = {"read": "ReadCapacityUnits", "write": "WriteCapacityUnits"}
+CAPS = {"max_read": "MaxReadRequestUnits", "max_write": "MaxWriteRequestUnits"}
+
+
+def creation(name: str, agreement: Agreement) -> Members:
+    """The body of this member's CreateTable."""
+    form, wanted = agreement.get("form"), wanted_of(agreement, agreement.own)
+    body: Members = {
+        "TableName": name,
+        "KeySchema": form["keys"]["schema"],
+        "BillingMode": wanted["mode:"],
+        "StreamSpecification": {"StreamEnabled": True, "StreamViewType": form["stream views"]},
+        "SSESpecification": _encryption(wanted),
+        **_throughput(wanted, ""),
+    }
+    if wanted["class:"] != "STANDARD":
+        body["TableClass"] = wanted["class:"]
+    types = dict(form["keys"]["types"])
+    indexes = {each: wanted[f"index:{each}"] for each in index_names(wanted)}
+    for kind, by_name in (("Local", form["local indexes"]), ("Global", indexes)):
+        for index, told in by_name.items():
+            types |= {each: it for each, it in told["types"].items() if each not in types}
+            body.setdefault(f"{kind}SecondaryIndexes", []).append(
+                {"IndexName": index, "KeySchema": told["schema"], "Projection": told["projection"]}
+                | _throughput(wanted, index)
+            )
+    definitions = [{"AttributeName": each, "AttributeType": it} for each, it in types.items()]
+    return body | {"AttributeDefinitions": definitions}
+
+
+def next_step(table: Table, agreement: Agreement) -> Step | Waiting | None:
+    """Raises DynamoDBError where no table can have those settings."""
+    wanted, present = wanted_of(agreement, agreement.own), settings_of(table)
+    if wanted == present:
+        return None
+    body = creation(table.name, agreement)
+    body["DeletionProtectionEnabled"] = table.deletion_protection
+    desired = DesiredTable(body, create_table.parse(body), wanted.get("expires_by:"))
+    if step := table_steps.next_step(desired, table.changed(tags=())):
+        return step
+    change = _other_change(table, wanted, present)
+    return Step("UpdateTable", {"TableName": table.name, **change}) if change else None
+
+
+def _other_change(table: Table, wanted: Settings, present: Settings) -> Members:
+    """Of what a `Table` object cannot say."""
+    if wanted["class:"] != present["class:"]:
+        return {"TableClass": wanted["class:"]}
+    keys = {kms_key_arn(table.arn, each.get("key:")) for each in (wanted, present)}
+    if wanted.get("encrypted:") != present.get("encrypted:") or len(keys) > 1:
+        return {"SSESpecification": _encryption(wanted)}
+    for part in ("", *index_names(wanted)):
+        caps = _named(CAPS, wanted, part)
+        if caps != _named(CAPS, present, part):
+            change = {"OnDemandThroughput": dict.fromkeys(CAPS.values(), REMOVE_CAP) | caps}
+            updates = [{"Update": {"IndexName": part, **change}}]
+            return {"GlobalSecondaryIndexUpdates": updates} if part else change
+    return {}
+
+
+def _throughput(settings: Settings, part: str) -> Members:
+    kinds = {"ProvisionedThroughput": UNITS, "OnDemandThroughput": CAPS}
+    return {name: units for name, of in kinds.items() if (units := _named(of, settings, part))}
+
+
+def _named(names: dict[str, str], settings: Settings, part: str) -> Members:
+    return {name: it for kind, name in names.items() if (it := settings.get(f"{kind}:{part}"))}
+
+
+def _encryption(settings: Settings) -> Members:
+    if "key:" in settings:
+        return {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": settings["key:"]}
+    return {"Enabled": "encrypted:" in settings}

@@ -1,0 +1,130 @@
+"""Takes each replica's next step: its state, its rounds, and the settings that others changed.
+
+Invariant: a round is completed before the next begins, unless its backlog is dropped or the
+replica leaves. Every step follows from the descriptor, so a restart goes on where this stopped.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import defaultdict
+
+from stator_core.errors import DynamoDBError, ResourceInUseException
+from stator_core.regions import membership, rounds
+from stator_core.regions.agreement import Agreement, Member, State
+from stator_core.tables.replication import Peer
+from stator_core.tables.table import Table
+from stator_core.wishes import replica_steps
+from stator_core.wishes.table_steps import Step
+from stator_node.pending import Tasks
+from stator_node.regions.parts import UNREADABLE, Parts, Trouble, peer_of, with_peers
+from stator_node.replication.progress import LinkState, Progress, link_state
+
+logger = logging.getLogger(__name__)
+
+REFUSED_SECONDS = 5.0
+
+
+class Controller:
+    def __init__(self, parts: Parts, tasks: Tasks) -> None:
+        self.troubles: dict[str, Trouble] = {}  # by TableId
+        self._parts = parts
+        self._tasks = tasks
+        self._stepping: set[str] = set()
+        for _, agreement in parts.replicas():
+            for member in agreement.partners():  # This may be an older copy: a round is due.
+                parts.links[member.key].occasion = ()
+
+    async def look(self) -> None:
+        """Raises StorageFailed."""
+        parts, told = self._parts, defaultdict(list)
+        for each in await parts.replicating.progress() if any(parts.replicas()) else ():
+            told[each.identifier].append(each)
+        keys: set[str] = set()
+        known = set(parts.links)
+        for table, agreement in parts.replicas():
+            keys.update(each.key for each in agreement.others())
+            self._advance(table, agreement, told[table.identifier])
+            await asyncio.sleep(0)
+        for key in known - keys:
+            del parts.links[key]
+
+    def _advance(self, table: Table, agreement: Agreement, told: list[Progress]) -> None:
+        parts, digest = self._parts, agreement.digest()
+        is_deleting = agreement.me.state is State.DELETING
+        peers, received, delivered, completed = [], [], [], []
+        for member in agreement.partners():
+            peer, link = peer_of(table, member.region), parts.links[member.key]
+            assert peer is not None
+            before, state = link.state, link_state(told, table, peer)
+            link.state = state
+            if state.is_filled and not (before and before.is_filled):
+                parts.wake()
+            if link.has_filled_us:
+                received.append(member.key)
+            if state.is_filled:
+                completed.append(peer.round)
+                if link.digest == digest and not (is_deleting and state.pending):
+                    delivered.append(member.key)
+            peers.append(self._next_round(agreement, member, peer, state))
+        membership.advance(agreement, table, received, delivered)
+        if peers and len(completed) == len(peers):
+            agreement.put(f"compared:{agreement.own}", min(completed), parts.clock.now())
+        if agreement.me.state is State.ACTIVE and table.table_id not in self._stepping:
+            self._follow_settings(table, agreement)
+        parts.save(with_peers(table, peers), agreement)
+
+    def _next_round(
+        self, agreement: Agreement, member: Member, peer: Peer, state: LinkState
+    ) -> Peer:
+        parts, now = self._parts, self._parts.clock.now()
+        link, contact = parts.links[member.key], parts.contacts.get(member.region)
+        occasion = (
+            sum(each.state is State.GONE for each in agreement.everyone()),
+            agreement.version("compare"),
+            contact.returns if contact else 0,
+        )
+        if link.occasion is None:
+            link.occasion = occasion
+        if state.lag_seconds > rounds.BACKLOG_SECONDS_MAX:
+            # After a start, a copy that is too old must first get the chance to hear so.
+            if link.occasion or link.digest or (contact and contact.trouble):
+                logger.warning("%s is a day behind, and will be filled anew", member.region)
+                return rounds.without_backlog(peer, now)
+        is_due = link.occasion != occasion or rounds.is_old(peer, now)
+        may_begin = state.is_filled and member.state is agreement.me.state is State.ACTIVE
+        if not (is_due and may_begin and link.digest == agreement.digest()):
+            return peer
+        link.occasion = occasion
+        return rounds.begun(peer, now)
+
+    def _follow_settings(self, table: Table, agreement: Agreement) -> None:
+        try:
+            step = replica_steps.next_step(table, agreement)
+        except (DynamoDBError, *UNREADABLE) as error:
+            self._refused(table, error)
+            return
+        if isinstance(step, Step):
+            self._stepping.add(table.table_id)
+            self._tasks.start(self._take(table, step))
+        elif step is None and table.status == "ACTIVE":
+            self.troubles.pop(table.table_id, None)
+            agreement.put(f"updating:{agreement.own}", None, self._parts.clock.now())
+
+    async def _take(self, table: Table, step: Step) -> None:
+        try:
+            await self._parts.request(step.operation, step.body)
+        except ResourceInUseException:
+            pass
+        except DynamoDBError as error:
+            self._refused(table, error)
+            await asyncio.sleep(REFUSED_SECONDS)
+        finally:
+            self._stepping.discard(table.table_id)
+
+    def _refused(self, table: Table, error: Exception) -> None:
+        message = f"A setting of another Region cannot be applied here: {error}"
+        if table.table_id not in self.troubles:
+            logger.error("table %s: %s", table.name, message)
+        self.troubles[table.table_id] = Trouble("SettingsRefused", message)

@@ -1,0 +1,108 @@
+"""How a Region gets a replica: a member looks at what is there, and invites it.
+
+The invitation is a fact of the inviter's agreement, so it is repeated until it is answered. The
+invited Region makes the table, or joins with the one that it has.
+"""
+
+from __future__ import annotations
+
+import uuid
+from typing import NamedTuple
+
+from stator_core.errors import ValidationException
+from stator_core.regions import membership, settings
+from stator_core.regions.agreement import Agreement, Member, State
+from stator_core.requests.tables.replica_updates import exists_already
+from stator_core.tables.table import Table, TimeToLive
+from stator_core.wishes import replica_steps
+from stator_node.regions.parts import UNREADABLE, Members, Parts, Trouble, bad_answer, new_key
+
+
+class Look(NamedTuple):
+    """A table as another Region sees it. `members` has the TableIds of its replicas by Region."""
+
+    table_id: str
+    is_ready: bool
+    was_replica: bool
+    members: dict[str, str]
+    likeness: Members
+
+
+def look_of(table: Table) -> Look:
+    agreement = Agreement.of(table)
+    members = (agreement.me, *agreement.others()) if agreement else ()
+    return Look(
+        table.table_id,
+        agreement.me.state is State.ACTIVE if agreement else table.status == "ACTIVE",
+        table.parted is not None,
+        {each.region: each.table_id for each in members},
+        settings.likeness_of(table),
+    )
+
+
+def read_look(told: Members | None) -> Look | None:
+    """Raises one of UNREADABLE."""
+    look = None if told is None else Look._make(told[name] for name in Look._fields)
+    if look and list(map(type, look)) != [str, bool, bool, dict, dict]:
+        raise ValueError("no table")
+    return look
+
+
+async def look_at(parts: Parts, region: str, name: str) -> Look | None:
+    """None: it has no such table. Raises DynamoDBError."""
+    answer = await parts.ask(region, {"look": [name]})
+    try:
+        return read_look(answer["looks"][name])
+    except UNREADABLE:
+        raise bad_answer(region) from None
+
+
+def obstacle(likeness: Members, joiner: Look, region: str) -> Trouble | None:
+    """What keeps the table in this Region from joining one like that."""
+    if joiner.members:
+        return Trouble("AnotherGlobalTable", f"The table in {region} is of another global table")
+    if joiner.was_replica:
+        return Trouble(
+            "Diverged",
+            f"The table in {region} was a replica before, and would bring deleted items back. "
+            "Save what you need of it, delete it, and add the Region again",
+        )
+    if names := [name for name, it in likeness.items() if joiner.likeness.get(name, it) != it]:
+        return Trouble(
+            "TablesDiffer", f"The table in {region} cannot join: the {' and '.join(names)} differ"
+        )
+    return None if joiner.is_ready else Trouble("NotReady", f"The table in {region} is not ACTIVE")
+
+
+def invite(parts: Parts, agreement: Agreement, region: str, there: Look | None) -> Member:
+    """Raises DynamoDBError."""
+    parts.replicating.check_able()
+    table_id = there.table_id if there else str(uuid.uuid4())
+    endpoint, added = parts.endpoint(region), int(parts.clock.now() * 1000)
+    member = Member(new_key(), region, endpoint, table_id, agreement.own, there is None, added)
+    membership.invite(agreement, member)
+    return member
+
+
+def accept(parts: Parts, name: str, agreement: Agreement, likeness: Members) -> None:
+    """Raises DynamoDBError, which ends the invitation unless it is a server's error."""
+    parts.replicating.check_able()
+    table, me = parts.tables.get(name), agreement.me
+    if me.region != parts.region:
+        raise ValidationException(f"This is Region {parts.region}, not {me.region}")
+    if me.is_made:
+        if table is not None:
+            raise exists_already(name)
+        table = parts.life.new_table(replica_steps.creation(name, agreement), parts.caller)
+        table = table.changed(table_id=me.table_id)
+        if attribute := agreement.get("expires_by:"):
+            table = table.changed(time_to_live=TimeToLive(attribute, "ENABLED", table.created))
+    elif table is None or table.table_id != me.table_id:
+        raise ValidationException("The table was deleted meanwhile")
+    elif trouble := obstacle(likeness, look_of(table), parts.region):
+        raise ValidationException(trouble.message)
+    else:
+        own_key = {"key:": settings.settings_of(table).get("key:")}
+        settings.override(agreement, me.key, own_key, parts.clock.now())
+    agreement.move(me.key, State.FILLING)
+    parts.save(table, agreement)

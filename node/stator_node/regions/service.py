@@ -1,0 +1,149 @@
+"""All operations of this room by name, and the work that goes on between them.
+
+Each other Region has a task of its own, so a slow one holds up no other.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from functools import partial
+
+import orjson
+
+from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
+from stator_core.exposition import Family
+from stator_core.requests.tables import update_table
+from stator_node.commit.storage_errors import for_client
+from stator_node.doors import Caller, Clock, StorageFailed
+from stator_node.operations.streams import StreamOperation
+from stator_node.pending import Pending, Tasks, rest
+from stator_node.regions.controller import Controller
+from stator_node.regions.exchange import Exchange
+from stator_node.regions.legacy_operations import LegacyOperations
+from stator_node.regions.own_operations import OwnOperations
+from stator_node.regions.parts import UNREADABLE, Ask, Contact, Members, Operation, Parts
+from stator_node.regions.replica_changes import ReplicaChanges
+from stator_node.regions.wishes import Wishes
+from stator_node.replication.progress import Replicating
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import TableLife
+
+logger = logging.getLogger(__name__)
+
+LOOK_SECONDS = 1.0
+SOON_SECONDS = 0.1  # between the looks in the second after a change
+BREATH_SECONDS = 0.02  # between two looks, however much news there is
+
+
+class GlobalTables:
+    def __init__(
+        self,
+        region: str,
+        endpoints: Mapping[str, str],
+        catalog: Catalog,
+        life: TableLife,
+        replicating: Replicating,
+        ask: Ask,
+        clock: Clock,
+    ) -> None:
+        """`endpoints`: HOST:PORT by Region. `want` adds to them."""
+        parts = self._parts = Parts(region, endpoints, catalog, life, replicating, ask, clock)
+        self._tasks = Tasks()
+        self._wishes = Wishes(parts)
+        self._exchange = Exchange(parts, self._wishes)
+        self._controller = Controller(parts, self._tasks)
+        self._changes = ReplicaChanges(parts)
+        own = OwnOperations(parts, self._wishes, self._controller)
+        self._operations = own.operations() | LegacyOperations(parts, self._changes).operations()
+        self.want = own.want
+        life.amend = self._changes.amended
+
+    def change_by(self, operations: Mapping[str, StreamOperation]) -> None:
+        """Tables are changed through these, in place of those of `life`."""
+        self._parts.operations = operations
+
+    def operations(self) -> dict[str, StreamOperation]:
+        """They replace others of the same names."""
+        started = {name: partial(self._start, each) for name, each in self._operations.items()}
+        return {**started, "UpdateTable": self._update_table}
+
+    async def hear(self, sender_region: str, members: Members) -> Members:
+        """Answer another Region's controller. Raises DynamoDBError."""
+        if sender_region == self._parts.region:
+            raise ValidationException(f"The name {sender_region} is in use by this Region")
+        with _answering():
+            try:
+                if "leave" in members:
+                    return await self._changes.hear_leave(sender_region, members["leave"])
+                return await self._exchange.hear(sender_region, members)
+            except UNREADABLE as error:
+                raise ValidationException(f"The message cannot be read: {error!r:.200}") from error
+
+    async def run(self) -> None:
+        """Cancelling this ends all work."""
+        parts = self._parts
+        try:
+            while True:
+                with suppress(DynamoDBError), _answering():
+                    self._keep_contacts()
+                    await self._controller.look()
+                is_lively = parts.clock.monotonic() - parts.changed_at < LOOK_SECONDS
+                await asyncio.sleep(BREATH_SECONDS)
+                await rest(parts.news, SOON_SECONDS if is_lively else LOOK_SECONDS)
+        finally:
+            self._tasks.cancel()
+
+    def families(self) -> Iterator[Family]:
+        contacts = [({"region": name}, each) for name, each in self._parts.contacts.items()]
+        up = [("", labels, float(each.is_up)) for labels, each in contacts]
+        skews = [("", labels, each.skew) for labels, each in contacts if each.skew is not None]
+        yield Family("stator_replication_link_up", "gauge", "1 while a Region answers", up)
+        said = "how far a Region's clock is ahead of this one"
+        yield Family("stator_replication_clock_skew_seconds", "gauge", said, skews)
+
+    def _keep_contacts(self) -> None:
+        parts = self._parts
+        regions = {it.region for _, agreement in parts.replicas() for it in agreement.others()}
+        regions.update(region for _, region in self._wishes.open())
+        for region in parts.contacts.keys() - regions:
+            del parts.contacts[region]
+        for region in sorted(regions - parts.contacts.keys()):
+            parts.contacts[region] = Contact()
+            self._tasks.start(self._talk(region, parts.contacts[region]))
+
+    async def _talk(self, region: str, contact: Contact) -> None:
+        while self._parts.contacts.get(region) is contact:
+            with suppress(DynamoDBError), _answering():
+                await self._exchange.talk(region, contact)
+            await asyncio.sleep(BREATH_SECONDS)
+            await rest(contact.news, LOOK_SECONDS)
+
+    def _update_table(self, body: Members, caller: Caller) -> bytes | Pending[bytes]:
+        request = update_table.parse(body)
+        if (asked := request.replicas) is None:
+            return self._parts.operations["UpdateTable"](body, caller)
+        return self._start(lambda _: self._changes.update(request.table_name, asked), body, caller)
+
+    def _start(self, operation: Operation, body: Members, _: Caller) -> Pending[bytes]:
+        async def answer() -> bytes:
+            with _answering():
+                return orjson.dumps(await operation(body))
+
+        return self._tasks.start(answer())
+
+
+@contextmanager
+def _answering() -> Iterator[None]:
+    """Every failure becomes a DynamoDBError."""
+    try:
+        yield
+    except DynamoDBError:
+        raise
+    except StorageFailed as error:
+        raise for_client(error, ()) from None
+    except Exception:
+        logger.exception("the controller of global tables has met a bug")
+        raise InternalServerError("Internal server error") from None

@@ -1,0 +1,100 @@
+"""The Regions that `GlobalTable` objects want. Two tables join when each wants the other.
+
+The operator repeats its wishes, so they are kept in memory. None makes or deletes a table.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from stator_core.errors import DynamoDBError
+from stator_core.regions.agreement import Agreement
+from stator_core.tables.table import Table
+from stator_node.regions import joining
+from stator_node.regions.joining import Look
+from stator_node.regions.parts import Parts, Trouble
+
+
+@dataclass(slots=True)
+class Wish:
+    """`looks` has None for a Region that cannot take part now."""
+
+    table_id: str
+    regions: list[str]
+    looks: dict[str, Look | None] = field(default_factory=dict)
+    troubles: dict[str, Trouble | None] = field(default_factory=dict)
+
+
+class Wishes:
+    def __init__(self, parts: Parts) -> None:
+        self._parts = parts
+        self._wishes: dict[str, Wish] = {}
+
+    def put(self, table: Table, regions: list[str]) -> None:
+        """`regions`: the other ones."""
+        if regions != self.regions(table.name):
+            self._wishes[table.name] = Wish(table.table_id, regions)
+            self._parts.wake()
+
+    def regions(self, name: str) -> list[str]:
+        wish, table = self._wishes.get(name), self._parts.tables.get(name)
+        if wish and table and wish.table_id == table.table_id:
+            return wish.regions
+        self._wishes.pop(name, None)
+        return []
+
+    def missing(self, name: str) -> list[str]:
+        """The wanted Regions that are no members."""
+        agreement = Agreement.of(self._parts.tables.get(name))
+        return [it for it in self.regions(name) if not (agreement and agreement.in_region(it))]
+
+    def open(self) -> list[tuple[str, str]]:
+        """Each table's name with each Region that it misses."""
+        return [(name, region) for name in list(self._wishes) for region in self.missing(name)]
+
+    def trouble(self, name: str, region: str) -> Trouble | None:
+        return self._wishes[name].troubles.get(region)
+
+    def seen(self, name: str, region: str, there: Look | None) -> None:
+        """`there` None: it is away, or has no table that wants this Region."""
+        if region not in self.missing(name):
+            return
+        wish = self._wishes[name]
+        wish.looks[region] = there
+        try:
+            wish.troubles[region] = self._approach(self._parts.tables[name], wish, region)
+        except DynamoDBError as error:
+            wish.troubles[region] = Trouble("Refused", str(error))
+        if wish.troubles[region]:
+            wish.looks[region] = None
+
+    def _approach(self, table: Table, wish: Wish, region: str) -> Trouble | None:
+        parts, here, there = self._parts, joining.look_of(table), wish.looks[region]
+        own = parts.region
+        if there is None:
+            return Trouble("NotWanted", f"No GlobalTable of this table in {region} names {own} yet")
+        if own in there.members and there.members[own] != table.table_id:
+            return Trouble(
+                "RegionNameInUse",
+                f"{region} knows another table as the replica in {own}. Give that Region up there, "
+                "or give this cluster another name",
+            )
+        if here.members.items() & there.members.items():
+            return None  # One global table, and the news is on its way.
+        if _rank(region, there) < _rank(own, here):
+            return joining.obstacle(there.likeness, here, own)
+        if trouble := joining.obstacle(here.likeness, there, region):
+            return trouble
+        # Only the first of all invites, lest two global tables arise.
+        is_first = len(wish.looks) == len(wish.regions) and all(
+            _rank(own, here) < _rank(name, look) for name, look in wish.looks.items() if look
+        )
+        if here.is_ready and (here.members or is_first):
+            agreement = parts.agreement(table)
+            joining.invite(parts, agreement, region, there)
+            parts.save(table, agreement)
+        return None
+
+
+def _rank(region: str, look: Look) -> tuple[bool, bool, str]:
+    return not look.members, not look.was_replica, region
