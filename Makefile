@@ -30,7 +30,7 @@ SEEDED := tests/simulation tests/core tests/fuzz
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help run setup test test-kubernetes kubernetes-packages check conformance guides faults \
+.PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
 	bench-quick bench-cluster bench-transactions bench-backups bench-kubernetes bench-cluster-quick etcd format profile proto crds peers clean
 
@@ -72,6 +72,9 @@ test-long-processes: setup ## clusters of processes, kills by the dozen, Java cl
 
 test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones
 	$(PYTEST) -n auto --dist loadgroup tests/kubernetes
+
+test-regions: setup kubernetes-packages ## a global table in three real clusters, with a cut of a minute
+	STATOR_CLUSTERS=3 STATOR_CUT_SECONDS=60 $(PYTEST) -s tests/kubernetes/test_regions_in_clusters.py
 
 kubernetes-programs: setup kubernetes-packages ## fetch and build ahead what test-kubernetes runs
 	PYTHONPATH=tests:tests/kubernetes $(BIN)/python -m testbed.supplies

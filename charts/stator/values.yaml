@@ -70,6 +70,11 @@ pool:
     #   url: s3://BUCKET/PREFIX
     #   credentialsSecretName: store-credentials
     #   keysSecretName: archive-keys
+    # Global tables need a Region. Make the Secret of its certificate yourself.
+    # region:
+    #   name: eu-west-1
+    #   tlsSecretName: region-tls
+    #   service: {type: LoadBalancer}
 
 networkPolicy:
   # The operator's own. Those of pools are the operator's work.

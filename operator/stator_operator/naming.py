@@ -68,6 +68,11 @@ def gateway_name(pool: str) -> str:
     return f"{pool}-{GATEWAY}"
 
 
+def region_service_name(pool: str) -> str:
+    """The Service at which other Regions reach the gateways."""
+    return f"{pool}-region"
+
+
 def supervisor_name(pool: str) -> str:
     """The StatefulSet of the pod that steers, and its Service."""
     return f"{pool}-{SUPERVISOR}"

@@ -21,6 +21,7 @@ from typing import Any, Final
 from stator_operator.backups.reconcile import BACKUP_KINDS, BackupReconcile, concerned
 from stator_operator.certificates.access_key_spreading import AccessKeySpreader
 from stator_operator.each_pool import EachPool
+from stator_operator.global_tables.reconcile import GlobalTableReconcile
 from stator_operator.health_door import HealthDoor
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.applied import Applied
@@ -63,6 +64,7 @@ def _watches() -> tuple[Watch, ...]:
     return (
         Watch("StoragePool", itself("StoragePool")),
         Watch("Table", itself("Table")),
+        Watch("GlobalTable", itself("GlobalTable")),
         *(Watch(kind, concerned) for kind in BACKUP_KINDS),
         *(Watch(kind, its_pool, OWN_OBJECTS) for kind in CHILD_KINDS),
     )
@@ -124,6 +126,7 @@ class _Parts:
             "Table": TableReconcile(
                 self.table_observer, TableWriter(writer, self.supervisors), status_writer, _wall
             ),
+            "GlobalTable": GlobalTableReconcile(self.table_observer, status_writer, _wall),
             **dict.fromkeys(
                 BACKUP_KINDS, BackupReconcile(self.table_observer, status_writer, _wall)
             ),
@@ -238,7 +241,7 @@ async def _do_without_what_is_not_installed(parts: _Parts) -> None:
 
     The resync finds such objects once it can. Raises ApiError.
     """
-    for kind in BACKUP_KINDS:
+    for kind in (*BACKUP_KINDS, "GlobalTable"):
         try:
             for namespace in parts.settings.namespaces or (None,):
                 await parts.api.items(kind, namespace, OWN_OBJECTS)

@@ -27,6 +27,11 @@ def condition_cases(kind, type_):
     return {series: "1x20 0x40"}, {series: "-1x57 0x2"}
 
 
+def link_series(name, *pods):
+    link = 'namespace="a",table="Music",receiving_region="us-east-1"'
+    return {f'stator_replication_{name}{{{link},pod="{n}"}}': each for n, each in enumerate(pods)}
+
+
 # By alert: series under which it fires in the end, and series under which it does not.
 CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
     "StatorOperatorAway": (
@@ -78,6 +83,20 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
     "StatorArchiveFails": condition_cases("StoragePool", "Archiving"),
     "StatorBackupFails": condition_cases("ScheduledBackup", "Succeeded"),
     "StatorRehearsalFails": condition_cases("Rehearsal", "Succeeded"),
+    "StatorRegionUnreachable": (link_series("link_up", "0x60"), link_series("link_up", "1x57 0x2")),
+    "StatorReplicationLags": (
+        link_series("lag_seconds", "0x60", "0+60x60"),
+        link_series("lag_seconds", "40x60", "40x60"),
+    ),
+    "StatorReplicationBacklog": (
+        link_series("pending", "60000x60", "60000x60"),
+        link_series("pending", "0x55 900000x5"),
+    ),
+    "StatorRegionClocksDiffer": (
+        link_series("clock_skew_seconds", "-9x60"),
+        link_series("clock_skew_seconds", "0.2x60"),
+    ),
+    "StatorGlobalTableFails": condition_cases("GlobalTable", "Replicating"),
 }
 
 

@@ -110,3 +110,18 @@ def test_the_backup_objects_succeed_and_the_server_takes_their_statuses(
     listed = kubectl("get", "bak,sbak,rst,reh", own)
     kubectl("delete", own, f"--filename={EXAMPLES / 'backups'}")
     assert (listed.count("Completed"), listed.count("Passed")) == (3, 1)
+
+
+def test_the_server_takes_a_region_and_its_global_table(
+    kubectl, namespace, manifests, helm, tmp_path
+):
+    folder, own = EXAMPLES / "global-tables", f"--namespace={namespace}"
+    values = f"--values={EXAMPLES / 'kind-values.yaml'},{folder / 'values.yaml'}"
+    how = (own, values, "--show-only=templates/pool.yaml")
+    rendered = Helm(helm, tmp_path)("template", RELEASE, str(CHART), *how)
+    given = f"{rendered}---\n{(folder / 'global-table.yaml').read_text()}"
+
+    pool, table = (each["spec"] for each in admitted(kubectl, own, "--filename=-", given=given))
+
+    assert pool["region"]["name"] in [each["name"] for each in table["regions"]]
+    assert table["tableName"] in [each["spec"].get("tableName") for each in manifests]

@@ -13,6 +13,7 @@ from typing import Any
 
 import table_specs
 from sample_backups import ARCHIVE, SPECS
+from sample_regions import REGION, global_table_spec
 from table_specs import Spec, index, key
 
 Object = dict[str, Any]
@@ -68,8 +69,17 @@ def full_pool() -> Object:
             "tls": {"issuedBy": "CertManager", "issuer": {"name": "inner"}, "certificateDays": 30},
             "replaceAfterSeconds": 3_600,
             "suspend": True,
+            "region": REGION,
         },
     )
+
+
+def global_table() -> Object:
+    return an_object("GlobalTable", global_table_spec())
+
+
+def _first_region(**members: Any) -> Callable[[Object], None]:
+    return lambda made: made["spec"]["regions"][0].update(members)
 
 
 def overriding() -> Object:
@@ -153,6 +163,12 @@ NEW = (
         _set("archive", ARCHIVE | {"url": "file:///tmp"}),
         "spec.archive.url",
     ),
+    Case("a Region without certificate", pool, _set("region", {"name": "eu-1"}), "tlsSecretName"),
+    Case("a Region's odd name", full_pool, _set("region.name", "EU west"), "spec.region.name"),
+    Case("a Region at IPv6", global_table, _first_region(endpoint="[::1]:65535")),
+    Case("a URL for an endpoint", global_table, _first_region(endpoint="https://a:1"), "HOST:PORT"),
+    Case("no such port", global_table, _first_region(endpoint="a:65536"), "HOST:PORT"),
+    Case("one Region twice", global_table, _first_region(name="us-east-1"), "Duplicate value"),
     Case("36 days", table, _set("pointInTimeRecovery.recoveryPeriodInDays", 36), "equal to 35"),
     Case("two sources", _sample("Restore"), _set("source.tableName", "Music"), "a source has one"),
     Case(
@@ -257,6 +273,11 @@ CHANGES = (
     Case("no end of items any more", _expiring, _set("timeToLive.enabled", False)),
     Case("another end of items", _expiring, _set("timeToLive.attributeName", "Dies"),
          "attributeName cannot be changed"),
+    Case("a Region later", pool, _set("region", {"name": "eu-1", "tlsSecretName": "tls"})),
+    Case("another Region", full_pool, _set("region.name", "a-1"), "a Region's name cannot be"),
+    Case("no Region any more", full_pool, _drop("region"), "a region cannot be taken away"),
+    Case("a Region given up", global_table, _first_region(givenUp=True)),
+    Case("another global table", global_table, _set("tableName", "Other"), "tableName cannot be"),
     Case("one zone more", pool, _set("zones", ["a", "b", "c", "d"])),
     Case("another zone", pool, _set("zones", ["a", "b", "d"]), "a zone cannot be taken away"),
     Case("another zone of a table", own_storage, _set("storage.zones", ["a", "b", "d"]),

@@ -93,6 +93,21 @@
   verbs:
   - patch
 - apiGroups:
+  - stator.dev
+  resources:
+  - globaltables
+  verbs:
+  - get
+  - list
+  - watch
+  - patch
+- apiGroups:
+  - stator.dev
+  resources:
+  - globaltables/status
+  verbs:
+  - patch
+- apiGroups:
   - apps
   resources:
   - deployments

@@ -430,6 +430,67 @@ spec:
                     required:
                     - url
                     - keysSecretName
+                  region:
+                    type: object
+                    description: Makes the pool a Region of global tables. It can be added later, and
+                      then stays.
+                    properties:
+                      name:
+                        type: string
+                        description: Its name, such as eu-west-1.
+                        minLength: 1
+                        maxLength: 63
+                        pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                        x-kubernetes-validations:
+                        - rule: self == oldSelf
+                          message: a Region's name cannot be changed
+                      tlsSecretName:
+                        type: string
+                        description: A Secret with tls.crt and tls.key for the DNS name NAME.region.stator,
+                          and ca.crt, which verifies the other Regions.
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      service:
+                        type: object
+                        description: The Service POOL-region, at whose port 8002 other Regions reach the
+                          gateways.
+                        properties:
+                          type:
+                            type: string
+                            description: Its type.
+                            enum:
+                            - ClusterIP
+                            - NodePort
+                            - LoadBalancer
+                            default: ClusterIP
+                          nodePort:
+                            type: integer
+                            format: int64
+                            description: Its port on the nodes. Without it, Kubernetes chooses.
+                            minimum: 1
+                            maximum: 65535
+                          annotations:
+                            type: object
+                            description: Its annotations, as load balancers read them.
+                            maxProperties: 32
+                            additionalProperties:
+                              type: string
+                              maxLength: 1024
+                          loadBalancerSourceRanges:
+                            type: array
+                            description: Who a load balancer lets in.
+                            items:
+                              type: string
+                              description: A range, such as 10.0.0.0/8.
+                              minLength: 1
+                              maxLength: 64
+                            maxItems: 64
+                            x-kubernetes-list-type: atomic
+                        default: {}
+                    required:
+                    - name
+                    - tlsSecretName
                   replaceAfterSeconds:
                     type: integer
                     format: int64
@@ -445,6 +506,9 @@ spec:
                 required:
                 - zones
                 - volume
+                x-kubernetes-validations:
+                - rule: has(self.region) || !has(oldSelf.region)
+                  message: a region cannot be taken away
               attributeDefinitions:
                 type: array
                 description: The types of all attributes that stand in keys. Others are ignored.

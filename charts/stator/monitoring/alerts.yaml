@@ -132,3 +132,45 @@ groups:
         annotations:
           summary: Rehearsal {{ $labels.namespace }}/{{ $labels.name }} has failed or is overdue.
           description: A real restore may fail too. Its condition Succeeded says why.
+      - alert: StatorRegionUnreachable
+        expr: min by (namespace, table, receiving_region) (stator_replication_link_up) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Table {{ $labels.namespace }}/{{ $labels.table }} has no link to Region {{ $labels.receiving_region }}.
+          description: Items are served here, and changes are kept for that Region.
+      - alert: StatorReplicationLags
+        expr: max by (namespace, table, receiving_region) (stator_replication_lag_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Region {{ $labels.receiving_region }} is over a minute behind table {{ $labels.namespace }}/{{ $labels.table }}.
+          description: Its clients read old items, and what it lacks would be lost with this Region.
+      - alert: StatorReplicationBacklog
+        expr: sum by (namespace, table, receiving_region) (stator_replication_pending) > 100000
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Over 100,000 changes of table {{ $labels.namespace }}/{{ $labels.table }} wait for Region {{ $labels.receiving_region }}.
+          description: They take room on the volumes until it has them.
+      - alert: StatorRegionClocksDiffer
+        expr: max by (namespace, receiving_region) (abs(stator_replication_clock_skew_seconds)) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of Region {{ $labels.receiving_region }} differs from that of namespace {{ $labels.namespace }}.
+          description: Of two concurrent writes, the earlier may win.
+      - alert: StatorGlobalTableFails
+        expr: >-
+          max by (namespace, name)
+          (stator_operator_condition{kind="GlobalTable", type="Replicating"}) == 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: GlobalTable {{ $labels.namespace }}/{{ $labels.name }} does not replicate to all its Regions.
+          description: Its condition Replicating says which Region, and what to change.

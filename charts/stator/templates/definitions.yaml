@@ -39,6 +39,7 @@ rules:
       - scheduledbackups.stator.dev
       - restores.stator.dev
       - rehearsals.stator.dev
+      - globaltables.stator.dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

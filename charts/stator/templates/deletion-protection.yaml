@@ -110,6 +110,7 @@ spec:
           - scheduledbackups.stator.dev
           - restores.stator.dev
           - rehearsals.stator.dev
+          - globaltables.stator.dev
   validations:
     - expression: >-
         has(oldObject.metadata.annotations)

@@ -11,7 +11,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [stator.dev]
-    resources: [tables, storagepools, partitions, backups, scheduledbackups, restores, rehearsals]
+    resources: [tables, storagepools, partitions, backups, scheduledbackups, restores, rehearsals, globaltables]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -24,7 +24,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [stator.dev]
-    resources: [tables, storagepools, backups, scheduledbackups, restores, rehearsals]
+    resources: [tables, storagepools, backups, scheduledbackups, restores, rehearsals, globaltables]
     verbs: [create, update, patch, delete]
   - apiGroups: [stator.dev]
     resources: [tables/scale, storagepools/scale]

@@ -156,8 +156,9 @@ async def _steer_on(
     operations |= {**region.operations(), HEAR: region.heard_by_gateway}
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
+    want = region.tables.want if region.tables else None
     asked = OperatorRequests(
-        settings.cluster_id, view, supervisor, clock, kept, server.senders, archived
+        settings.cluster_id, view, supervisor, clock, kept, server.senders, archived, want
     )
     door = OperatorDoor(asked.answer, tls=for_listening(settings.tls))
     await _listen(settings, server, door)

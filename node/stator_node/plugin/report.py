@@ -28,6 +28,7 @@ KINDS = {
     "partitions": "partitions.stator.dev",
     "backups": "backups.stator.dev,scheduledbackups.stator.dev",
     "restores": "restores.stator.dev,rehearsals.stator.dev",
+    "global-tables": "globaltables.stator.dev",
     "workloads": "statefulsets,deployments",
     "pods": "pods",
     "volume-claims": "persistentvolumeclaims",

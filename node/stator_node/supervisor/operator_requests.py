@@ -14,6 +14,7 @@
     DELETE  /v1/nodes/NODE      the node never comes back: what it held is made anew elsewhere
     POST    /v1/operations/NAME an operation of `backups/service.py`, with its request and answer
     DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
+    PUT     /v1/replicas        StatorWantReplicas of `regions/own_operations.py`, and its answer
 
 In: requests that `operator_door.py` has read. Out: JSON, or `Refused` with a reason for machines
 and a message for people. Invariant: what is asked for goes the way of what the planner decides: on
@@ -27,6 +28,7 @@ from collections.abc import Awaitable, Callable
 from http import HTTPStatus
 from typing import Any
 
+from stator_core.errors import DynamoDBError
 from stator_core.placement.types import NodeState
 from stator_node.cluster.view import ClusterView, NodeView
 from stator_node.doors import Clock
@@ -55,10 +57,12 @@ class OperatorRequests:
         tables: OperatorTables | None,
         senders: Callable[[], set[str]] = set,
         backups: OperatorBackups | None = None,
+        want_replicas: Callable[[Members], Members] | None = None,
     ) -> None:
         """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
         self._senders = senders
         self._backups = backups
+        self._want_replicas = want_replicas
         self._cluster_id = cluster_id
         self._view = view
         self._supervisor = supervisor
@@ -68,6 +72,7 @@ class OperatorRequests:
             ("GET", "partitions", 1): self._partitions,
             ("PUT", "nodes", 2): self._put_node,
             ("DELETE", "nodes", 2): self._delete_node,
+            ("PUT", "replicas", 1): self._put_replicas,
         }
         if backups is not None:
             self._handlers["POST", "operations", 2] = backups.run
@@ -110,6 +115,15 @@ class OperatorRequests:
             "nodes": nodes,
             "partitions": [line | {"lacking": is_lacking(line, states)} for line in lines],
         }
+
+    async def _put_replicas(self, request: OperatorRequest) -> Members:
+        if self._want_replicas is None:
+            raise Refused(HTTPStatus.NOT_FOUND, "NotFound", "the supervisor has no Region yet")
+        try:
+            return self._want_replicas(request.members)
+        except DynamoDBError as error:
+            status = HTTPStatus(error.http_status)
+            raise Refused(status, error.name(), error.message or "") from None
 
     async def _put_node(self, request: OperatorRequest) -> Members:
         drain = check_members(request.members, {"drain": bool}, frozenset({"drain"}))["drain"]

@@ -35,12 +35,12 @@ class Outcome:
     again: float | None = None
 
 
-def status_of(body: Object, outcome: Outcome, now: datetime) -> Object:
+def status_of(body: Object, outcome: Outcome, now: datetime, *, ends: bool = True) -> Object:
     """The object is Accepted unless the outcome says otherwise. All else stays as it was."""
     before, generation = body.get("status", {}), body["metadata"]["generation"]
     old = before.get("conditions", [])
     defaults = [Condition("Accepted", True, "Accepted")]
-    if not old:
+    if ends and not old:
         defaults.append(Condition("Succeeded", None, "Waiting"))
     new = merged((*defaults, *outcome.conditions), old, generation, time_text(now))
     conditions = {each["type"]: each | {"observedGeneration": generation} for each in (*old, *new)}

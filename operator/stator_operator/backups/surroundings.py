@@ -21,7 +21,7 @@ from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.plan import supervisor_away
 
 ANSWER_SECONDS_MAX = 15.0  # some operations read the store
-# Beside errors of the server. NotFound: its pod has not got the archive yet.
+# Beside errors of the server. NotFound: its pod has not got the archive, or the Region, yet.
 PASSING_ERRORS = frozenset(
     {
         "NotFound",
@@ -52,6 +52,11 @@ class Surroundings:
     async def tables(self, table_name: str) -> list[Object]:
         return await self.observer.objects(self.namespace, table_name)
 
+    async def namesakes(self, body: Object) -> list[Object]:
+        """The objects of its kind and tableName."""
+        fields = f"spec.tableName={body['spec']['tableName']}"
+        return await self._api.items(body["kind"], self.namespace, fields=fields)
+
     async def pool_of(self, table_name: str) -> str:
         """The name of the pool that a table lies in."""
         found = [table_object(each) for each in await self.tables(table_name)]
@@ -63,28 +68,32 @@ class Surroundings:
                 return table.pool
         raise Held("Postponed", f"table {table_name} is not made yet", passes=True)
 
-    async def pool(self, name: str) -> Object:
-        """A pool that has an archive."""
+    async def any_pool(self, name: str) -> Object:
         body = await self.get("StoragePool", name)
         if body is None or "deletionTimestamp" in body["metadata"]:
             raise Held("PoolUnknown", f"namespace {self.namespace} has no StoragePool {name}")
+        return body
+
+    async def pool(self, name: str) -> Object:
+        """A pool that has an archive."""
+        body = await self.any_pool(name)
         if "archive" not in body["spec"]:
             raise Held("NoArchive", f"StoragePool {name} has no archive: set its spec.archive")
         return body
 
     async def run(self, pool: str, operation: str, body: Object) -> Object:
         """The answer to an operation, as a client would get it."""
-        return await self._ask(pool, "POST", f"/v1/operations/{operation}", body)
+        await self.pool(pool)
+        return await self.ask(pool, "POST", f"/v1/operations/{operation}", body)
 
     async def adopt(self, pool: str, table_name: str) -> list[Object]:
         """Give a table its object, unless it has one. The objects of that table name."""
-        entry = await self._ask(pool, "GET", f"/v1/tables/{table_name}", None)
+        entry = await self.ask(pool, "GET", f"/v1/tables/{table_name}", None)
         adoption = TableAdoption(self._api, self.observer.supervisors, self.observer, self.metrics)
         await adoption.adopt(self.namespace, pool, entry)
         return await self.tables(table_name)
 
-    async def _ask(self, pool: str, method: str, path: str, body: Object | None) -> Object:
-        await self.pool(pool)
+    async def ask(self, pool: str, method: str, path: str, body: Object | None) -> Object:
         address = await self.observer.observer.supervisor(self.namespace, pool)
         away = Held("SupervisorAway", supervisor_away(pool).message, passes=True)
         if address is None:

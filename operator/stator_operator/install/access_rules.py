@@ -56,6 +56,8 @@ SERVED: Final = (
     AccessRule(GROUP, ("backups",), (*READ, "create", "patch", "delete")),
     AccessRule(GROUP, ("scheduledbackups", "restores", "rehearsals"), READ),
     AccessRule(GROUP, tuple(f"{each.plural}/status" for each in BACKUP_RESOURCES), ("patch",)),
+    AccessRule(GROUP, ("globaltables",), (*READ, "patch")),  # for their finalizer
+    AccessRule(GROUP, ("globaltables/status",), ("patch",)),
     AccessRule("apps", ("deployments",), APPLY),
     AccessRule("apps", ("statefulsets",), (*APPLY, "delete")),  # replaced, its pods orphaned
     AccessRule("", ("services",), APPLY),

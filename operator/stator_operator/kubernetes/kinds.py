@@ -48,6 +48,7 @@ KINDS: Final = {
         Kind("ScheduledBackup", API_VERSION, "scheduledbackups"),
         Kind("Restore", API_VERSION, "restores"),
         Kind("Rehearsal", API_VERSION, "rehearsals"),
+        Kind("GlobalTable", API_VERSION, "globaltables"),
         Kind("StatefulSet", "apps/v1", "statefulsets"),
         Kind("Deployment", "apps/v1", "deployments"),
         Kind("Pod", "v1", "pods"),

@@ -5,7 +5,7 @@ The Secrets are optional to Kubernetes: a pod that lacks one serves, and says wh
 
 from __future__ import annotations
 
-from stator_operator.objects.pod import Object, secret_volume
+from stator_operator.objects.pod import Object, mount_optional_secret
 from stator_operator.resources.storage_pool import Pool
 
 KEYS_PATH = "/etc/stator/archive-keys"
@@ -32,9 +32,5 @@ def with_archive(pool: Pool, spec: Object) -> Object:
     secrets = {KEYS_PATH: archive.keys_secret, CREDENTIALS_PATH: archive.credentials_secret}
     for path, secret in secrets.items():
         if secret is not None:
-            name = path.rpartition("/")[2]
-            volume = secret_volume(name, secret)
-            volume["secret"]["optional"] = True
-            spec["volumes"].append(volume)
-            container["volumeMounts"].append({"name": name, "mountPath": path, "readOnly": True})
+            mount_optional_secret(spec, secret, path)
     return spec

@@ -18,6 +18,7 @@ from stator_operator.objects.pod import (
     secret_volume,
     spread_over,
 )
+from stator_operator.objects.region import REGION_PORT, with_region
 from stator_operator.objects.secrets import ACCESS_KEYS_KEY
 from stator_operator.objects.stateful_set import FRAMES_PORT, seeds
 from stator_operator.resources.storage_pool import Pool
@@ -53,7 +54,11 @@ def gateway_deployment(pool: Pool) -> Object:
         arguments.append(f"--https-key={HTTPS_PATH}/tls.key")
     if pool.deduplicates_retries:
         arguments.append("--deduplicate-retries")
-    gateway = container(pool, "gateway", arguments, {"http": HTTP_PORT, "grpc": GRPC_PORT})
+    ports = {"http": HTTP_PORT, "grpc": GRPC_PORT}
+    if pool.region is not None:
+        arguments.append(f"--region-port={REGION_PORT}")
+        ports["region"] = REGION_PORT
+    gateway = container(pool, "gateway", arguments, ports)
     gateway["resources"] = pool.gateway_resources
     # The zone's label comes to the pod with its place, from Kubernetes 1.35 on; before, and under
     # another label of zones than the usual one, nobody knows it and reads go anywhere.
@@ -61,7 +66,7 @@ def gateway_deployment(pool: Pool) -> Object:
     gateway["env"].append({"name": "STATOR_ZONE", "valueFrom": {"fieldRef": zone}})
     mount = {"name": ACCESS_KEYS_KEY, "mountPath": ACCESS_KEYS_PATH, "readOnly": True}
     gateway["volumeMounts"].append(mount)
-    spec = pod_spec(pool, [gateway], GRACE_SECONDS)
+    spec = with_region(pool, pod_spec(pool, [gateway], GRACE_SECONDS))
     keys = naming.access_keys_secret_name(pool.name)
     spec["volumes"].append(secret_volume(ACCESS_KEYS_KEY, keys))
     if pool.gateway_tls_secret is not None:

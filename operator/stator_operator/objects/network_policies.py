@@ -11,6 +11,7 @@ from stator_operator import naming
 from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.pod import HEALTH_PORT
+from stator_operator.objects.region import REGION_PORT
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from stator_operator.resources.storage_pool import Pool
 
@@ -30,6 +31,8 @@ def storage_policy(pool: Pool) -> Object:
 def gateway_policy(pool: Pool) -> Object:
     """Clients come from wherever the cluster lets them: their signatures say who they are."""
     clients = {"ports": [_port(HTTP_PORT), _port(GRPC_PORT)]}
+    if pool.region is not None:  # Other Regions are known by their certificates.
+        clients["ports"].append(_port(REGION_PORT))
     return policy(pool, naming.gateway_name(pool.name), naming.GATEWAY, clients)
 
 

@@ -96,6 +96,16 @@ def secret_volume(name: str, secret: str) -> Object:
     return {"name": name, "secret": {"secretName": secret, "defaultMode": SECRET_MODE}}
 
 
+def mount_optional_secret(spec: Object, secret: str, path: str) -> None:
+    """Give a pod a folder that is empty until the Secret is there."""
+    name = path.rpartition("/")[2]
+    volume = secret_volume(name, secret)
+    volume["secret"]["optional"] = True
+    spec["volumes"].append(volume)
+    (only,) = spec["containers"]
+    only["volumeMounts"].append({"name": name, "mountPath": path, "readOnly": True})
+
+
 def _tls_arguments(pool: Pool) -> list[str]:
     """What every command of a pod takes; the names of files are those of `kubernetes.io/tls`.
 

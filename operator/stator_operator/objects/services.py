@@ -7,8 +7,9 @@ from typing import Any
 from stator_operator import naming
 from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT
 from stator_operator.objects.metadata import metadata
+from stator_operator.objects.region import REGION_PORT
 from stator_operator.objects.stateful_set import FRAMES_PORT
-from stator_operator.resources.storage_pool import Pool
+from stator_operator.resources.storage_pool import Pool, Region
 
 Object = dict[str, Any]
 
@@ -41,6 +42,23 @@ def gateway_service(pool: Pool) -> Object:
             "ports": [_port("http", HTTP_PORT), _port("grpc", GRPC_PORT)],
         },
     }
+
+
+def region_service(pool: Pool, region: Region) -> Object:
+    """Where other Regions connect. It is apart, so that the clients' ports stay inside."""
+    wanted = region.service
+    own = metadata(pool, naming.region_service_name(pool.name), naming.GATEWAY)
+    port = _port("region", REGION_PORT)
+    selector = naming.selector(pool.name, naming.GATEWAY)
+    spec = {"type": wanted["type"], "selector": selector, "ports": [port]}
+    for part, name in (
+        (own, "annotations"),
+        (port, "nodePort"),
+        (spec, "loadBalancerSourceRanges"),
+    ):
+        if wanted.get(name):
+            part[name] = wanted[name]
+    return {"apiVersion": "v1", "kind": "Service", "metadata": own, "spec": spec}
 
 
 def frames_port() -> Object:

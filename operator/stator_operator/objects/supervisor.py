@@ -14,6 +14,7 @@ from stator_operator.objects.archive import with_archive
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.network_policies import from_components, from_operator, policy
 from stator_operator.objects.pod import HEALTH_PORT, container, pod_spec
+from stator_operator.objects.region import with_region
 from stator_operator.objects.services import frames_port
 from stator_operator.objects.stateful_set import (
     DATA,
@@ -49,10 +50,13 @@ def supervisor_set(pool: Pool) -> Object:
         f"--cluster-id={pool.cluster_id}",
         f"--seeds={seeds(pool)}",
     ]
+    if pool.region is not None:
+        arguments.append(f"--region={pool.region.name}")
     ports = {"frames": FRAMES_PORT, "operator": OPERATOR_PORT}
     supervisor = container(pool, "supervisor", arguments, ports)
     supervisor["resources"] = RESOURCES
     supervisor["volumeMounts"].append({"name": DATA, "mountPath": DATA_PATH})
+    spec = with_region(pool, with_archive(pool, pod_spec(pool, [supervisor], GRACE_SECONDS)))
     return {
         "apiVersion": "apps/v1",
         "kind": "StatefulSet",
@@ -68,7 +72,7 @@ def supervisor_set(pool: Pool) -> Object:
             "selector": {"matchLabels": selector},
             "template": {
                 "metadata": {"labels": {**own["labels"]}},
-                "spec": with_archive(pool, pod_spec(pool, [supervisor], GRACE_SECONDS)),
+                "spec": spec,
             },
             "volumeClaimTemplates": [volume_claim(pool, VOLUME_SIZE, selector)],
         },

@@ -16,7 +16,7 @@ from stator_operator import naming
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.network_policies import gateway_policy, storage_policy
 from stator_operator.objects.pod_disruption_budgets import gateway_budget, storage_budget
-from stator_operator.objects.services import gateway_service, storage_service
+from stator_operator.objects.services import gateway_service, region_service, storage_service
 from stator_operator.objects.supervisor import (
     supervisor_policy,
     supervisor_service,
@@ -72,6 +72,8 @@ def common_children(pool: Pool, staying: int) -> Iterator[Object]:
     yield gateway_budget(pool)
     yield gateway_policy(pool)
     yield gateway_deployment(pool)
+    if pool.region is not None:
+        yield region_service(pool, pool.region)
 
 
 def _say_what_is_asked(pod: ObservedPod, draft: Draft) -> None:

@@ -48,9 +48,9 @@ def _status(fields: dict[str, Field]) -> Structure:
     )
 
 
-_TABLE_NAME = _table_name("The tableName of a Table of this namespace.", unchangeable("tableName"))
+TABLE_NAME = _table_name("The tableName of a Table of this namespace.", unchangeable("tableName"))
 _SCHEDULE: dict[str, Field] = {
-    "tableName": _TABLE_NAME,
+    "tableName": TABLE_NAME,
     "schedule": Text("When, in cron's five fields: `0 3 * * *` is every day at three.", 256, 1),
     "timeZone": Text("The schedule's time zone, such as Europe/Berlin.", 64, 1, default="UTC"),
     "suspend": Truth("Whether no further run begins for now.", False),
@@ -81,7 +81,7 @@ BACKUP = Resource(
     spec=Structure(
         "The backup that is wanted.",
         {
-            "tableName": _TABLE_NAME,
+            "tableName": TABLE_NAME,
             "deletionPolicy": Text(
                 "What becomes of the backup in the store when this object is deleted.",
                 values=("Retain", "Delete"),

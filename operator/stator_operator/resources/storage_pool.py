@@ -67,6 +67,15 @@ class Archive:
 
 
 @dataclass(frozen=True, slots=True)
+class Region:
+    """What the pool is to global tables. `service` is as the spec has it."""
+
+    name: str
+    tls_secret: str
+    service: dict[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
 class Pool:
     """The pods that are wanted. `resources` are as a container has them.
 
@@ -101,6 +110,7 @@ class Pool:
     is_suspended: bool = False
     is_in_maintenance: bool = False
     archive: Archive | None = None
+    region: Region | None = None
 
     def owner(self) -> dict[str, Any]:
         """The reference by which its children are its own."""
@@ -152,6 +162,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
             metadata.get("annotations", {}), naming.MAINTENANCE_ANNOTATION
         ),
         archive=_archive(spec["archive"]) if "archive" in spec else None,
+        region=_region(spec["region"]) if "region" in spec else None,
     )
 
 
@@ -163,6 +174,10 @@ def _archive(spec: dict[str, str]) -> Archive:
         endpoint=spec.get("endpoint"),
         region=spec.get("region"),
     )
+
+
+def _region(spec: dict[str, Any]) -> Region:
+    return Region(spec["name"], spec["tlsSecretName"], spec["service"])
 
 
 def _tls(spec: dict[str, Any]) -> Tls:

@@ -196,6 +196,39 @@ ARCHIVE = Structure(
     required=("url", "keysSecretName"),
 )
 
+
+def region_name(description: str, *rules: Rule) -> Text:
+    return Text(description, 63, 1, "^[a-z]([-a-z0-9]*[a-z0-9])?$", rules=rules)
+
+
+REGION_SERVICE = Structure(
+    "The Service POOL-region, at whose port 8002 other Regions reach the gateways.",
+    {
+        "type": Text(
+            "Its type.", values=("ClusterIP", "NodePort", "LoadBalancer"), default="ClusterIP"
+        ),
+        "nodePort": Whole("Its port on the nodes. Without it, Kubernetes chooses.", 1, 65_535),
+        "annotations": TextByName("Its annotations, as load balancers read them.", 32, 1_024),
+        "loadBalancerSourceRanges": ListOf(
+            "Who a load balancer lets in.", Text("A range, such as 10.0.0.0/8.", 64, 1), 64
+        ),
+    },
+    default={},
+)
+
+REGION = Structure(
+    "Makes the pool a Region of global tables. It can be added later, and then stays.",
+    {
+        "name": region_name("Its name, such as eu-west-1.", unchangeable("a Region's name")),
+        "tlsSecretName": object_name(
+            "A Secret with tls.crt and tls.key for the DNS name NAME.region.stator, and ca.crt,"
+            " which verifies the other Regions."
+        ),
+        "service": REGION_SERVICE,
+    },
+    required=("name", "tlsSecretName"),
+)
+
 SPEC = Structure(
     "The pods that are wanted.",
     {
@@ -229,6 +262,7 @@ SPEC = Structure(
         "gateway": GATEWAY,
         "tls": TLS,
         "archive": ARCHIVE,
+        "region": REGION,
         "replaceAfterSeconds": Whole(
             "After how long a pod whose machine or volume is out of reach gets another volume.",
             REPLACE_AFTER_SECONDS_MIN,
@@ -238,6 +272,7 @@ SPEC = Structure(
         "suspend": Truth("Whether the pool has no pods for now. Its volumes stay.", False),
     },
     required=("zones", "volume"),
+    rules=(Rule("has(self.region) || !has(oldSelf.region)", "a region cannot be taken away"),),
 )
 
 STATUS = Structure(
@@ -294,6 +329,7 @@ STORAGE_POOL = Resource(
         Column("Pods", ".status.pods", "integer"),
         Column("Serving", ".status.readyPods", "integer"),
         Column("Volume", ".spec.volume.size"),
+        Column("Region", ".spec.region.name", wide=True),
         Column("Archiving", condition("Archiving", "status"), wide=True),
         Column("Image", ".status.image", wide=True),
         Column("Generation", ".metadata.generation", "integer", wide=True),

@@ -64,7 +64,7 @@ def test_columns_subresources_and_selectors_name_fields_that_are_there(resource:
 def test_names_short_names_and_category() -> None:
     names = [each.definition()["spec"]["names"] for each in RESOURCES]
 
-    short = [["tbl"], ["spool"], ["part"], ["bak"], ["sbak"], ["rst"], ["reh"]]
+    short = [["tbl"], ["spool"], ["part"], ["bak"], ["sbak"], ["rst"], ["reh"], ["gtbl"]]
     assert [each["shortNames"] for each in names] == short
     assert all(each["categories"] == ["stator"] for each in names)
     assert [each.definition()["metadata"]["name"] for each in RESOURCES] == [
@@ -75,6 +75,7 @@ def test_names_short_names_and_category() -> None:
         "scheduledbackups.stator.dev",
         "restores.stator.dev",
         "rehearsals.stator.dev",
+        "globaltables.stator.dev",
     ]
 
 

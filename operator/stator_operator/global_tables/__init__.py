@@ -1,0 +1,1 @@
+"""GlobalTable objects: a pure planner, and the shell that tells the supervisor."""

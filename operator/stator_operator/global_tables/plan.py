@@ -1,0 +1,162 @@
+"""What is asked for a GlobalTable, and the status that the answer makes. Pure.
+
+Requests and answers are those of the node's `regions/own_operations.py`. Invariant: figures that
+only waver change no status.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from typing import Final
+
+from stator_operator.backups.outcome import HELD_SECONDS, Held, Outcome, said
+from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.resources.custom_resource import GROUP
+
+FINALIZER: Final = f"{GROUP}/global-table"
+AT_REST_SECONDS = 10.0
+LAG_STEPS: Final = (0, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400)
+LAGGING_SECONDS = 60
+MESSAGE_CHARACTERS_MAX = 500  # of one Region, which may have written it
+_PASSING: Final = {
+    "WAITING": ("Joining", "has not joined yet"),
+    "JOINING": ("Joining", "is being filled"),
+    "LEAVING": ("Leaving", "hands over its last changes"),
+}
+_REMEDIES: Final = {
+    "Unreachable": "check its endpoint, or set its givenUp if it is lost for good",
+    "CertificateRefused": "check the Secret of spec.region.tlsSecretName of both pools",
+    "WrongRegion": "correct its name or endpoint",
+    "NotWanted": "apply the Table and this GlobalTable there",
+    "TablesDiffer": "apply the same Table in both clusters",
+}
+
+
+def is_ending(body: Object) -> bool:
+    return "deletionTimestamp" in body["metadata"]
+
+
+def speaker(body: Object, namesakes: list[Object]) -> str:
+    """The name of the object that counts for a table: the oldest, if possible one that stays."""
+    return str(
+        min(
+            (is_ending(each), each["metadata"]["creationTimestamp"], each["metadata"]["name"])
+            for each in (body, *namesakes)
+        )[-1]
+    )
+
+
+def finalizers(body: Object, *, holds: bool) -> list[str]:
+    present: list[str] = body["metadata"].get("finalizers", [])
+    if holds:
+        return present if FINALIZER in present else [*present, FINALIZER]
+    return [each for each in present if each != FINALIZER]
+
+
+def request(body: Object, own: str) -> Object:
+    """The body of StatorWantReplicas. An object that goes leaves its own Region out."""
+    regions = body["spec"]["regions"]
+    return {
+        "TableName": body["spec"]["tableName"],
+        "Regions": [
+            {"Name": each["name"], "Endpoint": each["endpoint"], "Paused": bool(each.get("paused"))}
+            for each in regions
+            if not each.get("givenUp") and not (is_ending(body) and each["name"] == own)
+        ],
+        "GivenUp": [each["name"] for each in regions if each.get("givenUp")],
+    }
+
+
+def is_member(table: Object) -> bool:
+    return table["State"] not in ("ABSENT", "PLAIN")
+
+
+def hindered(held: Held) -> Outcome:
+    """Nothing is known of the links, which go on by themselves."""
+    unknown = (Condition(each, None, "NotSeen", held.message) for each in ("Ready", "Replicating"))
+    fields = {"regions": None, "summary": None}
+    return Outcome((held.condition("Accepted"), *unknown), fields, HELD_SECONDS)
+
+
+def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
+    """`table`: the answer to `request`."""
+    listed = {each["name"]: each for each in body["spec"]["regions"]}
+    found, regions = [_own_state(own, listed, table)], []
+    for link in table["Regions"]:
+        found.append(_link_state(link, listed))
+        regions.append({"name": link["Name"], "state": found[-1].reason})
+        if "LagSeconds" in link:
+            passed = (step for step in LAG_STEPS if step <= link["LagSeconds"])
+            regions[-1]["lagSeconds"] = max(passed, default=0)
+    summary = ", ".join(
+        f"{each['name']} {each['state']}"
+        + (f" {each['lagSeconds']}s" if "lagSeconds" in each else "")
+        for each in regions
+    )
+    is_ready = table["State"] == "ACTIVE"
+    ready = Condition("Ready", is_ready, "Member" if is_ready else "NoFullMember")
+    replicating = _steadied(_worst(found), body)
+    fields = {"pool": pool, "region": own, "regions": regions or None, "summary": summary or None}
+    again = AT_REST_SECONDS if replicating.is_so else HELD_SECONDS
+    return Outcome((ready, replicating), fields, again)
+
+
+def _own_state(own: str, listed: Object, table: Object) -> Condition:
+    if table["State"] == "ABSENT":
+        return _state(own, False, "TableUnknown", "has no such table: apply its Table")
+    if listed.get(own, {}).get("givenUp"):
+        return _state(own, False, "GivenUp", "is given up, and its table is on its own")
+    if own not in listed and not is_member(table):
+        return _state(own, False, "NotListed", "is not in spec.regions: add it, or delete this")
+    if "Trouble" in table:
+        return _troubled(own, table["Trouble"])
+    if table["State"] in _PASSING:
+        return _state(own, None, *_PASSING[table["State"]])
+    if not table["Regions"]:
+        return _state(own, None, "Alone", "is the only Region")
+    return _state(own, True, "Active", "")
+
+
+def _link_state(link: Object, listed: Object) -> Condition:
+    name = link["Name"]
+    if link["Paused"]:
+        return _state(name, False, "Paused", "the link is paused, and changes are kept for it")
+    if name not in listed and link["State"] != "LEAVING":
+        text = "is still a member: apply this object there too, or list it with givenUp"
+        return _state(name, False, "StillMember", text)
+    if "Trouble" in link:
+        return _troubled(name, link["Trouble"])
+    if link["State"] in _PASSING:
+        return _state(name, None, *_PASSING[link["State"]])
+    if not link["LinkUp"]:
+        return _state(name, None, "NotHeard", "has not answered yet")
+    if link.get("LagSeconds", 0) >= LAGGING_SECONDS:
+        return _state(name, False, "Lagging", "is over a minute behind")
+    return _state(name, True, "Active", "")
+
+
+def _troubled(region: str, trouble: Object) -> Condition:
+    reason, text = trouble["Reason"], trouble["Message"][:MESSAGE_CHARACTERS_MAX]
+    remedy = f" ({_REMEDIES[reason]})" if reason in _REMEDIES else ""
+    return _state(region, False, reason, text + remedy)
+
+
+def _state(region: str, is_so: bool | None, reason: str, text: str) -> Condition:
+    return Condition("Replicating", is_so, reason, text and f"{region}: {text}")
+
+
+def _worst(found: list[Condition]) -> Condition:
+    """With the messages of all."""
+    ranked = sorted(found, key=lambda each: (False, None, True).index(each.is_so))
+    return replace(ranked[0], message="; ".join(each.message for each in ranked if each.message))
+
+
+def _steadied(new: Condition, body: Object) -> Condition:
+    """A message that differs in its numbers alone stays as it was."""
+    old = said(body, new.type)
+    if old.get("observedGeneration") != body["metadata"]["generation"]:
+        return new
+    before, now = (re.sub(r" -?[\d.]+", "", each) for each in (old["message"], new.message))
+    return replace(new, message=old["message"]) if before == now else new

@@ -1,0 +1,92 @@
+"""GlobalTable: the Regions of a table. The spec says nothing that differs between clusters."""
+
+from __future__ import annotations
+
+from stator_operator.naming import POOL_NAME_CHARACTERS_MAX
+from stator_operator.resources.backup_resources import TABLE_NAME
+from stator_operator.resources.custom_resource import Column, Resource, condition
+from stator_operator.resources.schema import (
+    CONDITIONS,
+    OBSERVED_GENERATION,
+    ListOf,
+    Rule,
+    Structure,
+    Text,
+    Truth,
+    Whole,
+)
+from stator_operator.resources.storage_pool_resource import region_name
+
+REGIONS_MAX = 16
+
+_WANTED = Structure(
+    "A Region.",
+    {
+        "name": region_name("The spec.region.name of its pool."),
+        "endpoint": Text(
+            "HOST:PORT, where the other Regions reach its Service POOL-region.",
+            259,
+            rules=(
+                Rule(
+                    r"self.matches(r'^([-A-Za-z0-9.]+|\[[0-9A-Fa-f:.]+\]):[1-9][0-9]{0,4}$')"
+                    " && int(self.find('[0-9]+$')) < 65536",
+                    "an endpoint is HOST:PORT",
+                ),
+            ),
+        ),
+        "paused": Truth("Whether nothing passes to or from it for now. Changes are kept for it."),
+        "givenUp": Truth("Whether it is lost for good. What it has not sent yet is lost too."),
+    },
+    required=("name", "endpoint"),
+)
+
+_SEEN = Structure(
+    "Another Region.",
+    {
+        "name": Text("Its name.", 63),
+        "state": Text("Active, or in one word why it is not.", 64),
+        "lagSeconds": Whole("Roughly, the age of the oldest change that it lacks.", 0),
+    },
+    required=("name",),
+)
+
+GLOBAL_TABLE = Resource(
+    kind="GlobalTable",
+    plural="globaltables",
+    short_name="gtbl",
+    description="Replicates a Table between clusters. Each of them gets the same object.",
+    spec=Structure(
+        "The replication that is wanted.",
+        {
+            "tableName": TABLE_NAME,
+            "regions": ListOf(
+                "All Regions. One that does not find itself here leaves, and keeps its items.",
+                _WANTED,
+                items_min=1,
+                items_max=REGIONS_MAX,
+                keys=("name",),
+            ),
+        },
+        required=("tableName", "regions"),
+    ),
+    status=Structure(
+        "How it is, as seen from this cluster.",
+        {
+            "observedGeneration": OBSERVED_GENERATION,
+            "pool": Text("The StoragePool of the table.", POOL_NAME_CHARACTERS_MAX),
+            "region": Text("The Region of that pool.", 63),
+            # Members that the spec no longer names are among them.
+            "regions": ListOf("The other Regions.", _SEEN, 4 * REGIONS_MAX, keys=("name",)),
+            "summary": Text("The same in one line.", 16_384),
+            "conditions": CONDITIONS,
+        },
+    ),
+    columns=(
+        Column("Table", ".spec.tableName"),
+        Column("Region", ".status.region"),
+        Column("Ready", condition("Ready", "status")),
+        Column("Status", condition("Replicating", "reason")),
+        Column("Others", ".status.summary"),
+    ),
+    selectable=(".spec.tableName",),
+)

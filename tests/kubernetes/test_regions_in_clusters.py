@@ -1,0 +1,241 @@
+"""One GlobalTable in clusters side by side. `make test-regions` has three, and a longer cut."""
+
+import contextlib
+import itertools
+import os
+import random
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from botocore.exceptions import BotoCoreError, ClientError
+
+import table_specs
+from operators import OperatorProcess, define_resources
+from pools import LIFE_SECONDS, Pool
+from resource_changes import an_object
+from sample_regions import AP, EU, REGION, US, certificates_of_the_page
+from stator_operator.backups.outcome import said
+from support.blackbox import boto3_client, surely, wait_for
+from testbed.between_clusters import BetweenClusters
+from testbed.cluster import Cluster
+
+NAMES = (EU, US, AP)[: int(os.environ.get("STATOR_CLUSTERS", "2"))]
+CUT_SECONDS = float(os.environ.get("STATOR_CUT_SECONDS", "0"))  # and until it has been noticed
+TABLE = an_object("Table", table_specs.plain() | {"pool": "default", "deletionPolicy": "Delete"})
+NAMED = {"TableName": TABLE["spec"]["tableName"]}
+NODE_PORT = 30_002
+PAUSE_SECONDS = 0.2
+
+
+class Region:
+    """A pool in a cluster, reached from outside that cluster's network."""
+
+    def __init__(self, name, pool, endpoint):
+        self.name, self.pool, self.endpoint = name, pool, endpoint
+        self.entered = pool.cluster.entered
+        self.client = None
+        self.writes = 0
+
+    def connect(self):
+        with self.entered():
+            self.pool.wait_until("Ready")
+            with self.pool.gateway() as gateway:
+                self.client = boto3_client(f"http://{gateway.http}", *gateway.key, seconds=10)
+
+    def kubectl(self, *words):
+        with self.entered():
+            return self.pool.kubectl(*words, self.pool.own, seconds=LIFE_SECONDS)
+
+    def apply(self, *objects):
+        with self.entered():
+            self.pool.kubectl.apply(*objects, namespace=self.pool.namespace)
+
+    def until(self, reason):
+        def is_said():
+            body = self.pool.kubectl.get("globaltables", "one", self.pool.own)
+            found = said(body, "Replicating")
+            is_new = found.get("observedGeneration") == body["metadata"]["generation"]
+            return (is_new and found["reason"] == reason) or None
+
+        with self.entered():
+            wait_for(is_said, f"{self.name} says {reason}", LIFE_SECONDS)
+        print(time.strftime("%X"), self.name, reason)
+
+    def items(self):
+        pages = self.client.get_paginator("scan").paginate(**NAMED, ConsistentRead=True)
+        with self.entered():
+            return {each["Artist"]["S"]: each for each in surely(pages.build_full_result)["Items"]}
+
+
+class Ledger:
+    """Clients put new items, delete old ones of any Region, and all overwrite one.
+
+    An item whose last write got no answer is in neither set.
+    """
+
+    def __init__(self):
+        self.there, self.gone = set(), set()
+        self._numbers = itertools.count()
+
+    @contextlib.contextmanager
+    def written(self, regions):
+        stopping = threading.Event()
+        with ThreadPoolExecutor(len(regions)) as threads:
+            clients = [threads.submit(self._write, each, stopping) for each in regions]
+            try:
+                yield
+            finally:
+                stopping.set()
+                for each in clients:
+                    each.result()
+
+    def _write(self, region, stopping):
+        chance = random.Random(region.name)
+        steps = itertools.cycle((self._put, self._put, self._delete, self._contend))
+        with region.entered():
+            while not stopping.wait(PAUSE_SECONDS):
+                try:
+                    next(steps)(region.client, chance)
+                    region.writes += 1
+                except ClientError as error:
+                    if error.response["ResponseMetadata"]["HTTPStatusCode"] < 500:
+                        raise
+                except BotoCoreError:
+                    continue
+
+    def _put(self, client, _):
+        key = str(next(self._numbers))
+        client.put_item(**NAMED, Item={"Artist": {"S": key}})
+        self.there.add(key)
+
+    def _delete(self, client, chance):
+        key = chance.choice([*self.there] or ["none"])
+        if "Item" in client.get_item(**NAMED, Key={"Artist": {"S": key}}):
+            self.there.discard(key)
+            client.delete_item(**NAMED, Key={"Artist": {"S": key}})
+            self.gone.add(key)
+
+    def _contend(self, client, _):
+        item = {"Artist": {"S": "contended"}, "n": {"N": str(next(self._numbers))}}
+        client.put_item(**NAMED, Item=item)
+
+    def judge(self, regions):
+        def agreed():
+            first, *others = (each.items() for each in regions)
+            return first if all(each == first for each in others) else time.sleep(0.5)
+
+        held = wait_for(agreed, "all Regions hold the same", LIFE_SECONDS).keys()
+        lost, resurrected = self.there - held, self.gone & held
+        print(f"{len(self.there)} kept, {len(self.gone)} deleted: {lost=} {resurrected=}")
+        assert (lost, resurrected) == (set(), set())
+        assert self.there
+        assert self.gone
+
+
+def more_writes(regions):
+    aims = [(each, each.writes + 8) for each in regions]
+    wait_for(lambda: all(each.writes >= aim for each, aim in aims) or None, "writes", LIFE_SECONDS)
+
+
+def list_regions(regions, listed):
+    entries = [{"name": each.name, "endpoint": each.endpoint} for each in listed]
+    for each in regions:
+        each.apply(an_object("GlobalTable", {"tableName": NAMED["TableName"], "regions": entries}))
+
+
+def until_active(regions):
+    for each in regions:
+        each.until("Active")
+
+
+@pytest.fixture
+def clusters(own_cluster, tmp_path):
+    with contextlib.ExitStack() as stack:
+        made = [own_cluster]
+        for name in NAMES[1:]:
+            made.append(Cluster(tmp_path / name).start())
+            stack.callback(made[-1].end)
+        yield made
+
+
+@pytest.fixture
+def network(clusters):
+    with contextlib.closing(BetweenClusters(clusters)) as made:
+        yield made
+
+
+@pytest.fixture
+def regions(clusters, network, stator_image, tmp_path):
+    certificates = certificates_of_the_page(tmp_path / "certificates", NAMES)
+    service = {"type": "NodePort", "nodePort": NODE_PORT}
+    made, operators = [], []
+    with contextlib.ExitStack() as stack:
+        for port, (name, cluster) in enumerate(zip(NAMES, clusters, strict=True), 9_001):
+            stack.enter_context(cluster.entered())
+            kubectl = cluster.kubectl
+            define_resources(kubectl)
+            pool = Pool(cluster, stack.enter_context(kubectl.namespace("region")))
+            files = f"--from-file={certificates / name}"
+            kubectl("create", "secret", "generic", REGION["tlsSecretName"], files, pool.own)
+            pool.make(region=REGION | {"name": name, "service": service})
+            how = {"name": name, "words": ("--resync-seconds=60",)}
+            operator = OperatorProcess(kubectl, pool.namespace, tmp_path, stator_image, **how)
+            operators.append(stack.enter_context(operator))
+            endpoint = network.expose(port, cluster, (cluster.nodes[0].address, NODE_PORT))
+            made.append(Region(name, pool, endpoint))
+        for each in made:
+            each.connect()
+            stack.callback(each.client.close)
+        yield made
+        for each, operator in zip(made, operators, strict=True):
+            print(operator.says()[-5_000:], each.kubectl("logs", "default-supervisor-0"))
+        assert not any("the reconcile failed" in each.says() for each in operators)
+        # The first cluster stays for other tests, and finalizers need the operator.
+        made[0].kubectl("delete", "storagepools,globaltables,tables", "--all")
+
+
+@pytest.mark.timeout(900, func_only=True)
+def test_no_item_is_lost_or_comes_back_whatever_happens_to_a_region(regions, network):
+    *staying, last = regions
+    ledger = Ledger()
+    for each in regions:
+        each.apply(TABLE)
+    list_regions(regions, regions)
+    until_active(regions)
+    assert f"{US} Active" in regions[0].kubectl("get", "gtbl")
+    with regions[0].entered():
+        assert f":{EU}:" in surely(regions[0].client.describe_table, **NAMED)["Table"]["TableArn"]
+
+    with ledger.written(regions):
+        more_writes(regions)
+        network.cut()
+        time.sleep(CUT_SECONDS)
+        regions[0].until("Unreachable")
+        more_writes(regions)
+        # It goes down with writes that no other Region has.
+        with last.entered():
+            for node in last.pool.cluster.nodes:
+                node.kill()
+        network.mend()
+        more_writes(staying)
+        for node in last.pool.cluster.nodes:
+            last.pool.cluster.start_node(node)
+        until_active(regions)
+        more_writes(regions)
+    ledger.judge(regions)
+
+    kept = last.items()
+    list_regions(regions, staying)
+    last.until("NotListed")
+    with ledger.written(staying):
+        more_writes(staying)
+        assert last.items() == kept
+        last.kubectl("delete", "globaltables,tables", "--all")
+        last.apply(TABLE)
+        list_regions(regions, regions)
+        until_active(regions)
+    with ledger.written(regions):
+        more_writes(regions)
+    ledger.judge(regions)

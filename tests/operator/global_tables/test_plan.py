@@ -1,0 +1,82 @@
+"""What a GlobalTable asks for, and what its status makes of the answers."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from sample_regions import AP, EU, US, global_table_spec
+from stator_operator.backups.outcome import said, status_of
+from stator_operator.global_tables import plan
+from stator_operator.kubernetes.event_reasons import changes
+
+
+def body_of(names=(EU, US), **marked):
+    return {"metadata": {"generation": 1}, "spec": global_table_spec(names, **marked)}
+
+
+def link(**members):
+    well = {"Name": US, "State": "ACTIVE", "Paused": False, "LinkUp": True, "LagSeconds": 0.02}
+    return well | members
+
+
+def troubled(reason, message="it is so", **members):
+    return link(Trouble={"Reason": reason, "Message": message}, **members)
+
+
+def seen(body, *links, state="ACTIVE"):
+    outcome = plan.outcome(body, "default", EU, {"State": state, "Regions": links})
+    return body | {"status": status_of(body, outcome, datetime(2026, 1, 1, tzinfo=UTC), ends=False)}
+
+
+def test_an_object_that_goes_wants_all_but_its_own_region():
+    body = body_of((EU, US, AP), paused=US, givenUp=AP)
+    asked = plan.request(body, EU)
+    body["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
+
+    assert {each["Name"]: each["Paused"] for each in asked["Regions"]} == {EU: False, US: True}
+    assert asked["GivenUp"] == [AP]
+    assert plan.request(body, EU) == asked | {"Regions": asked["Regions"][1:]}
+
+
+@pytest.mark.parametrize(
+    ("body", "status", "reason", "words"),
+    [
+        (seen(body_of(), link()), "True", "Active", ""),
+        (seen(body_of(), link(State="JOINING")), "Unknown", "Joining", US),
+        (seen(body_of(), link(), state="LEAVING"), "Unknown", "Leaving", EU),
+        (seen(body_of(), link(LagSeconds=61)), "False", "Lagging", US),
+        (seen(body_of(), troubled("Stalled", Paused=True)), "False", "Paused", US),
+        (
+            seen(body_of(), troubled("Unreachable"), state="LEAVING"),
+            "False",
+            "Unreachable",
+            "givenUp",
+        ),
+        (seen(body_of(), troubled("CertificateRefused")), "False", "CertificateRefused", "Secret"),
+        (seen(body_of([EU]), link()), "False", "StillMember", "givenUp"),
+        (seen(body_of([EU]), state="PLAIN"), "Unknown", "Alone", EU),
+        (seen(body_of([US]), state="PLAIN"), "False", "NotListed", "spec.regions"),
+        (seen(body_of(givenUp=EU), state="PLAIN"), "False", "GivenUp", EU),
+        (seen(body_of(), state="ABSENT"), "False", "TableUnknown", "Table"),
+    ],
+)
+def test_each_state_is_a_condition_and_an_event(body, status, reason, words):
+    (event,) = changes((), body["status"]["conditions"])
+
+    assert (said(body, "Replicating")["status"], event.reason) == (status, reason)
+    assert words in event.message
+
+
+def test_each_region_has_its_state_and_lag_and_this_one_stays_ready():
+    body = seen(body_of((EU, US, AP)), link(), troubled("Unreachable", Name=AP, LagSeconds=400))
+
+    assert body["status"]["summary"] == f"{US} Active 0s, {AP} Unreachable 300s"
+    assert body["status"]["regions"][1] == {"name": AP, "state": "Unreachable", "lagSeconds": 300}
+    assert said(body, "Ready")["status"] == "True"
+
+
+def test_figures_that_waver_change_nothing():
+    first = seen(body_of(), troubled("ClockSkew", "it is 7.1 s ahead"))
+
+    assert seen(first, troubled("ClockSkew", "it is 7.3 s ahead", LagSeconds=3)) == first
+    assert seen(first, troubled("ClockSkew", "it is 7.1 s behind")) != first
