@@ -18,6 +18,8 @@ POOL = 'kind="StoragePool",namespace="music",name="default"'
 VOLUME = 'namespace="music",persistentvolumeclaim="data-default-zone-1-0"'
 ENDS = 'stator_operator_certificate_end_timestamp_seconds{namespace="music",name="default"}'
 REQUESTS = 'stator_gateway_requests_total{namespace="music",operation="PutItem"'
+LINK_UP = 'stator_replication_link_up{namespace="a",region="us-east-1"}'
+SKEW = 'stator_replication_clock_skew_seconds{namespace="a",region="us-east-1"}'
 READY = f'stator_operator_condition{{{POOL},type="Ready"}}'
 REPLICATED = f'stator_operator_condition{{{POOL},type="FullyReplicated"}}'
 
@@ -83,7 +85,7 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
     "StatorArchiveFails": condition_cases("StoragePool", "Archiving"),
     "StatorBackupFails": condition_cases("ScheduledBackup", "Succeeded"),
     "StatorRehearsalFails": condition_cases("Rehearsal", "Succeeded"),
-    "StatorRegionUnreachable": (link_series("link_up", "0x60"), link_series("link_up", "1x57 0x2")),
+    "StatorRegionUnreachable": ({LINK_UP: "0x60"}, {LINK_UP: "1x57 0x2"}),
     "StatorReplicationLags": (
         link_series("lag_seconds", "0x60", "0+60x60"),
         link_series("lag_seconds", "40x60", "40x60"),
@@ -92,10 +94,7 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
         link_series("pending", "60000x60", "60000x60"),
         link_series("pending", "0x55 900000x5"),
     ),
-    "StatorRegionClocksDiffer": (
-        link_series("clock_skew_seconds", "-9x60"),
-        link_series("clock_skew_seconds", "0.2x60"),
-    ),
+    "StatorRegionClocksDiffer": ({SKEW: "-9x60"}, {SKEW: "0.2x60"}),
     "StatorGlobalTableFails": condition_cases("GlobalTable", "Replicating"),
 }
 

@@ -30,6 +30,7 @@ from stator_node.supervisor.wanted_tables import WantedTables
 from stator_operator import naming
 from stator_operator.backups.outcome import succeeded
 from stator_operator.backups.reconcile import BackupReconcile
+from stator_operator.global_tables.reconcile import GlobalTableReconcile
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.events import EventPoster
 from stator_operator.kubernetes.status_writing import StatusWriter
@@ -60,7 +61,7 @@ PATIENCE_SECONDS = 20.0
 class RealSupervisor:
     """The supervisor of a small cluster, asked without a port. `is_away`: it does not answer."""
 
-    def __init__(self, cluster: SmallCluster, archive: bool) -> None:
+    def __init__(self, cluster: SmallCluster, archive: bool, want_replicas=None) -> None:
         clock = cluster.clock
         self.asks = TableAsks(cluster.tables)
         backups, keeper = cluster.backups.operations(), cluster.keeper
@@ -92,6 +93,7 @@ class RealSupervisor:
             clock,
             tables,
             backups=OperatorBackups(backups, keeper, CALLER),
+            want_replicas=want_replicas,
         )
         self.is_away = False
 
@@ -122,10 +124,12 @@ class RealSupervisor:
 class Kept:
     """Everything. `begin` makes a new operator, which knows nothing."""
 
-    def __init__(self, server: PretendedApi, cluster: SmallCluster, archive: bool = False) -> None:
+    def __init__(
+        self, server: PretendedApi, cluster: SmallCluster, archive: bool = False, want_replicas=None
+    ) -> None:
         self.server = server
         self.cluster = cluster
-        self.supervisor = RealSupervisor(cluster, archive)
+        self.supervisor = RealSupervisor(cluster, archive, want_replicas)
         self.woken: list[Key] = []
         self.now = NOON
         self.begin()
@@ -141,6 +145,7 @@ class Kept:
         status_writer = StatusWriter(self.api, poster, metrics)
         self.reconcile = TableReconcile(observer, writer, status_writer, lambda: NOON)
         self.backups = BackupReconcile(observer, status_writer, lambda: self.now)
+        self.global_tables = GlobalTableReconcile(observer, status_writer, lambda: self.now)
         self.taker = AskTaker(self.api, self.supervisor, observer, metrics, self.woken.append)
         self.listener = AskListener(self.taker)
 
@@ -218,8 +223,9 @@ class Kept:
         await self.until(rests, name)
 
     async def look(self, kind: str, name: str = "one") -> Object | None:
-        """Reconcile a Backup or one of its kin. The object afterwards."""
-        await self.backups(Key(kind, NAMESPACE, name))
+        """Reconcile a GlobalTable, a Backup or one of its kin. The object afterwards."""
+        reconcile = self.global_tables if kind == "GlobalTable" else self.backups
+        await reconcile(Key(kind, NAMESPACE, name))
         return self.server.objects.get((f"{kind.lower()}s", NAMESPACE, name))
 
     async def until_succeeded(self, kind: str, name: str = "one") -> Object:

@@ -133,12 +133,12 @@ groups:
           summary: Rehearsal {{ $labels.namespace }}/{{ $labels.name }} has failed or is overdue.
           description: A real restore may fail too. Its condition Succeeded says why.
       - alert: StatorRegionUnreachable
-        expr: min by (namespace, table, receiving_region) (stator_replication_link_up) == 0
+        expr: min by (namespace, region) (stator_replication_link_up) == 0
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: Table {{ $labels.namespace }}/{{ $labels.table }} has no link to Region {{ $labels.receiving_region }}.
+          summary: Namespace {{ $labels.namespace }} has no link to Region {{ $labels.region }}.
           description: Items are served here, and changes are kept for that Region.
       - alert: StatorReplicationLags
         expr: max by (namespace, table, receiving_region) (stator_replication_lag_seconds) > 60
@@ -157,12 +157,12 @@ groups:
           summary: Over 100,000 changes of table {{ $labels.namespace }}/{{ $labels.table }} wait for Region {{ $labels.receiving_region }}.
           description: They take room on the volumes until it has them.
       - alert: StatorRegionClocksDiffer
-        expr: max by (namespace, receiving_region) (abs(stator_replication_clock_skew_seconds)) > 1
+        expr: max by (namespace, region) (abs(stator_replication_clock_skew_seconds)) > 0.5
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: The clock of Region {{ $labels.receiving_region }} differs from that of namespace {{ $labels.namespace }}.
+          summary: The clock of Region {{ $labels.region }} differs from that of namespace {{ $labels.namespace }}.
           description: Of two concurrent writes, the earlier may win.
       - alert: StatorGlobalTableFails
         expr: >-

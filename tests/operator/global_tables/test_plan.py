@@ -39,7 +39,7 @@ def test_an_object_that_goes_wants_all_but_its_own_region():
 
 
 @pytest.mark.parametrize(
-    ("body", "status", "reason", "words"),
+    "body, status, reason, words",
     [
         (seen(body_of(), link()), "True", "Active", ""),
         (seen(body_of(), link(State="JOINING")), "Unknown", "Joining", US),

@@ -1,0 +1,226 @@
+"""GlobalTables in two clusters, each with a real supervisor and real storage pods behind."""
+
+import asyncio
+import contextlib
+from functools import partial
+
+import orjson
+
+from pretended_api import PretendedApi
+from real_supervisor import NAMESPACE, POOL, Kept, play
+from resource_changes import an_object
+from sample_regions import EU, REGION, US, global_table_spec
+from stator_node.borders.calls import RegionUnreachable
+from stator_node.regions.service import GlobalTables
+from stator_node.replication.remote import ClusterReplication
+from stator_operator.backups.outcome import said
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
+
+KIND = "GlobalTable"
+
+
+class Regions:
+    def __init__(self):
+        self.is_cut = False
+        self.kept = []
+        self._doors = {}
+
+    async def add(self, name, stack):
+        cluster = await stack.enter_async_context(SmallCluster())
+        server = await stack.enter_async_context(PretendedApi())
+        for pod in cluster.pods:
+            pod.node.replicate_by(self._carry)
+        data, ask = ClusterReplication(cluster.errands), partial(self._ask, name)
+        tables = GlobalTables(name, {}, cluster.catalog, cluster.tables, data, ask, cluster.clock)
+        self._doors[name] = tables.hear, data.arrivals.take
+        kept = Kept(server, cluster, want_replicas=tables.want)
+        tables.change_by(kept.supervisor.asks.operations())
+        stack.push_async_callback(kept.close)
+        for run in (tables.run, kept.supervisor.wanted.run):
+            stack.callback(asyncio.create_task(run()).cancel)
+        kept.put_pool()
+        make_region(kept, name)
+        kept.put_table(deletionPolicy="Delete")
+        await kept.until_rest()
+        self.kept.append(kept)
+
+    def _reach(self, region):
+        if self.is_cut:
+            raise RegionUnreachable(f"{region} does not answer")
+        return self._doors[region]
+
+    async def _ask(self, own, region, _endpoint, members):
+        answer = await self._reach(region)[0](own, orjson.loads(orjson.dumps(members)))
+        return orjson.loads(orjson.dumps(answer))
+
+    async def _carry(self, peer, body):
+        return await self._reach(peer.region)[1](body)
+
+    async def apply(self, *reasons, **spec):
+        for kept in self.kept:
+            put(kept, **spec)
+        await self.until(*reasons)
+
+    async def until(self, *reasons):
+        """What each Region says; None where it has no object."""
+        for _ in range(40):
+            found = [said(await kept.look(KIND) or {}, "Replicating") for kept in self.kept]
+            if tuple(each.get("reason") for each in found) == reasons:
+                return
+            await asyncio.sleep(0.3)
+        raise AssertionError(found)
+
+
+def play_two(scene):
+    async def played():
+        regions = Regions()
+        async with contextlib.AsyncExitStack() as stack:
+            for name in (EU, US):
+                await regions.add(name, stack)
+            await scene(regions, *regions.kept)
+
+    virtual_hosts.run(played())
+
+
+def make_region(kept, name):
+    kept.server.objects["storagepools", NAMESPACE, POOL]["spec"]["region"] = REGION | {"name": name}
+
+
+def put(kept, name="one", **spec):
+    new = an_object(KIND, {}, name)
+    new["metadata"] |= {"namespace": NAMESPACE, "creationTimestamp": "2026-01-01T12:00:00Z"}
+    found = kept.server.objects.get(("globaltables", NAMESPACE, name), new)
+    kept.server.put(found | {"spec": global_table_spec(**spec)})
+
+
+async def delete(kept, kind=KIND, name="one"):
+    body = await kept.api.get(kind, NAMESPACE, name)
+    await kept.api.delete(kind, NAMESPACE, name, body["metadata"]["uid"])
+
+
+async def write(kept, artist):
+    await kept.cluster.execute("PutItem", TableName="Music", Item={"Artist": {"S": artist}})
+
+
+async def artists(kept):
+    found = await kept.cluster.execute("Scan", TableName="Music", ConsistentRead=True)
+    return {each["Artist"]["S"] for each in found["Items"]}
+
+
+def test_regions_join_pause_and_leave_with_their_items():
+    async def scene(regions, eu, us):
+        await write(eu, "Nina")
+        put(eu)
+        await regions.until("NotWanted", None)
+        await regions.apply("Active", "Active")
+        assert await artists(us) == {"Nina"}
+        await asyncio.sleep(1)
+        await eu.look(KIND)
+        eu.server.asked.clear()
+        await write(eu, "Ella")
+        await asyncio.sleep(1)
+        await eu.look(KIND)
+        assert eu.server.writes == []
+
+        await regions.apply("Paused", "Paused", paused=US)
+        await asyncio.sleep(1)
+        await write(us, "Etta")
+        await asyncio.sleep(1)
+        assert await artists(eu) == {"Nina", "Ella"}
+        await delete(us)
+        await regions.apply("NotWanted", None)
+        assert await artists(eu) == await artists(us) == {"Nina", "Ella", "Etta"}
+
+    play_two(scene)
+
+
+def test_a_region_that_was_given_up_joins_again_with_a_new_table():
+    async def scene(regions, eu, us):
+        await regions.apply("Active", "Active")
+        regions.is_cut = True
+        await regions.until("Unreachable", "Unreachable")
+        await write(us, "Nina")
+        put(us, givenUp=EU)
+        await regions.until("Unreachable", "Alone")
+        regions.is_cut = False
+        await regions.until("GivenUp", "Alone")
+        await regions.apply("GivenUp", "Diverged")
+        assert f"table in {EU}" in said(await us.look(KIND), "Replicating")["message"]
+
+        await delete(eu, "Table", "music")
+        await eu.until(lambda: not eu.server.of("Table"))
+        await regions.until("TableUnknown", "NotWanted")
+        eu.put_table()
+        await eu.until_rest()
+        await regions.until("Active", "Active")
+        assert await artists(eu) == {"Nina"}
+
+    play_two(scene)
+
+
+def test_a_change_of_one_table_object_ends_in_the_other_and_its_deletion_does_not():
+    ends = {"attributeName": "ends", "enabled": True}
+
+    async def scene(regions, eu, us):
+        await regions.apply("Active", "Active")
+        eu.put_table(timeToLive=ends, deletionPolicy="Delete")
+        await eu.until_rest()
+        await us.listener.once(NAMESPACE, POOL)
+        await asyncio.sleep(1)
+        for kept in (eu, us):
+            await kept.until_rest()
+            table = kept.cluster.catalog.tables["Music"]
+            assert kept.object()["spec"]["timeToLive"] == ends
+            assert (table.expires_by, table.stream_view) == ("ends", "NEW_AND_OLD_IMAGES")
+
+        await write(eu, "Nina")
+        await delete(eu, "Table", "music")
+        await eu.until(lambda: not eu.server.of("Table"))
+        await regions.until("TableUnknown", "NotWanted")
+        assert await artists(us) == {"Nina"}
+
+    play_two(scene)
+
+
+def test_a_second_object_takes_over_and_its_deletion_waits_for_the_other_region():
+    async def scene(regions, eu, us):
+        await regions.apply("Active", "Active")
+        put(eu, "two", names=[US])
+        assert said(await eu.look(KIND, "two"), "Accepted")["reason"] == "NameInUse"
+        put(eu, "two")
+        await delete(eu)
+        assert await eu.look(KIND) is None
+        assert said(await eu.look(KIND, "two"), "Replicating")["reason"] == "Active"
+
+        regions.is_cut = True
+        await delete(eu, name="two")
+        await eu.look(KIND, "two")
+        await asyncio.sleep(2)
+        assert "givenUp" in said(await eu.look(KIND, "two"), "Replicating")["message"]
+        put(eu, "two", givenUp=US)
+        assert await eu.look(KIND, "two") is None
+
+    play_two(scene)
+
+
+def test_what_it_lacks_is_said_and_without_its_pool_it_goes():
+    async def scene(kept):
+        async def reason():
+            return said(await kept.look(KIND), "Accepted")["reason"]
+
+        put(kept)
+        assert await reason() == "TableUnknown"
+        kept.put_table()
+        await kept.until_rest()
+        assert await reason() == "NoRegion"
+        make_region(kept, EU)
+        assert await reason() == "Postponed"  # The supervisor has not been restarted yet.
+        await delete(kept)
+        kept.supervisor.is_away = True
+        assert await reason() == "SupervisorAway"
+        await delete(kept, "StoragePool", POOL)
+        assert await kept.look(KIND) is None
+        assert {"TableUnknown", "NoRegion"} <= {each["reason"] for each in kept.server.of("Event")}
+
+    play(scene)
