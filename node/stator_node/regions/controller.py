@@ -80,10 +80,12 @@ class Controller:
     ) -> Peer:
         parts, now = self._parts, self._parts.clock.now()
         link, contact = parts.links[member.key], parts.contacts.get(member.region)
+        # One that returns may be an older copy, and have told only this Region what it lacks now.
+        contacts = (parts.contacts.get(each.region) for each in agreement.partners())
         occasion = (
             sum(each.state is State.GONE for each in agreement.everyone()),
             agreement.version("compare"),
-            contact.returns if contact else 0,
+            sum(each.returns for each in contacts if each),
         )
         if link.occasion is None:
             link.occasion = occasion

@@ -147,6 +147,7 @@ class Sender:
         source = self.source
         if not self._has_drained:  # Writes from before the round may still be on their way.
             await wait(source.commit.answer_after(source.commit.collecting, b""))
+            await self._until_unlocked()
             self._has_drained = True
         end = place_key(source.table().identifier, source.held()[1])
         writes, following = reading.held_from(source.commit.store, start, end)
@@ -154,6 +155,13 @@ class Sender:
         if writes and (wanted := await self._send(writes, is_offer=True)):
             await self._send(wanted)
         self._reached = replace(self._reached, filled=following.hex() if following else None)
+
+    async def _until_unlocked(self) -> None:
+        """A closed replica may go after this round, and a lock may hold an answered write."""
+        while True:
+            if self.source.table().is_served or not self.source.commit.open.locks:
+                return
+            await asyncio.sleep(RETRY_SECONDS_MIN)
 
     async def _until_durable(self) -> None:
         """One process shows writes in its store while their sync is under way."""
