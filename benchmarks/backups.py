@@ -82,9 +82,10 @@ class Rewriting:
         self.written = 0
         send(server, self._requests[ITEMS:])
 
-    def turn(self, seconds: float) -> Outcome:
+    def turn(self, seconds: float, clients: int = CLIENTS) -> Outcome:
         first = self.written % len(self._requests)
-        outcome = send(self._server, self._requests[first:] + self._requests[:first], seconds)
+        requests = self._requests[first:] + self._requests[:first]
+        outcome = send(self._server, requests, seconds, clients)
         self.written += len(outcome.latencies)
         return outcome
 

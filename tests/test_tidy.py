@@ -148,6 +148,7 @@ CITED_ELSEWHERE = {
     "benchmarks/results-transactions-cluster.md",
     "benchmarks/results-backups.md",
     "benchmarks/results-backups-cluster.md",
+    "benchmarks/results-regions.md",
     "SKILL.md",
 }
 CLOCK_CALLS = re.compile(r"\bdatetime\.(?:now|utcnow|today)\(|\bdate\.today\(")

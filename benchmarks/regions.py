@@ -1,0 +1,206 @@
+"""`make bench-regions`: what a replica costs, how far it lags, and how fast it catches up.
+
+    python benchmarks/regions.py [--quick]
+
+Two `stator local` processes are the Regions. Prints as it goes and, unless --quick, writes
+benchmarks/results-regions.md.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import os
+import platform
+import signal
+import statistics
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+from backups import CLIENTS, Rewriting, call, head, until
+from clusters import load_average, stator_single
+from load import Signer, ask
+from processor_time import given_nanoseconds
+from report import QUIET, processor
+from run import ROUNDS
+from servers import ACCESS_KEY, ROOT, SECRET, SIGNER, Server, free_port
+
+FAR_SIGNER = Signer(ACCESS_KEY, SECRET, "eu-west-1")
+PLAIN, STREAMED, GLOBAL = "plain", "streamed", "global"
+MARK = {"id": {"S": "mark"}}
+MARK_SECONDS = 0.01
+LOOK_SECONDS = 0.003
+WAIT_SECONDS_MAX = 120.0
+BACKLOG = 30 * 3_600
+SAMPLE = {"TableName": GLOBAL, "Segment": 7, "TotalSegments": 32, "ConsistentRead": True}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="A global table in two Regions")
+    parser.add_argument("--quick", action="store_true", help="small and short, printed only")
+    parser.add_argument("--folder", type=Path, help="where data folders are made")
+    options = parser.parse_args()
+    seconds, backlog = (0.3, BACKLOG // 30) if options.quick else (1.5, BACKLOG)
+    lines = foreword()
+    with contextlib.ExitStack() as stack:
+        folder = tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder)
+        parent, servers = Path(stack.enter_context(folder)), two_regions()
+        for server in servers:
+            stack.callback(server.stop)
+            server.start(parent)
+        pair = Pair(*servers)
+        for part, size in ((cost, seconds), (lag, 4 * seconds), (catching_up, backlog)):
+            table = part(pair, size)
+            print("\n".join(table), flush=True)
+            lines += table
+    if not options.quick:
+        (ROOT / "benchmarks" / "results-regions.md").write_text("\n".join(lines) + "\n")
+
+
+def two_regions() -> list[Server]:
+    one, names = stator_single(), (SIGNER.region, FAR_SIGNER.region)
+    both = ",".join(f"{name}=127.0.0.1:{free_port()}" for name in names)
+    return [
+        replace(one, name=name, words=[*one.words, "--region", name, "--regions", both])
+        for name in names
+    ]
+
+
+class Pair:
+    """Clients write in the near Region. A numbered mark arrives after all that came before it."""
+
+    def __init__(self, near: Server, far: Server) -> None:
+        self.near, self.far = near, far
+        self.tables = {name: Rewriting(near, name) for name in (PLAIN, STREAMED, GLOBAL)}
+        self.marked: list[float] = []  # when each was answered
+        stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
+        call(near, "UpdateTable", TableName=STREAMED, StreamSpecification=stream)
+        replica = {"Create": {"RegionName": FAR_SIGNER.region}}
+        call(near, "UpdateTable", TableName=GLOBAL, ReplicaUpdates=[replica])
+        look = lambda: call(near, "DescribeTable", TableName=GLOBAL)["Table"].get("Replicas")
+        until(lambda: (look() or [{"ReplicaStatus": ""}])[0], "ReplicaStatus", "ACTIVE")
+
+    def mark(self) -> None:
+        item = MARK | {"count": {"N": str(len(self.marked) + 1)}}
+        call(self.near, "PutItem", TableName=GLOBAL, Item=item)
+        self.marked.append(time.perf_counter())
+
+    def arrived(self) -> int:
+        """How many marks the far Region has."""
+        time.sleep(LOOK_SECONDS)
+        if time.perf_counter() - self.marked[-1] > WAIT_SECONDS_MAX:
+            raise SystemExit("the replica does not catch up")
+        found = ask(self.far.port, FAR_SIGNER, "GetItem", {"TableName": GLOBAL, "Key": MARK})
+        return int(found["Item"]["count"]["N"]) if found else 0
+
+    def catch_up(self) -> None:
+        self.mark()
+        while self.arrived() < len(self.marked):
+            pass
+
+
+def cost(pair: Pair, seconds: float) -> list[str]:
+    turns: dict[str, list[tuple[float, ...]]] = {name: [] for name in pair.tables}
+    for name, table in [*pair.tables.items()] * ROUNDS:
+        before = [given_nanoseconds(each)[0] for each in (pair.near, pair.far)]
+        outcome = table.turn(seconds)
+        pair.catch_up()  # So that all sending is counted, and for this table.
+        used = (
+            (given_nanoseconds(server)[0] - was) / len(outcome.latencies) / 1000
+            for server, was in zip((pair.near, pair.far), before, strict=True)
+        )
+        turns[name].append((outcome.operations_per_second, outcome.percentile_ms(99), *used))
+    middle = {name: [*map(statistics.median, zip(*turns[name], strict=True))] for name in turns}
+    columns = "table", "per second", "p99 ms", "µs of processor a write", "the same at the receiver"
+    lines = head(f"PutItem of 1 KB, {CLIENTS} clients", *columns)
+    for name, (rate, p99, near, far) in middle.items():
+        lines.append(f"| {name} | {rate:,.0f} | {p99:.1f} | {near:.0f} | {far:.0f} |")
+    lines += ["", f"The middle of three turns of {seconds:g} s. Each put changes its item."]
+    for name in (STREAMED, PLAIN):
+        rate, _, near, _ = (a / b for a, b in zip(middle[GLOBAL], middle[name], strict=True))
+        lines.append(
+            f"Beside the {name} table the global one has {rate - 1:+.0%} throughput "
+            f"and {near - 1:+.0%} processor time."
+        )
+    return [*lines, "The aim is a cost of at most 15%. A global table always has a stream."]
+
+
+def lag(pair: Pair, seconds: float) -> list[str]:
+    lines = head("Lag", "clients", "writes a second", "p50 ms", "p99 ms", "samples")
+    for clients in (16, CLIENTS):
+        rate, lags = lags_under(pair, clients, seconds)
+        at = statistics.quantiles(lags, n=100, method="inclusive")
+        lines.append(f"| {clients} | {rate:,.0f} | {at[49]:.0f} | {at[98]:.0f} | {len(lags)} |")
+    return [
+        *lines,
+        "",
+        "From the answer to a put until a GetItem in the other Region has shown it, while the",
+        f"clients put as fast as they can for {seconds:g} s.",
+        "The aims are 50 ms at p50 and one second at p99.",
+    ]
+
+
+def lags_under(pair: Pair, clients: int, seconds: float) -> tuple[float, list[float]]:
+    """Marks do not wait for each other, so a stall counts for all that it holds up."""
+
+    def keep_marking() -> None:
+        while not load.done():
+            pair.mark()
+            time.sleep(MARK_SECONDS)
+
+    first = len(pair.marked)
+    seen: list[float] = []
+    with ThreadPoolExecutor(2) as pool:
+        load = pool.submit(pair.tables[GLOBAL].turn, seconds, clients)
+        marking = pool.submit(keep_marking)
+        while not marking.done() or first + len(seen) < len(pair.marked):
+            new = pair.arrived() - first - len(seen)
+            seen += [time.perf_counter()] * new
+    marking.result()
+    lags = [1000 * max(0.0, b - a) for a, b in zip(pair.marked[first:], seen, strict=True)]
+    return load.result().operations_per_second, lags
+
+
+def catching_up(pair: Pair, backlog: float) -> list[str]:
+    assert pair.far.process is not None
+    written = 0
+    pair.far.process.send_signal(signal.SIGSTOP)
+    try:
+        while written < backlog:
+            written += len(pair.tables[GLOBAL].turn(0.2).latencies)
+    finally:
+        pair.far.process.send_signal(signal.SIGCONT)
+    began = time.perf_counter()
+    pair.catch_up()
+    took = time.perf_counter() - began
+    there = ask(pair.far.port, FAR_SIGNER, "Scan", SAMPLE)
+    assert there == call(pair.near, "Scan", **SAMPLE), "the replicas differ"
+    return [
+        *head("Catching up", "writes of 1 KB that waited", "seconds", "writes a second"),
+        f"| {written:,} | {took:.1f} | {written / took:,.0f} |",
+        "",
+        f"That is an hour's backlog at {written / 3_600:.0f} writes a second, written at full",
+        "speed while the receiver was frozen. The seconds count from its waking, on idle servers.",
+    ]
+
+
+def foreword() -> list[str]:
+    load = load_average()
+    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
+    return [
+        "# Benchmarks of a global table",
+        "",
+        f"Written by `make bench-regions` on {datetime.now(UTC):%Y-%m-%d}: {processor()},",
+        f"{os.cpu_count()} cores, Python {platform.python_version()}.",
+        "Each Region is one process. Both share cores and disk with the load, so the receiver",
+        "takes throughput from the sender. The link is loopback without TLS.",
+        f"The load average before the run was {load:.2f}{busy}.",
+    ]
+
+
+if __name__ == "__main__":
+    main()
