@@ -56,6 +56,7 @@ class ClusterObserver:
         self.absorbed: set[int] = set()  # partitions that are in others
         self.counts: dict[str, int] = {}
         self.on_writes: Any = lambda _data: None  # of an entry, at each replica that applies it
+        self.has_regions = False
         self._leaders: set[tuple[int, int, int]] = set()
 
     def saw(self, event: str, partition: int, replica: int, **members: Any) -> None:
@@ -272,7 +273,7 @@ class ObservedDisk:
     def _item_stamps(self, partition: int, data: bytes) -> tuple[int, ...]:
         """Of the items and change records that an entry writes.
 
-        Those of an index come from many partitions' logs.
+        Those of an index come from many partitions' logs, and a global table's from many Regions.
         """
         if partition in self._of_index:
             return ()
@@ -282,6 +283,7 @@ class ObservedDisk:
             else item_format.read(key, value).timestamp
             for family, key, value in decode_writes(data)
             if family in ("items", "changes") and value is not None
+            if family == "changes" or not self._observer.has_regions
         )
 
     def _check_range(

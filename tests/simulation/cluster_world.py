@@ -85,8 +85,12 @@ class Gateway:
 class ClusterWorld:
     """Nodes n1, n2, … in as many zones, gateways g1, …, perhaps a supervisor, and a console."""
 
-    def __init__(self, seed: int, shape: Shape, tables: tuple[Table, ...]) -> None:
-        self.world = World(seed, links=LinkSettings())
+    def __init__(
+        self, seed: int, shape: Shape, tables: tuple[Table, ...], beside: World | None = None
+    ) -> None:
+        """A second cluster `beside` another has no console, and its names begin with x."""
+        self.world = beside or World(seed, links=LinkSettings())
+        x = "x" if beside else ""
         self.shape = shape
         self.tables = tables
         self.observer = ClusterObserver()
@@ -98,15 +102,16 @@ class ClusterWorld:
         self.on_storage: Any = lambda _node, _product: None
         self.on_supervisor: Any = lambda *_: None
         self.archive: Any = None
-        names = [f"n{number}" for number in range(1, shape.nodes + 1)]
+        names = [f"{x}n{number}" for number in range(1, shape.nodes + 1)]
         for number, name in enumerate(names):
             self.identities[name] = f"{name}.1"
             self.world.add_node(name, self._boot_storage, zone=f"z{number % 3 + 1}")
         for number in range(1, shape.gateways + 1):
-            self.world.add_node(f"g{number}", self._boot_gateway, zone=f"z{number}")
-        self.world.add_node(CONSOLE, self._boot_gateway, zone="")
+            self.world.add_node(f"{x}g{number}", self._boot_gateway, zone=f"z{number}")
+        if not beside:
+            self.world.add_node(CONSOLE, self._boot_gateway, zone="")
         if shape.supervised:
-            self.world.add_node("s", self._boot_supervisor, zone="")
+            self.world.add_node(f"{x}s", self._boot_supervisor, zone="")
 
     # Looking.
 

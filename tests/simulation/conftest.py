@@ -35,7 +35,7 @@ def clean_run(tmp_path_factory: pytest.TempPathFactory, worker_id: str):
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """A test that asks for `cluster_seed` gets the seeds of its module's parity.
 
-    One that asks for `transaction_seed` gets the first half of all; `archive_seed`, an eighth.
+    `transaction_seed` gives the first half, `region_seed` a quarter, `archive_seed` an eighth.
     """
     only = metafunc.config.getoption("--seed", default=None)
     count = metafunc.config.getoption("--seeds", default=SEEDS)
@@ -43,6 +43,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         _give(metafunc, "transaction_seed", range(count // 2) if only is None else [only])
     if "archive_seed" in metafunc.fixturenames:
         metafunc.parametrize("archive_seed", range(count // 8) if only is None else [only])
+    if "region_seed" in metafunc.fixturenames:
+        _give(metafunc, "region_seed", range(count // 4) if only is None else [only], quick=1)
     if "cluster_seed" not in metafunc.fixturenames:
         return
     begin = metafunc.module.FIRST_SEED
@@ -50,6 +52,6 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     _give(metafunc, "cluster_seed", chosen)
 
 
-def _give(metafunc: pytest.Metafunc, name: str, chosen) -> None:
-    each = [pytest.param(n, marks=() if n < QUICK_SEEDS else pytest.mark.long) for n in chosen]
+def _give(metafunc: pytest.Metafunc, name: str, chosen, quick=QUICK_SEEDS) -> None:
+    each = [pytest.param(n, marks=() if n < quick else pytest.mark.long) for n in chosen]
     metafunc.parametrize(name, each)

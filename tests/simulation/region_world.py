@@ -1,0 +1,148 @@
+"""Regions in the simulated world, wired as `stator local` is with one zone or with three.
+
+The `front` is the process with the catalog, the controller, the Region's port and the clients.
+"""
+
+from __future__ import annotations
+
+import orjson
+from stator_node.regions.service import GlobalTables
+
+from simulation import cluster_checks
+from simulation.bank_world import holds
+from simulation.cluster_world import TTL_ROUND_SECONDS
+from simulation.region_clients import TABLE
+from stator_core.formats import item_format
+from stator_core.formats.transaction_format import LOCK, TOMBSTONE
+from stator_core.keys.key_format import IDENTIFIER_BYTES
+from stator_node.borders.calls import RegionCalls
+from stator_node.borders.port import RegionPort
+from stator_node.cluster.errand import Errands
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.commit.group_commit import GroupCommit
+from stator_node.commit.replica import Replica
+from stator_node.commit.sync_thread import SyncThread
+from stator_node.doors import Caller
+from stator_node.operations.streams import StreamOperations
+from stator_node.pending import Pending, as_pending, wait
+from stator_node.replication.remote import ClusterReplication
+from stator_node.routing.router import ClusterRouter
+from stator_node.routing.streams import ClusterStreams
+from stator_node.single.expiries import LocalExpiries
+from stator_node.single.replication import LocalReplication
+from stator_node.single.router import Router
+from stator_node.single.streams import LocalStreams
+from stator_node.single.table_work import LocalTableWork
+from stator_node.supervisor.table_work import ClusterTableWork
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import TableLife
+from stator_node.tables.statistics import TableCounter
+
+ACCOUNT = "000000000000"
+PORT = 8002
+
+
+class SimulatedSyncs(SyncThread):
+    def begin(self):
+        syncing = self._loop.run_in_executor(self, self._sync)
+        syncing.add_done_callback(lambda done: self._done(done.exception()))
+
+
+class Region:
+    """`on_start` is told of each life of the front."""
+
+    def __init__(self, name, endpoints, front, stores):
+        self.name, self.front, self.stores = name, front, stores
+        self.nodes = list(dict.fromkeys([*stores, front]))
+        self.on_start = lambda _: None
+        self._endpoints = endpoints
+        endpoints[name] = f"{front.name}:{PORT}"
+
+    def start(self, work):
+        """Run a coroutine at the front. What it raises ends the run."""
+        task = self.front.loop.create_task(work)
+        task.add_done_callback(lambda done: done.result())
+        return task
+
+    async def call(self, operation, **body):
+        caller = Caller("AKIASIMULATED", ACCOUNT, self.name)
+        return orjson.loads(await wait(as_pending(self.router.execute(operation, body, caller))))
+
+    def copies(self):
+        """What each disk has of the table: items and tombstones with their versions."""
+        table = self.catalog.tables[TABLE].identifier.to_bytes(IDENTIFIER_BYTES, "big")
+        return {
+            node.name: {
+                (family, key[len(prefix) :]): item_format.read(key, value)
+                for family, prefix in (("items", table), ("transactions", TOMBSTONE + table))
+                for key, value in node.disk.content(family)
+                if key.startswith(prefix)
+            }
+            for node in self.stores
+        }
+
+    def why_not_calm(self):
+        return ""
+
+    def _calls(self, node):
+        return RegionCalls(self.name, node.clock, node.world.random.random, is_private=bool)
+
+    def _control(self, catalog, work, items, calls):
+        self.catalog, clock = catalog, self.front.clock
+        life = TableLife(catalog, work, clock, delay_seconds=0.0, account=ACCOUNT)
+        tables = GlobalTables(self.name, self._endpoints, catalog, life, items, calls.ask, clock)
+        self.start(RegionPort(self.name, items.arrivals.take, tables.hear).start("", PORT))
+        life.resume()
+        self.start(tables.run())
+        self.on_start(self)
+        return life, tables.operations()
+
+
+class OneProcess(Region):
+    def __init__(self, name, endpoints, world):
+        node = world.add_node(name, self._boot)
+        super().__init__(name, endpoints, node, [node])
+
+    def _boot(self, node):
+        disk, clock, calls = node.disk, node.clock, self._calls(node)
+        disk.keep_batches(len(disk._batches))  # RocksDB flushes the log that it finds.
+        catalog, counter = Catalog(disk), TableCounter(disk, clock)
+        commit = GroupCommit(disk, node.loop, clock, sync=True, thread=SimulatedSyncs)
+        replica = Replica(commit, node.loop, clock, commit.stamps, counter.writes)
+        streams = LocalStreams(catalog, commit, clock)
+        items = LocalReplication(catalog, commit, replica, streams, calls.carry, clock)
+        life, own = self._control(catalog, LocalTableWork(catalog, replica, counter), items, calls)
+        self.router = Router(catalog, replica, life, StreamOperations(streams, clock), own)
+        expiries = LocalExpiries(catalog, replica, clock, round_seconds=TTL_ROUND_SECONDS)
+        for part in (items, streams, expiries):
+            self.start(part.run())
+        return commit
+
+
+class ThreeZones(Region):
+    def __init__(self, name, endpoints, cluster):
+        """`cluster` is the last that was added to its world."""
+        super().__init__(name, endpoints, [*cluster.world.nodes.values()][-1], cluster.machines)
+        self._cluster = cluster
+        self.loses_finishes = False  # as if the gateway of each transaction died after its answer
+        cluster.observer.has_regions = True
+        cluster.on_storage = lambda node, product: product.replicate_by(self._calls(node).carry)
+        cluster.on_supervisor = self._boot
+
+    def why_not_calm(self):
+        is_locked = any(holds(node, LOCK) for node in self.stores)
+        return "a lock is left" if is_locked else cluster_checks.why_not_calm(self._cluster)
+
+    def _boot(self, node, catalog, view, supervisor):
+        errands = Errands(view, node.clock, node.world.random.random)
+        send = errands.send
+
+        def send_or_lose(identifier, places, code, *rest, **options):
+            is_lost = self.loses_finishes and code is OperationCode.FINISH
+            return Pending() if is_lost else send(identifier, places, code, *rest, **options)
+
+        errands.send = send_or_lose
+        work = ClusterTableWork(catalog, view, supervisor)
+        life, own = self._control(catalog, work, ClusterReplication(errands), self._calls(node))
+        streams = StreamOperations(ClusterStreams(view, errands, view), node.clock)
+        self.router = ClusterRouter(view, errands, life.operations() | streams.operations() | own)

@@ -1,0 +1,83 @@
+"""Global tables keep their promises in the simulated world, and planted mistakes are found."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+from stator_node.regions.controller import Controller
+
+from simulation import region_plots as plots
+from simulation import region_run
+from simulation.world import SimulationFailed
+from stator_core.partitions import partition
+from stator_core.regions.versions import following
+from stator_node.replication import reading
+from stator_node.replication.reading import changes_after
+from stator_node.replication.sender import Sender
+from stator_node.storage_node import replication_requests
+
+
+def one_ahead(*asked):
+    found = changes_after(*asked)
+    return found if found.is_all else found._replace(writes=found.writes[:-1])
+
+
+def at_once(*_):
+    return asyncio.sleep(0)
+
+
+NO_ROUND = Controller, "_next_round", lambda _self, _agreement, _member, peer, _state: peer
+WRONG_ITEM = "is resurrected|lost its winner"
+# What is replaced and by what; a plot and its Regions; the harm that it does.
+MISTAKES = {
+    "no tombstones": (
+        (partition, "tombstone_writes", lambda *_, **__: []),
+        (plots.cuts, (1, 1), f"differ by|the stream of|{WRONG_ITEM}"),
+    ),
+    "a cursor runs ahead": (
+        (reading, "changes_after", one_ahead),
+        (plots.cuts, (1, 1), "differ by"),
+    ),
+    "the clock alone gives the version": (
+        (partition, "following", lambda _, stamp, region, **__: (stamp, region)),
+        (plots.clocks, (1, 1), f"differ by|{WRONG_ITEM}"),
+    ),
+    "an expiry is a write of its time": (
+        (partition, "following", lambda *asked, **_: following(*asked, by_service=False)),
+        (plots.cuts, (1, 1), "lost its winner"),
+    ),
+    "sending before the sync": (
+        (Sender, "_until_durable", at_once),
+        (plots.unsynced, (1, 1), "was never durable"),
+    ),
+    "no round for an older copy": (NO_ROUND, (plots.put_back, (1, 1), "differ by")),
+    "no round after giving up": (NO_ROUND, (plots.given_up, (1, 1, 1), "differ by")),
+    "writes pass older locks": (
+        (replication_requests, "_check_older_locks", lambda *_: None),
+        (plots.outage, (3, 1), WRONG_ITEM),
+    ),
+    "the last round passes locks": (
+        (Sender, "_until_unlocked", at_once),
+        (plots.removed, (3, 1), WRONG_ITEM),
+    ),
+}
+
+
+def test_every_promise_holds_for_regions(region_seed, clean_run):
+    assert clean_run(region_run, region_seed).operations["PutItem"]
+
+
+@pytest.mark.long
+def test_a_seed_repeats_exactly(clean_run):
+    assert region_run.run(1) == clean_run(region_run, 1)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", MISTAKES)
+def test_a_mistake_is_found_out(name, monkeypatch):
+    planted, (plot, shape, harm) = MISTAKES[name]
+    monkeypatch.setattr(*planted)
+
+    with pytest.raises(SimulationFailed, match=harm):
+        [region_run.run(seed, plot, shape) for seed in range(60)]
