@@ -30,6 +30,7 @@ from support.file_rows import BOATS
 from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
 from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
+from support.virtual_regions import in_regions, linked, together
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 SERVICES = ("dynamodb", "dynamodbstreams")
@@ -497,3 +498,32 @@ def test_a_few_refusals_differ_in_order_or_detail(connection: Connection) -> Non
 
     assert "Invalid operator used" in str(connection.call("Query", query).message)
     assert "x...' at 'requestItems'" in str(connection.call("BatchWriteItem", batch).message)
+
+
+def test_strong_consistency_over_regions_is_refused(connection: Connection) -> None:
+    updates = [{"Create": {"RegionName": name}} for name in ("us-east-2", "us-west-2")]
+    body = {"TableName": "Music", "ReplicaUpdates": updates, "MultiRegionConsistency": "STRONG"}
+
+    answer = connection.call("UpdateTable", body)
+
+    assert answer.error == "ValidationException"
+    assert "STRONG is not supported" in str(answer.message)
+
+
+@in_regions
+async def test_a_provisioned_table_gets_replicas_without_auto_scaling(west, east):
+    units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 2}
+    await linked(west, east, BillingMode="PROVISIONED", ProvisionedThroughput=units)
+
+    assert east.table.throughput.write_capacity_units == 2
+
+
+@in_regions
+async def test_create_global_table_makes_one_of_todays_kind(west, east):
+    await west.create()
+    group = [{"RegionName": each.name} for each in (west, east)]
+
+    await west.call("CreateGlobalTable", ReplicationGroup=group)
+
+    await together(west, east)
+    assert (await east.shown())["GlobalTableVersion"] == "2019.11.21"

@@ -64,6 +64,7 @@ class Pod:
     port: int = 0
     settings: Settings = FAST
     archive: Objects | None = None
+    carrier: Any = None
 
     async def start(self) -> None:
         hello = Hello(CLUSTER, self.node_id, "node", self.zone)
@@ -76,6 +77,8 @@ class Pod:
             ttl_round_seconds=TTL_ROUND_SECONDS,
             archive=self.archive,
         )
+        if self.carrier is not None:
+            self.node.replicate_by(self.carrier)
         await self.node.server.start("127.0.0.1", self.port)
         self.port = self.node.server.port
         self.node.host.start()
@@ -108,14 +111,14 @@ class SmallCluster:
         *,
         other_gateways: bool = False,
         object_store=None,
+        carrier=None,
     ) -> None:
         self._other_gateways = other_gateways
         self.clock = LoopClock()
         self.object_store = object_store or MemoryStore()
-        archive = self.object_store.archive
+        given = {"settings": settings, "archive": self.object_store.archive, "carrier": carrier}
         self.pods = [
-            Pod(f"n{number}", f"z{number % 3}", self.clock, settings=settings, archive=archive)
-            for number in range(nodes)
+            Pod(f"n{number}", f"z{number % 3}", self.clock, **given) for number in range(nodes)
         ]
         self.store = MemoryItemStore()
         self.catalog = Catalog(self.store)

@@ -18,9 +18,11 @@ from typing import Final, NamedTuple
 import orjson
 from xxhash import xxh3_64_intdigest
 
+from stator_core.clock import stamp_at
 from stator_core.errors import ResourceNotFoundException, ValidationException
 from stator_core.formats.change_format import Version
 from stator_core.keys.key_format import IDENTIFIER_BYTES, PREFIX_BYTES
+from stator_core.regions.rounds import TOMBSTONE_MILLISECONDS
 from stator_core.regions.versions import NEVER_WRITTEN
 from stator_core.tables.replication import Replication
 from stator_core.tables.table import Table
@@ -41,6 +43,7 @@ class Head(NamedTuple):
     source_id: str
     target_id: str
     is_offer: bool = False
+    forgets_before: int = 0  # of the sender, which tells the age of its data; 0: unknown
 
 
 class Write(NamedTuple):
@@ -86,7 +89,7 @@ def _decode(data: bytes) -> tuple[Head, list[Write]]:
     at = _HEAD.size + head_bytes
     members = orjson.loads(data[_HEAD.size : at])
     head = Head(*(members[name] for name in Head._fields))
-    if list(map(type, head)) != [str, str, str, str, bool]:
+    if list(map(type, head)) != [str, str, str, str, bool, int]:
         raise ValueError("a member of its head has the wrong type")
     writes: list[Write] = []
     while at < len(data):
@@ -113,4 +116,7 @@ def admitted(table: Table | None, head: Head) -> tuple[Table, Replication]:
         raise ResourceNotFoundException("This Region does not know the sender as a replica")
     if peer.is_paused:
         raise ResourceNotFoundException("This Region has paused the link")
+    oldest = table.replication.forgets_before - stamp_at(TOMBSTONE_MILLISECONDS)
+    if 0 < head.forgets_before < oldest:
+        raise ResourceNotFoundException("The sender's data is older than the deletions kept here")
     return table, table.replication

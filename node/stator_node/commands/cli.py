@@ -14,6 +14,7 @@ from typing import Any
 
 from stator_node.commands import arguments
 from stator_node.commands.archive import arguments as archive_arguments
+from stator_node.commands.regions import arguments as regions_arguments
 from stator_node.commands.settings import (
     ArchiveSettings,
     ClusterSettings,
@@ -21,6 +22,7 @@ from stator_node.commands.settings import (
     GatewaySettings,
     LocalSettings,
     NodeSettings,
+    ReplicationSettings,
     Settings,
     SupervisorSettings,
     VerifySettings,
@@ -115,6 +117,12 @@ def _archive(settings: ArchiveSettings) -> int:
     return actions.run(settings)
 
 
+def _regions(settings: ReplicationSettings) -> int:
+    from stator_node.commands.regions import actions
+
+    return actions.run(settings)
+
+
 COMMANDS = {
     "local": Command(
         "serve DynamoDB's API from one folder",
@@ -169,5 +177,11 @@ COMMANDS = {
         archive_arguments.add_rehearse,
         archive_arguments.settings,
         _archive,
+    ),
+    "regions": Command(
+        "look at the links of global tables, and steer them",
+        regions_arguments.add,
+        regions_arguments.settings,
+        _regions,
     ),
 }

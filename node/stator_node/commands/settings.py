@@ -155,6 +155,17 @@ class ArchiveSettings:
     every: float | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class ReplicationSettings:
+    """What `stator regions` asks a gateway for."""
+
+    endpoint_url: str
+    action: str
+    output: str
+    table: str | None = None
+    region: str | None = None
+
+
 Settings = (
     LocalSettings
     | VerifySettings
@@ -164,4 +175,5 @@ Settings = (
     | DrainSettings
     | ClusterSettings
     | ArchiveSettings
+    | ReplicationSettings
 )

@@ -63,9 +63,9 @@ class Controller:
                 parts.wake()
             if link.has_filled_us:
                 received.append(member.key)
-            if state.is_filled:
+            if state.is_filled and link.digest == digest:
                 completed.append(peer.round)
-                if link.digest == digest and not (is_deleting and state.pending):
+                if not (is_deleting and state.pending):
                     delivered.append(member.key)
             peers.append(self._next_round(agreement, member, peer, state))
         membership.advance(agreement, table, received, delivered)
@@ -90,10 +90,8 @@ class Controller:
         if link.occasion is None:
             link.occasion = occasion
         if state.lag_seconds > rounds.BACKLOG_SECONDS_MAX:
-            # After a start, a copy that is too old must first get the chance to hear so.
-            if link.occasion or link.digest or (contact and contact.trouble):
-                logger.warning("%s is a day behind, and will be filled anew", member.region)
-                return rounds.without_backlog(peer, now)
+            logger.warning("%s is a day behind, and will be filled anew", member.region)
+            return rounds.without_backlog(peer, now)
         is_due = link.occasion != occasion or rounds.is_old(peer, now)
         may_begin = state.is_filled and member.state is agreement.me.state is State.ACTIVE
         if not (is_due and may_begin and link.digest == agreement.digest()):

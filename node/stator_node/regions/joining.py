@@ -23,7 +23,7 @@ class Look(NamedTuple):
 
     table_id: str
     is_ready: bool
-    was_replica: bool
+    parted: str
     members: dict[str, str]
     likeness: Members
 
@@ -34,7 +34,7 @@ def look_of(table: Table) -> Look:
     return Look(
         table.table_id,
         agreement.me.state is State.ACTIVE if agreement else table.status == "ACTIVE",
-        table.parted is not None,
+        table.parted or "",
         {each.region: each.table_id for each in members},
         settings.likeness_of(table),
     )
@@ -43,7 +43,7 @@ def look_of(table: Table) -> Look:
 def read_look(told: Members | None) -> Look | None:
     """Raises one of UNREADABLE."""
     look = None if told is None else Look._make(told[name] for name in Look._fields)
-    if look and list(map(type, look)) != [str, bool, bool, dict, dict]:
+    if look and list(map(type, look)) != [str, bool, str, dict, dict]:
         raise ValueError("no table")
     return look
 
@@ -61,7 +61,7 @@ def obstacle(likeness: Members, joiner: Look, region: str) -> Trouble | None:
     """What keeps the table in this Region from joining one like that."""
     if joiner.members:
         return Trouble("AnotherGlobalTable", f"The table in {region} is of another global table")
-    if joiner.was_replica:
+    if joiner.parted:
         return Trouble(
             "Diverged",
             f"The table in {region} was a replica before, and would bring deleted items back. "

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from stator_core.errors import DynamoDBError
 from stator_core.regions.agreement import Agreement
+from stator_core.regions.membership import ALONE
 from stator_core.tables.table import Table
 from stator_node.regions import joining
 from stator_node.regions.joining import Look
@@ -96,5 +97,6 @@ class Wishes:
         return None
 
 
-def _rank(region: str, look: Look) -> tuple[bool, bool, str]:
-    return not look.members, not look.was_replica, region
+def _rank(region: str, look: Look) -> tuple[bool, bool, bool, str]:
+    """The least one invites: a global table, then one that its replicas have left."""
+    return not look.members, look.parted != ALONE, not look.parted, region

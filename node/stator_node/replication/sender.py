@@ -175,7 +175,8 @@ class Sender:
         """Returns those that have won there, or would."""
         table, peer = self.source.table(), self._peer()
         assert table.replication is not None
-        head = Head(table.name, table.replication.region, table.table_id, peer.table_id, is_offer)
+        ends = table.replication.region, table.table_id, peer.table_id
+        head = Head(table.name, *ends, is_offer, table.replication.forgets_before)
         answer = await self._carrier(peer, packed(batches.encode(head, writes)))
         try:
             return [writes[number] for number in orjson.loads(answer)["winners"][: len(writes)]]

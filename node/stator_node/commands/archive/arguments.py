@@ -29,7 +29,7 @@ def add_archive(parser: argparse.ArgumentParser) -> None:
     cancel = actions.add_parser("cancel", help="end a restore, and delete its unfinished table")
     cancel.add_argument("target", metavar="NEW_TABLE")
     for action in actions.choices.values():
-        _add_endpoint(action)
+        add_endpoint(action)
 
 
 def add_rehearse(parser: argparse.ArgumentParser) -> None:
@@ -38,7 +38,7 @@ def add_rehearse(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--every", type=_period, metavar="PERIOD", help="repeat until one fails: 30m, 6h, 1d (once)"
     )
-    _add_endpoint(parser)
+    add_endpoint(parser)
 
 
 def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> ArchiveSettings:
@@ -48,7 +48,7 @@ def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Arc
     return made
 
 
-def _add_endpoint(parser: argparse.ArgumentParser) -> None:
+def add_endpoint(parser: argparse.ArgumentParser) -> None:
     given = os.environ.get("AWS_ENDPOINT_URL_DYNAMODB") or os.environ.get("AWS_ENDPOINT_URL")
     parser.add_argument(
         "--endpoint-url",

@@ -1,1 +1,1 @@
-"""What makes a process part of a Region: its flags, and the wiring that they turn on."""
+"""The flags that make a process part of a Region, their wiring, and `stator regions`."""

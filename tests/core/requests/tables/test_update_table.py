@@ -237,9 +237,9 @@ def test_the_fifth_decrease_within_an_hour_of_the_fourth_waits() -> None:
         ),
         pytest.param(
             ON_DEMAND,
-            {"ReplicaUpdates": [{"Create": {"RegionName": "eu-west-1"}}]},
-            "ReplicaUpdates is not supported yet",
-            id="replicas are refused, not ignored",
+            {"GlobalTableSettingsReplicationMode": "ENABLED"},
+            "GlobalTableSettingsReplicationMode is not supported yet",
+            id="replicas of other accounts are refused, not ignored",
         ),
         pytest.param(
             ON_DEMAND,
