@@ -30,7 +30,7 @@ class Regions:
         cluster = await stack.enter_async_context(SmallCluster())
         server = await stack.enter_async_context(PretendedApi())
         for pod in cluster.pods:
-            pod.node.replicate_by(self._carry)
+            pod.node.replicate_by(partial(self._carry, name))
         data, ask = ClusterReplication(cluster.errands), partial(self._ask, name)
         tables = GlobalTables(name, {}, cluster.catalog, cluster.tables, data, ask, cluster.clock)
         self._doors[name] = tables.hear, data.arrivals.take
@@ -54,8 +54,8 @@ class Regions:
         answer = await self._reach(region)[0](own, orjson.loads(orjson.dumps(members)))
         return orjson.loads(orjson.dumps(answer))
 
-    async def _carry(self, peer, body):
-        return await self._reach(peer.region)[1](body)
+    async def _carry(self, own, peer, body):
+        return await self._reach(peer.region)[1](own, body)
 
     async def apply(self, *reasons, **spec):
         for kept in self.kept:
