@@ -93,6 +93,7 @@ def clocks(run):
 
 def joining(run):
     *old, new = run.world.random.sample(run.regions, len(run.regions))
+    run.stream = None
     link(run, old)
     run.pass_time(1.0)
     run.add(new)

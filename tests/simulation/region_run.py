@@ -58,6 +58,7 @@ class RegionRun:
             region.on_start = self._admit
             self.regions.append(region)
         self.members = []
+        self.stream = STREAM  # None: the first replica switches it on.
 
     def _admit(self, region):
         for _ in range(CLIENTS):
@@ -96,7 +97,7 @@ class RegionRun:
         self.members = [region]
         if self.cluster.machines:
             self.commands.begin()
-        self.ask(region, "CreateTable", **create_body(StreamSpecification=STREAM))
+        self.ask(region, "CreateTable", **create_body(StreamSpecification=self.stream))
         self.need(self.why_not_active)
         ends = {"Enabled": True, "AttributeName": "ends"}
         self.ask(region, "UpdateTimeToLive", TableName=TABLE, TimeToLiveSpecification=ends)
@@ -145,7 +146,10 @@ class RegionRun:
         streams = {region.name: self._stream(region) for region in self.members}
         for name, writes in self.clients.writes.items():
             own = {region: records[name] for region, records in streams.items()}
-            check_item(name, writes, value_of(items.get(name)), own)
+            value, first = value_of(items.get(name)), own[self.members[0].name]
+            if self.stream is None and (before_stream := first[0][0] if first else value):
+                first.insert(0, (None, before_stream))
+            check_item(name, writes, value, own)
 
     def _scan(self, region, **body):
         page = self.ask(region, "Scan", TableName=TABLE, **body)

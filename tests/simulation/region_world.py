@@ -6,7 +6,6 @@ The `front` is the process with the catalog, the controller, the Region's port a
 from __future__ import annotations
 
 import orjson
-from stator_node.regions.service import GlobalTables
 
 from simulation import cluster_checks
 from simulation.bank_world import holds
@@ -25,6 +24,7 @@ from stator_node.commit.sync_thread import SyncThread
 from stator_node.doors import Caller
 from stator_node.operations.streams import StreamOperations
 from stator_node.pending import Pending, as_pending, wait
+from stator_node.regions.service import GlobalTables
 from stator_node.replication.remote import ClusterReplication
 from stator_node.routing.router import ClusterRouter
 from stator_node.routing.streams import ClusterStreams

@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from stator_node.regions.controller import Controller
 
 from simulation import region_plots as plots
 from simulation import region_run
 from simulation.world import SimulationFailed
 from stator_core.partitions import partition
 from stator_core.regions.versions import following
+from stator_node.regions.controller import Controller
 from stator_node.replication import reading
 from stator_node.replication.reading import changes_after
 from stator_node.replication.sender import Sender
