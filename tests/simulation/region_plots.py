@@ -30,11 +30,18 @@ def link_in_halves(run):
     """The first Region joins last, and gets two partitions: its transactions take locks."""
     run.commands.weights, run.commands.partitions_max = {"split": 1}, 2
     link(run, run.regions[1:], run.regions[0])
-    run.need(lambda: "" if run.commands.done else "no split")
+    run.need(lambda: "" if "split" in run.cluster.observer.counts else "no split")
 
 
 def transact(run, region):
     run.result(region, run.clients.write(region, "TransactWriteItems", *"abcdefghijkl"))
+
+
+def leave_locks(run, region, seconds):
+    """A transaction is answered, and for so long not finished."""
+    region.keeps_locks = True
+    run.world.after(seconds, setattr, region, "keeps_locks", False)
+    transact(run, region)
 
 
 def cut(run, one, other, both=True):
@@ -68,8 +75,13 @@ def stormy(run):
 
 
 def cuts(run):
+    """During the first, an item that is about to expire is renewed on the other side."""
     chance = run.world.random
     link(run, run.regions)
+    cut(run, *run.regions[:2])
+    for region, kind in zip(run.regions, ("expire", "PutItem"), strict=False):
+        run.result(region, run.clients.write(region, kind, "renewed"))
+        run.pass_time(0.2)
     with stormy(run):
         for _ in range(2):
             cut(run, *chance.sample(run.regions, 2), both=chance.random() < 0.7)
@@ -105,7 +117,7 @@ def outage(run):
     """A cluster loses power as it answers a transaction. Its clients go on in another Region."""
     lost, other, *_ = run.regions
     link_in_halves(run)
-    transact(run, lost)
+    leave_locks(run, lost, run.world.random.choice((1.0, 4.0)))
     for node in lost.nodes:
         node.down_for(run.world.random.uniform(1.0, 1.2), power=True)
     run.pass_time(0.5)
@@ -172,8 +184,7 @@ def removed(run):
     """A replica is deleted amid writes and locks. All that it has answered must stay."""
     gone, asked, *_ = run.regions
     link_in_halves(run)
-    gone.loses_finishes = True
-    transact(run, gone)
+    leave_locks(run, gone, 3.5)
     delete = {"Delete": {"RegionName": gone.name}}
     run.ask(asked, "UpdateTable", TableName=TABLE, ReplicaUpdates=[delete])
     run.members.remove(gone)

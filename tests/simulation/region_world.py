@@ -23,7 +23,7 @@ from stator_node.commit.replica import Replica
 from stator_node.commit.sync_thread import SyncThread
 from stator_node.doors import Caller
 from stator_node.operations.streams import StreamOperations
-from stator_node.pending import Pending, as_pending, wait
+from stator_node.pending import as_pending, wait
 from stator_node.regions.service import GlobalTables
 from stator_node.replication.remote import ClusterReplication
 from stator_node.routing.router import ClusterRouter
@@ -37,6 +37,7 @@ from stator_node.supervisor.table_work import ClusterTableWork
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 from stator_node.tables.statistics import TableCounter
+from stator_node.transport.frame_format import Status
 
 ACCOUNT = "000000000000"
 PORT = 8002
@@ -124,24 +125,29 @@ class ThreeZones(Region):
         """`cluster` is the last that was added to its world."""
         super().__init__(name, endpoints, [*cluster.world.nodes.values()][-1], cluster.machines)
         self._cluster = cluster
-        self.loses_finishes = False  # as if the gateway of each transaction died after its answer
+        self.keeps_locks = False  # No request to finish a transaction gets through.
         cluster.observer.has_regions = True
-        cluster.on_storage = lambda node, product: product.replicate_by(self._calls(node).carry)
+        cluster.on_storage = self._boot_storage
         cluster.on_supervisor = self._boot
 
     def why_not_calm(self):
         is_locked = any(holds(node, LOCK) for node in self.stores)
         return "a lock is left" if is_locked else cluster_checks.why_not_calm(self._cluster)
 
+    def _boot_storage(self, node, product):
+        product.replicate_by(self._calls(node).carry)
+        handle = product.items.handle
+
+        def handle_or_refuse(request, **options):
+            if self.keeps_locks and request.operation == OperationCode.FINISH:
+                request.answer(Status.UNAVAILABLE, b"")
+            else:
+                handle(request, **options)
+
+        product.items.handle = handle_or_refuse
+
     def _boot(self, node, catalog, view, supervisor):
         errands = Errands(view, node.clock, node.world.random.random)
-        send = errands.send
-
-        def send_or_lose(identifier, places, code, *rest, **options):
-            is_lost = self.loses_finishes and code is OperationCode.FINISH
-            return Pending() if is_lost else send(identifier, places, code, *rest, **options)
-
-        errands.send = send_or_lose
         work = ClusterTableWork(catalog, view, supervisor)
         life, own = self._control(catalog, work, ClusterReplication(errands), self._calls(node))
         streams = StreamOperations(ClusterStreams(view, errands, view), node.clock)

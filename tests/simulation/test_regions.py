@@ -29,11 +29,12 @@ def at_once(*_):
 
 NO_ROUND = Controller, "_next_round", lambda _self, _agreement, _member, peer, _state: peer
 WRONG_ITEM = "is resurrected|lost its winner"
+ANY_HARM = f"differ by|the stream of|{WRONG_ITEM}"
 # What is replaced and by what; a plot and its Regions; the harm that it does.
 MISTAKES = {
     "no tombstones": (
         (partition, "tombstone_writes", lambda *_, **__: []),
-        (plots.cuts, (1, 1), f"differ by|the stream of|{WRONG_ITEM}"),
+        (plots.cuts, (1, 1), ANY_HARM),
     ),
     "a cursor runs ahead": (
         (reading, "changes_after", one_ahead),
@@ -41,7 +42,7 @@ MISTAKES = {
     ),
     "the clock alone gives the version": (
         (partition, "following", lambda _, stamp, region, **__: (stamp, region)),
-        (plots.clocks, (1, 1), f"differ by|{WRONG_ITEM}"),
+        (plots.clocks, (1, 1), ANY_HARM),
     ),
     "an expiry is a write of its time": (
         (partition, "following", lambda *asked, **_: following(*asked, by_service=False)),
