@@ -12,6 +12,7 @@ whatever the order of their messages, and hand on facts that they do not underst
 from __future__ import annotations
 
 from enum import IntEnum
+from operator import itemgetter
 from typing import Any, NamedTuple
 
 import orjson
@@ -53,12 +54,16 @@ class Member(NamedTuple):
     state: State = State.INVITED
 
 
+_TOLD = itemgetter(*Member._fields[1:-1])
+
+
 class Agreement:
     """A working copy, as the member with the key `own` has it."""
 
     def __init__(self, own: str, facts: Facts) -> None:
         self.own = own
         self.facts = dict(facts)
+        self._everyone: list[Member] | None = None
 
     @staticmethod
     def of(table: Table | None) -> Agreement | None:
@@ -84,6 +89,7 @@ class Agreement:
 
     def merge(self, facts: Facts) -> None:
         """Raises ValueError, TypeError, LookupError or AttributeError for what are no facts."""
+        self._everyone = None
         for name, fact in facts.items():
             version, author, value = fact
             kind = TYPES.get(name.partition(":")[0], object)
@@ -99,8 +105,7 @@ class Agreement:
 
     def member(self, key: str) -> Member:
         told = self.facts[f"member:{key}"][2]
-        known = (told[name] for name in Member._fields[1:-1])
-        return Member._make((key, *known, State(self.version(f"state:{key}"))))
+        return Member._make((key, *_TOLD(told), State(self.version(f"state:{key}"))))
 
     @property
     def me(self) -> Member:
@@ -108,8 +113,10 @@ class Agreement:
 
     def everyone(self) -> list[Member]:
         """In the order in which this Region learnt of them."""
-        names = (name for name in self.facts if name.startswith("member:"))
-        return [self.member(name.partition(":")[2]) for name in names]
+        if self._everyone is None:
+            names = (name for name in self.facts if name.startswith("member:"))
+            self._everyone = [self.member(name.partition(":")[2]) for name in names]
+        return self._everyone
 
     def others(self) -> list[Member]:
         return [it for it in self.everyone() if it.key != self.own and it.state < State.GONE]
@@ -134,6 +141,7 @@ class Agreement:
         self.move(member.key, member.state)
 
     def move(self, key: str, state: State) -> None:
+        self._everyone = None
         if state > self.version(f"state:{key}"):
             self.facts[f"state:{key}"] = [int(state), "", None]
 

@@ -119,7 +119,7 @@ def _announced(table: Table) -> Table:
 
 
 def _peer(table: Table, member: Member, endpoints: Mapping[str, str], now: float) -> Peer:
-    peer = table.replication and table.replication.peer(member.region)
+    peer = table.replication.peer(member.region) if table.replication else None
     if peer is None or peer.table_id != member.table_id:
         peer = rounds.begun(Peer(member.region, member.endpoint, member.table_id), now)
     return replace(peer, endpoint=endpoints.get(member.region, peer.endpoint))

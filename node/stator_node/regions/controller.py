@@ -73,7 +73,12 @@ class Controller:
             agreement.put(f"compared:{agreement.own}", min(completed), parts.clock.now())
         if agreement.me.state is State.ACTIVE and table.table_id not in self._stepping:
             self._follow_settings(table, agreement)
-        parts.save(with_peers(table, peers), agreement)
+        present, now = table.replication, parts.clock.now()
+        assert present is not None
+        wanted = tuple(peers), agreement.stored(), rounds.forgets_before(agreement, now)
+        has_moved = any(it.endpoint != parts.endpoints.get(it.region, it.endpoint) for it in peers)
+        if has_moved or wanted != (present.peers, present.agreed, present.forgets_before):
+            parts.save(with_peers(table, peers), agreement)
 
     def _next_round(
         self, agreement: Agreement, member: Member, peer: Peer, state: LinkState

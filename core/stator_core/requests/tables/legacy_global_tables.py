@@ -171,7 +171,8 @@ def wanted_settings(body: Members) -> tuple[Settings, dict[str, Settings]]:
     def units(kind: str, members: Members, prefix: str, indexes: str) -> Settings:
         parts = [("", members, prefix)]
         parts += [(each["IndexName"], each, "") for each in members.get(indexes, ())]
-        found, stem = {}, f"Provisioned{kind.title()}Capacity"
+        found: Settings = {}
+        stem = f"Provisioned{kind.title()}Capacity"
         for name, part, head in parts:
             if (scaling := f"{head}{stem}AutoScalingSettingsUpdate") in part:
                 raise ValidationException(f"{INVALID}{scaling} is not supported yet")
