@@ -320,6 +320,20 @@ BODIES: dict[str, list[dict[str, Any]]] = {
     "GetRecords": [{"ShardIterator": FEED["ShardIterator"], "Limit": 1}],
     "DescribeLimits": [{}],
     "DescribeEndpoints": [{}],
+    "ListGlobalTables": [{"Limit": 1, "RegionName": REGION}],
+}
+GLOBAL, FAR = {"GlobalTableName": "Music"}, {"RegionName": "far"}
+# The world has no Regions, so these are parsed and then refused.
+OF_REGIONS: dict[str, dict[str, Any]] = {
+    "UpdateTable": {"TableName": "Music", "ReplicaUpdates": [{"Create": FAR}]},
+    "CreateGlobalTable": {**GLOBAL, "ReplicationGroup": [FAR]},
+    "UpdateGlobalTable": {**GLOBAL, "ReplicaUpdates": [{"Delete": FAR}]},
+    "UpdateGlobalTableSettings": {**GLOBAL, "ReplicaSettingsUpdate": [FAR]},
+    "DescribeGlobalTable": GLOBAL,
+    "DescribeGlobalTableSettings": GLOBAL,
+    "StatorDescribeReplication": {},
+    "StatorListConflicts": {"TableName": "Music"},
+    "StatorUpdateReplication": {"Action": "PAUSE", **FAR},
 }
 
 SEQUENCES: list[list[list[Any]]] = [
@@ -329,6 +343,7 @@ SEQUENCES: list[list[list[Any]]] = [
     [["UpdateTable", BODIES["UpdateTable"][0]], ["PutItem", BODIES["PutItem"][3]]],
     [["TransactWriteItems", BODIES["TransactWriteItems"][0]]] * 2,
     [["DeleteTable", {"TableName": "Music"}], ["GetItem", BODIES["GetItem"][0]]],
+    *([[operation, body]] for operation, body in OF_REGIONS.items()),
 ]
 
 CONDITIONS = (

@@ -37,7 +37,7 @@ def test_every_seed_is_answered_with_success(operation: str, number: int) -> Non
 def test_every_operation_has_a_seed() -> None:
     async def look() -> None:
         world = World()
-        assert world.router.operations == seeds.BODIES.keys()
+        assert world.router.operations == seeds.BODIES.keys() | seeds.OF_REGIONS.keys()
         await world.close()
 
     run(look())

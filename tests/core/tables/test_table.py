@@ -8,6 +8,7 @@ from typing import Any
 import orjson
 import pytest
 
+from stator_core.tables.replication import Peer, Replication
 from stator_core.tables.table import Fill, Table, TimeToLive, from_json, to_json
 from support.table_bodies import (
     NOW,
@@ -81,6 +82,8 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         archive_line="owner/line",
         recovery_days=7,
         fill=Fill({"RestoreInProgress": True}),
+        replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),
+        parted="Alone",
     )
     plain = active(create_body(AttributeDefinitions=attributes(pk="S")))
     same = {
