@@ -320,15 +320,15 @@ BODIES: dict[str, list[dict[str, Any]]] = {
     "GetRecords": [{"ShardIterator": FEED["ShardIterator"], "Limit": 1}],
     "DescribeLimits": [{}],
     "DescribeEndpoints": [{}],
-    "ListGlobalTables": [{"Limit": 1, "RegionName": REGION}],
 }
 GLOBAL, FAR = {"GlobalTableName": "Music"}, {"RegionName": "far"}
-# The world has no Regions, so these are parsed and then refused.
+# The world has no Regions, so these get little further than their parsing.
 OF_REGIONS: dict[str, dict[str, Any]] = {
     "UpdateTable": {"TableName": "Music", "ReplicaUpdates": [{"Create": FAR}]},
     "CreateGlobalTable": {**GLOBAL, "ReplicationGroup": [FAR]},
     "UpdateGlobalTable": {**GLOBAL, "ReplicaUpdates": [{"Delete": FAR}]},
     "UpdateGlobalTableSettings": {**GLOBAL, "ReplicaSettingsUpdate": [FAR]},
+    "ListGlobalTables": {"Limit": 1, "RegionName": REGION},
     "DescribeGlobalTable": GLOBAL,
     "DescribeGlobalTableSettings": GLOBAL,
     "StatorDescribeReplication": {},

@@ -84,7 +84,7 @@ class Controller:
         self, agreement: Agreement, member: Member, peer: Peer, state: LinkState
     ) -> Peer:
         parts, now = self._parts, self._parts.clock.now()
-        link, contact = parts.links[member.key], parts.contacts.get(member.region)
+        link = parts.links[member.key]
         # One that returns may be an older copy, and have told only this Region what it lacks now.
         contacts = (parts.contacts.get(each.region) for each in agreement.partners())
         occasion = (
