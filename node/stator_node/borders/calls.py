@@ -87,7 +87,7 @@ class RegionCalls:
         return line
 
     def _line(self, region: str, endpoint: str) -> Line:
-        files = self._tls and words.tls_files(self._tls, words.certified_name(region))
+        files = words.tls_files(self._tls, words.certified_name(region)) if self._tls else None
         if files is None and not self._is_private(words.address_of(endpoint).host):
             raise TlsRefused("links beyond this machine need --region-tls")
         signature = files.signature() if files else ()

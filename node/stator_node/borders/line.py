@@ -67,7 +67,10 @@ class _Attempts(Complaints):
             super().say(self._peer, self.failed(reason))
 
     def absent(self, peer: str, reason: str, now: float) -> None:
-        super().absent(self._peer, self.failed(reason), now)
+        if self._handshake:
+            self.say(peer, reason)
+        else:
+            super().absent(self._peer, self.failed(reason), now)
 
     def well(self, peer: str) -> None:
         super().well(self._peer)
@@ -91,7 +94,7 @@ class Line:
         chance: Callable[[], float],
     ) -> None:
         """Raises TlsRefused."""
-        tls = files and files.context(ssl.Purpose.SERVER_AUTH)
+        tls = files.context(ssl.Purpose.SERVER_AUTH) if files else None
         address = address_of(endpoint)
         self.was_used = True
         self._region = region

@@ -62,9 +62,9 @@ class RegionPort:
 
     async def start(self, host: str, port: int, tls: Path | None = None) -> int:
         """Returns the port. Raises OSError, TlsRefused."""
-        files = tls and words.tls_files(tls)
+        files = words.tls_files(tls) if tls else None
         server = _Server(words.hello_of(self._region), self, tls=for_listening(files))
-        renewal = files and Renewal(files, None, server)
+        renewal = Renewal(files, None, server) if files else None
         await server.start(host, port)
         self._server = server
         if renewal is not None:

@@ -151,7 +151,7 @@ async def _serve_until(
 ) -> None:
     """Serve until the process is stopped or fenced, or the disk refuses."""
     regions = settings.regions
-    calls = regions and RegionCalls(regions.own, SystemClock(), tls=regions.tls)
+    calls = RegionCalls(regions.own, SystemClock(), tls=regions.tls) if regions else None
     replicated = node.replicate_by(calls.carry).families if calls else lambda: iter(())
     await node.server.start(settings.host, settings.port)
     node.host.start()

@@ -58,7 +58,9 @@ def test_a_call_that_cannot_be_read_is_refused_and_the_link_goes_on(call):
         ("us", "asia", False, "WrongRegion", "asia.region.stator"),
     ],
 )
-def test_certificates_are_checked_both_ways(tmp_path, side, name, is_stranger, reason, said):
+def test_certificates_are_checked_both_ways(
+    tmp_path, caplog, side, name, is_stranger, reason, said
+):
     ours = Authority(tmp_path, "ours")
     folders = [region_folder(tmp_path / each, each, ours) for each in ("eu", "us")]
     region_folder(tmp_path / side, name, Authority(tmp_path, "odd") if is_stranger else ours, ours)
@@ -68,6 +70,7 @@ def test_certificates_are_checked_both_ways(tmp_path, side, name, is_stranger, r
             error = await border.failure()
             assert said in error.message
             assert (error.reason, border.taken) == (reason, [])
+            assert f"Region us at {border.endpoint}" in caplog.text
 
     frame_peers.run(story())
 

@@ -41,7 +41,9 @@ class Region:
     """`control` is for the process with the catalog, and `listen` for those with doors."""
 
     def __init__(self, settings: RegionSettings | None) -> None:
-        self.calls = settings and RegionCalls(settings.own, SystemClock(), tls=settings.tls)
+        self.calls = (
+            RegionCalls(settings.own, SystemClock(), tls=settings.tls) if settings else None
+        )
         self.tables: GlobalTables | None = None
         self._settings = settings
         self._port: RegionPort | None = None
