@@ -111,7 +111,7 @@ def admitted(table: Table | None, head: Head) -> tuple[Table, Replication]:
     """Raises ResourceNotFoundException unless this table takes from that sender now."""
     if table is None or table.table_id != head.target_id or table.status.startswith("DELET"):
         raise ResourceNotFoundException("The replica does not exist in this Region")
-    peer = table.replication and table.replication.peer(head.source_region)
+    peer = table.replication.peer(head.source_region) if table.replication else None
     if table.replication is None or peer is None or peer.table_id != head.source_id:
         raise ResourceNotFoundException("This Region does not know the sender as a replica")
     if peer.is_paused:

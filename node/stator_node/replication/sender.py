@@ -197,7 +197,7 @@ class Sender:
 
     def _peer(self) -> Peer:
         replication = self.source.table().replication
-        peer = replication and replication.peer(self.region)
+        peer = replication.peer(self.region) if replication else None
         if peer is None or peer.follower_name != self._reached.name:
             raise NotLeading
         return peer
