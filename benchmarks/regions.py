@@ -58,7 +58,7 @@ def main() -> None:
             print("\n".join(table), flush=True)
             lines += table
     if not options.quick:
-        (ROOT / "benchmarks" / "results-regions.md").write_text("\n".join(lines) + "\n")
+        (ROOT / "benchmarks/results-regions.md").write_text("\n".join(lines) + "\n")
 
 
 def two_regions() -> list[Server]:
