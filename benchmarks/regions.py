@@ -81,8 +81,8 @@ class Pair:
         call(near, "UpdateTable", TableName=STREAMED, StreamSpecification=stream)
         replica = {"Create": {"RegionName": FAR_SIGNER.region}}
         call(near, "UpdateTable", TableName=GLOBAL, ReplicaUpdates=[replica])
-        look = lambda: call(near, "DescribeTable", TableName=GLOBAL)["Table"].get("Replicas")
-        until(lambda: (look() or [{"ReplicaStatus": ""}])[0], "ReplicaStatus", "ACTIVE")
+        look = lambda: call(near, "DescribeTable", TableName=GLOBAL)["Table"]
+        until(look, "TableStatus", "ACTIVE")  # It is UPDATING until the replica is filled.
 
     def mark(self) -> None:
         item = MARK | {"count": {"N": str(len(self.marked) + 1)}}
