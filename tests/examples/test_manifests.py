@@ -12,7 +12,7 @@ WRITTEN_BY_THE_OPERATOR = {"Partition"}
 
 
 def test_every_kind_that_users_write_has_an_example():
-    files = [*EXAMPLES.glob("manifests/*.yaml"), *EXAMPLES.glob("backups/*.yaml")]
+    files = [each for each in EXAMPLES.glob("*/*.yaml") if each.name != "values.yaml"]
     shown = {each["kind"] for file in files for each in yaml.safe_load_all(file.read_text())}
 
     assert {resource.kind for resource in RESOURCES} - shown == WRITTEN_BY_THE_OPERATOR

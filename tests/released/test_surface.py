@@ -9,7 +9,12 @@ from released.narrowings import narrowings
 from released.releases import HERE, RELEASES
 
 # What the comparison tells -> why no program that worked can notice it.
-HARMLESS: dict[str, str] = {}
+HARMLESS: dict[str, str] = {
+    f"resource stator.dev/v1alpha1 {spec}: rules has(self.region) || !has(oldSelf.region)": (
+        "it holds for every object without a region, and the release had no such member"
+    )
+    for spec in ("StoragePool.spec", "Table.spec.storage")
+}
 
 
 def test_nothing_that_a_release_offered_is_gone_or_narrower():
