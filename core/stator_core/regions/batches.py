@@ -28,7 +28,7 @@ from stator_core.tables.replication import Replication
 from stator_core.tables.table import Table
 
 VERSION: Final = 1
-WRITES_MAX: Final = 256
+WRITES_MAX: Final = 512
 STAMP_MAX: Final = 2**63
 DELETION: Final = xxh3_64_intdigest(b"")
 _HEAD = struct.Struct(">BH")

@@ -15,7 +15,7 @@ from stator_core.formats.transaction_format import TOMBSTONE, read_tombstone
 from stator_core.regions.batches import WRITES_MAX, Write, write_of
 from stator_node.doors import Cursor, ItemStore
 
-BATCH_BYTES = 1 << 20
+BATCH_BYTES = 2 << 20
 TAKEN_ENTRIES = 16
 
 

@@ -38,7 +38,7 @@ NOTE_SECONDS = 1.0
 IDLE_SECONDS = 60.0
 RETRY_SECONDS_MIN = 0.05
 RETRY_SECONDS_MAX = 1.0
-COUNTED_BATCHES_MAX = 40  # each second
+COUNTED_BATCHES_MAX = 20  # each second
 
 
 class Source(Protocol):
@@ -136,7 +136,7 @@ class Sender:
         if found.is_all and self._reached.filled is None:
             await asyncio.sleep(began + GATHER_SECONDS - self._clock.monotonic())
             await rest(self.news, IDLE_SECONDS if self._noted == self._reached else NOTE_SECONDS)
-        else:
+        elif not found.writes:  # Else others were served while it waited for the peer.
             await asyncio.sleep(0)
 
     @property

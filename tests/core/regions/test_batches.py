@@ -44,7 +44,7 @@ def test_a_later_release_may_add_to_the_head():
         (GOLDEN[:-1] + b"]", "does not match its digest"),
         (GOLDEN.replace(b'"Music"', b"[12345]"), "wrong type"),
         (batches.encode(HEAD, [WRITE._replace(version=(2**64 - 1, 1))]), "damaged"),
-        (batches.encode(HEAD, [WRITE] * 257), "more than 256"),
+        (batches.encode(HEAD, [WRITE] * 513), "more than 512"),
     ],
     ids=range(7),
 )

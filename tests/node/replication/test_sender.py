@@ -162,7 +162,7 @@ async def test_a_clock_far_ahead_neither_freezes_an_item_nor_moves_the_other_clo
 @between_two
 async def test_a_backlog_is_told_and_outlives_a_crash_and_the_streams_day(west, east):
     cut(west)
-    for number in range(300):
+    for number in range(600):
         await west.write(str(number), "v")
     await west.crash()
     west.skew = 2 * 86_400
@@ -170,10 +170,10 @@ async def test_a_backlog_is_told_and_outlives_a_crash_and_the_streams_day(west, 
     await asyncio.sleep(4)
 
     state = await west.state()
-    assert (state.pending, state.trouble) == (300, "it is away") and state.lag_seconds > west.skew
-    figure = 'stator_replication_pending{table="Music",receiving_region="east"} 300'
+    assert (state.pending, state.trouble) == (600, "it is away") and state.lag_seconds > west.skew
+    figure = 'stator_replication_pending{table="Music",receiving_region="east"} 600'
     assert figure in text(west.plane._senders.families())
-    assert len(await settled(west, east)) == 300
+    assert len(await settled(west, east)) == 600
 
 
 @between_two
@@ -182,14 +182,14 @@ async def test_a_round_makes_good_a_dropped_backlog_with_its_deletions(west, eas
     await settled(west, east)
     cut(west)
     await west.write("gone", None)
-    for number in range(300):
+    for number in range(600):
         await west.write(str(number), "v")
     west.link(since=1)
     east.link(round=1)
     await asyncio.sleep(2)
     assert (await west.state())[1:4] == (False, 0, 0)
 
-    assert (await settled(west, east)).keys() == set(map(str, range(300)))
+    assert (await settled(west, east)).keys() == set(map(str, range(600)))
 
 
 @between_two
