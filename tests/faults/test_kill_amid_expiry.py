@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from faults.test_kill_under_load import verify
+from faults.test_kill_under_load import STORIES, verify
 from support.blackbox import Start, boto3_client, wait_for, wait_until_active
 
 TABLE = "Sessions"
@@ -53,7 +53,7 @@ def count(client: Any) -> int:
     return int(client.scan(TableName=TABLE, Select="COUNT")["Count"])
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(STORIES))
 @pytest.mark.long
 def test_killed_again_and_again_it_deletes_what_has_ended_and_nothing_else(
     seed: int, start_stator: Start, tmp_path: Path

@@ -18,7 +18,7 @@ from support.blackbox import STATOR, Start, Stator, boto3_client, wait_for
 from support.faulty_load import CREATE_TABLE, TABLE, Load
 
 FIRST_SEED = int(os.environ.get("FAULT_SEED", "1"))
-STORIES = 4
+STORIES = int(os.environ.get("FAULT_STORIES", "4"))
 KILLS = 5
 WRITERS = 6
 VERIFY_SECONDS_MAX = 60.0

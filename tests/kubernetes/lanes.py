@@ -26,6 +26,7 @@ LANES = {
     "no-nodes": (
         "test_alerts.py",
         "test_chart.py",
+        "test_chart_on_a_server.py",
         "test_control_plane.py",
         "test_operator.py",
         "test_pool_objects.py",
