@@ -28,7 +28,7 @@ def test_the_bytes_of_a_record_never_change() -> None:
     assert key == bytes.fromhex("0000000000000007 0000000000000102")
     assert stored[8:] == bytes.fromhex("01 03 00000001 00000003") + b"koldnew"
     assert stored[:8].hex() == "f87c529c75eeb0d4"
-    assert [flag.value for flag in ChangeFlag] == [1, 2, 4]
+    assert [flag.value for flag in ChangeFlag] == [1, 2, 4, 8, 16]
 
 
 @given(st.integers(0, 2**64 - 2), STAMPS, FLAGS, st.binary(), st.binary(), st.binary())

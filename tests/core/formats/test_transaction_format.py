@@ -24,6 +24,7 @@ GOLDEN = {
         0,
     ),
     b"memo/": (MEMO, records.memo_write(b"memo/name", MEMO), b"name", PRINT + b"[]", 0),
+    b"tombstone/": ((7, 0), records.tombstone_write(b"key", (7, 0)), b"key", b"", 0),
 }
 
 

@@ -20,6 +20,9 @@ NUMBERS = {
     **OF_BACKUPS,
     **OF_TRANSACTIONS,
     "TABLES_GONE": 51,
+    "REPLICATE": 29,
+    "REPLICATION_PROGRESS": 54,
+    "REPLICATION_CONFLICTS": 55,
     "PUT_ITEM": 1,
     "GET_ITEM": 2,
     "UPDATE_ITEM": 3,
@@ -71,6 +74,6 @@ def test_the_item_operations_are_those_that_a_partition_executes() -> None:
     assert set(NAMES.values()) == set(operations)
     # These take no JSON.
     others = {OperationCode.PLAIN_PUT, OperationCode.PLAIN_GET}
-    others |= {OperationCode.INDEX_WRITE, OperationCode.READ_CHANGES}
+    others |= {OperationCode.INDEX_WRITE, OperationCode.READ_CHANGES, OperationCode.REPLICATE}
     others |= {*OF_TRANSACTIONS.values(), *OF_BACKUPS.values()}
     assert {code for code in OperationCode if code < 32} == set(NAMES) | others

@@ -70,6 +70,7 @@ def test_no_number_gets_a_second_owner() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
             node = cluster.pods[0].node
+            node.replicate_by(None)
             for kind in EntryKind:
                 with pytest.raises(ValueError, match=kind.name):
                     node.host.dock(kind, lambda *_: True)
