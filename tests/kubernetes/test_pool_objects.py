@@ -116,7 +116,7 @@ def test_an_operator_that_finds_nothing_new_writes_nothing(
     services = kubectl.items("services", f"--namespace={namespace}")
     apply_plan(kubectl, wanted)
 
-    assert len(before) == 13
+    assert len(before) == 14
     assert versions() == before
     assert services == kubectl.items("services", f"--namespace={namespace}")
 
