@@ -59,6 +59,14 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         item.add_marker(pytest.mark.xdist_group(lanes.lane_of(item.path.name, item.name)))
         if item.get_closest_marker("timeout") is None:
             item.add_marker(pytest.mark.timeout(TEST_SECONDS, func_only=True))
+    # A lane's cluster uses the processors until the lane ends, so it starts as late as it can.
+    with_nodes = {
+        item.path
+        for item in items
+        if "running_cluster" in item.fixturenames
+        and lanes.lane_of(item.path.name, item.name) == lanes.REST
+    }
+    items.sort(key=lambda item: item.path in with_nodes)
 
 
 def refuse(reason: Missing) -> NoReturn:

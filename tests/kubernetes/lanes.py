@@ -1,6 +1,6 @@
 """Which tests run side by side. Most of their time is waiting, so lanes can share processors.
 
-A lane is a worker of pytest-xdist with a cluster of its own, and runs its tests in their usual
+A lane is a worker of pytest-xdist with a cluster of its own, and runs each file's tests in
 order. `--durations` shows which lane has room for a new file.
 """
 

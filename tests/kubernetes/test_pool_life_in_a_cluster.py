@@ -20,7 +20,16 @@ from typing import Any
 
 import pytest
 
-from gateways import MORE, TABLE, AnyCluster, create_table
+from gateways import (
+    GRPC_PORT,
+    HTTP_PORT,
+    MORE,
+    TABLE,
+    AnyCluster,
+    Gateway,
+    access_keys,
+    create_table,
+)
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, POOL, ZONES, Pool, is_serving
 from stator_operator import naming
@@ -376,7 +385,13 @@ def test_a_pod_restarts_in_place_while_the_api_server_is_away(
     pod = pool.storage("pods")[pool.leader(TABLE)]
     name, before = pod["metadata"]["name"], restarts(pool, pod["metadata"]["name"])
     (machine,) = [each for each in cluster.nodes if each.name == pod["spec"]["nodeName"]]
-    with under_load(pool, tmp_path, seed=10) as load:
+    # Not by its Service. Controllers that find the API server again may take the nodes for lost,
+    # by their old Leases, and leave a Service without endpoints for a while.
+    host = next(filter(is_serving, pool.of_component(naming.GATEWAY).values()))["status"]["podIP"]
+    key = access_keys(pool.kubectl, pool.name, pool.namespace)[0]
+    gateway = Gateway(f"{host}:{HTTP_PORT}", f"{host}:{GRPC_PORT}", key)
+    with gateway.under_load(tmp_path, seed=10) as load:
+        load.wait_for_success(60, MORE)
         back = time.monotonic() + AWAY_SECONDS
         cluster.control_plane.kill_api_server()
         try:
@@ -396,6 +411,7 @@ def test_a_pod_restarts_in_place_while_the_api_server_is_away(
         wait_for(lambda: restarts(pool, name) > before or None, "the kubelet tells of it", 60)
         pool.change(replaceAfterSeconds=61)
         pool.wait_until_well()
+        load.wait_for_success(60, MORE)
     assert pause < PAUSE_SECONDS_MAX
     assert pool.uids("pods")[name] == pod["metadata"]["uid"]
 
