@@ -34,9 +34,7 @@ class HostedFeed:
     def is_led(self) -> bool:
         hosted = self._hosted
         return (
-            self._host.partitions.get(self.partition_id) is hosted
-            and hosted.may_propose
-            and hosted.raft.term == self._term
+            self._host.still_leads(hosted, self._term)
             and hosted.state is not None
             and hosted.state.table.archive_line == self.line
             and hosted.state.archived is not None

@@ -149,9 +149,7 @@ class IndexFeeder:
 
     def leads(self, feed: Feed) -> bool:
         """Whether the feed's partition is led here as it was when the feed began."""
-        hosted = feed.hosted
-        is_here = self._host.partitions.get(hosted.partition_id) is hosted
-        return is_here and hosted.may_propose and hosted.raft.term == feed.term
+        return self._host.still_leads(feed.hosted, feed.term)
 
     async def deliver(self, identifier: int, entries: list[IndexEntry]) -> bool:
         """Have the partitions of an index store entries. False: not all of them have, yet."""

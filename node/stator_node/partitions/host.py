@@ -157,6 +157,11 @@ class PartitionHost:
         del self.partitions[partition_id]
         self._dirty.pop(partition_id, None)
 
+    def still_leads(self, hosted: HostedPartition, term: int) -> bool:
+        """Whether this very replica runs here, and may propose in that term."""
+        is_here = self.partitions.get(hosted.partition_id) is hosted
+        return is_here and hosted.may_propose and hosted.raft.term == term
+
     def keep_time(self, hosted: HostedPartition) -> None:
         """Look at a replica whenever some time has passed, until it is quiet."""
         self._timed.add(hosted.partition_id)

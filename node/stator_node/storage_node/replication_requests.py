@@ -111,10 +111,9 @@ class HostedSource:
         self._term = hosted.raft.term
 
     def is_led(self) -> bool:
-        hosted = self._hosted
-        is_here = self._host.partitions.get(self.partition_id) is hosted
-        is_here &= hosted.state is not None and not hosted.state.is_of_deleted
-        return is_here and hosted.may_propose and hosted.raft.term == self._term
+        state = self._hosted.state
+        has_table = state is not None and not state.is_of_deleted
+        return has_table and self._host.still_leads(self._hosted, self._term)
 
     def table(self) -> Table:
         return self._state().table
