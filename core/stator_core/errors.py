@@ -100,6 +100,10 @@ class ResourceNotFoundException(DynamoDBError):
     pass
 
 
+class ReplicatedWriteConflictException(DynamoDBError):
+    http_status = 409  # botocore's legacy mode tries again only then
+
+
 class ResourceInUseException(DynamoDBError):
     pass
 

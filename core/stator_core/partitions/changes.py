@@ -292,7 +292,7 @@ def region_followers(
     description: Table, known: tuple[Follower, ...], stamp: int, start: str
 ) -> tuple[Follower, ...]:
     """One for each peer. A new round is filled from the key `start`, and goes on with the feed."""
-    if description.replication is None or description.status == DELETED:
+    if description.replication is None or description.strong or description.status == DELETED:
         return ()
     followers = []
     for peer in description.replication.peers:

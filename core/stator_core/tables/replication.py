@@ -35,6 +35,18 @@ class Peer:
 
 
 @dataclass(frozen=True, slots=True)
+class Strong:
+    """The Raft group of a strong table: the same in its three `regions`, and never changed.
+
+    `group` is 16 hexadecimal digits that no other has. A `witness` keeps the log and no items.
+    """
+
+    group: str
+    regions: tuple[str, ...]
+    witness: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class Replication:
     """`region` is this replica's own. Tombstones with stamps below `forgets_before` may go.
 
@@ -50,6 +62,7 @@ class Replication:
     status: str | None = None
     is_closed: bool = False
     shown: dict[str, Any] = field(default_factory=dict, hash=False)
+    strong: Strong | None = None
 
     def peer(self, region: str) -> Peer | None:
         return next((each for each in self.peers if each.region == region), None)
@@ -61,4 +74,7 @@ def region_number(name: str) -> int:
 
 
 def replication_of(stored: dict[str, Any]) -> Replication:
-    return Replication(**{**stored, "peers": tuple(Peer(**each) for each in stored["peers"])})
+    peers, strong = tuple(Peer(**each) for each in stored["peers"]), stored.get("strong")
+    if strong is not None:
+        strong = Strong(**{**strong, "regions": tuple(strong["regions"])})
+    return Replication(**{**stored, "peers": peers, "strong": strong})

@@ -13,7 +13,7 @@ from typing import Any, Literal
 
 import orjson
 
-from stator_core.tables.replication import Replication, replication_of
+from stator_core.tables.replication import Replication, Strong, replication_of
 
 KeyType = Literal["S", "N", "B"]
 # What is changing in a table, apart from its indexes: `status.py` refuses changes by it.
@@ -178,6 +178,7 @@ class Table:
     expires_by: str | None = field(init=False, compare=False, repr=False)
     is_plain: bool = field(init=False, compare=False, repr=False)  # nothing follows from a write
     is_served: bool = field(init=False, compare=False, repr=False)  # clients reach its items
+    strong: Strong | None = field(init=False, compare=False, repr=False)
 
     def __post_init__(self) -> None:
         assert len(self.key_schema.hash) == 1
@@ -199,6 +200,7 @@ class Table:
         set_derived(self, "is_plain", plain and not (self.archive_line or self.replication))
         is_closed = self.replication is not None and self.replication.is_closed
         set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
+        set_derived(self, "strong", self.replication.strong if self.replication else None)
 
     @property
     def shown_status(self) -> str:
@@ -243,6 +245,8 @@ def to_json(table: Table) -> dict[str, Any]:
     if (fill := stored.pop("fill")) is not None:
         stored["tags"].append([FILL_TAG, orjson.dumps(fill).decode()])
     if (replication := stored.pop("replication")) is not None:
+        if replication["strong"] is None:  # Older processes refuse a member that they do not know.
+            del replication["strong"]
         stored["tags"].append([REPLICATION_TAG, orjson.dumps(replication).decode()])
     if (parted := stored.pop("parted")) is not None:
         stored["tags"].append([PARTED_TAG, parted])

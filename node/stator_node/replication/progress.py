@@ -51,8 +51,43 @@ class Conflict(NamedTuple):
     winner_region: str
 
 
+class JournalState(NamedTuple):
+    """A strong table's log, as this Region has it. It has `kept` entries that some Region lacks.
+
+    `is_lost`: this Region was put back from a copy, and takes part no more. `troubles` says, by
+    Region, why the last call failed.
+    """
+
+    leader: str | None
+    kept: int
+    sealed_by: str | None
+    is_lost: bool
+    troubles: dict[str, str]
+
+
+class Journaling(Protocol):
+    """What is asked about a strong table. Each raises DynamoDBError, and may be asked again."""
+
+    def check_able(self) -> None:
+        """Raise ServiceUnavailable while a storage node is too old."""
+
+    async def is_empty(self, table: Table) -> bool:
+        """True: every partition knows the group, and has no item, lock or tombstone."""
+
+    async def state(self, table: Table) -> JournalState: ...
+
+    async def seal(self, table: Table) -> str:
+        """End writes and strong reads in all Regions; then this one has every write.
+
+        It takes two Regions. Returns the Region that sealed first.
+        """
+
+
 class Replicating(Protocol):
     """The partitions of one process or of a cluster, as the catalog's process reaches them."""
+
+    @property
+    def journals(self) -> Journaling: ...
 
     def check_able(self) -> None:
         """Raise ServiceUnavailable while a storage node is too old, or has no Region."""
