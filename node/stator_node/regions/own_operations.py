@@ -3,6 +3,12 @@
 `want` is for the operator alone: {TableName, Regions: [{Name, Endpoint, Paused}], GivenUp: [NAME]}.
 It answers at once, with one table of StatorDescribeReplication. Where Regions lack the own one, the
 replica leaves in order and keeps its data. Another Region that they lack stays a member.
+
+With Consistency "STRONG" there are three Regions, and Witness may name one. All three get the same
+wish. The replicas' Regions need equal, empty tables; the witness's has none, and is ABSENT until it
+is invited. A replica that gives a Region up ends the table and keeps it, and the others are
+deleted. With both others in GivenUp it does not wait for them, so answered writes may be missing.
+The answer gains Consistency, Witness, Leader and KeptEntries.
 """
 
 from __future__ import annotations
