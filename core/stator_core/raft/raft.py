@@ -44,7 +44,7 @@ from stator_core.raft.messages import (
     Message,
     Role,
 )
-from stator_core.raft.progress import SNAPSHOT
+from stator_core.raft.progress import REPLICATE, SNAPSHOT
 from stator_core.raft.quiescence import may_quiesce, miss_leader, quiesce, wake
 from stator_core.raft.ready import Ready, take_ready
 from stator_core.raft.reconfiguration import (
@@ -276,7 +276,8 @@ class Raft:
         """Messages to this peer were lost: probe, from its next sign of life on."""
         peer = self._set_time(now).progress.get(replica)
         if peer is not None and peer.state is not SNAPSHOT and replica != self.replica:
-            peer.become_probe()
+            if peer.state is REPLICATE:  # A new leader keeps its guess: else it sends a snapshot.
+                peer.become_probe()
             peer.probe_sent = True
 
     def snapshot_finished(self, now: int, replica: int, *, delivered: bool) -> None:
