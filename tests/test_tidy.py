@@ -55,6 +55,9 @@ ENTRANCES: dict[str, str] = {
 # Modules that need no test file of their own name, and why; a folder stands for all in it.
 TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
+    "core/stator_core/journal/": "one machine: tests/node/strong, and the simulator",
+    "node/stator_node/strong/": "three Regions together: test_items, and the simulator",
+    "node/stator_node/replication/journals.py": "tests/node/strong",
     "core/stator_core/partiql/": "stages of one translation: tests/core/partiql, test_partiql",
     "node/stator_node/commands/settings.py": "dataclasses alone; test_arguments makes them",
     "node/stator_node/commands/archive/listing.py": "test_actions, and the plugin's test_main",

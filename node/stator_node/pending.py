@@ -83,6 +83,20 @@ def then(pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
     return made
 
 
+def after(pending: Pending[T], go_on: Callable[[], U | Pending[U]]) -> Pending[U]:
+    """The answer of `go_on`, which is called once `pending` is resolved. Fails as either does."""
+    made: Pending[U] = Pending()
+
+    def end(done: Pending[U]) -> None:
+        made.fail(done.error) if done.error else made.resolve(done.result())
+
+    def begin(done: Pending[U | Pending[U]]) -> None:
+        made.fail(done.error) if done.error else as_pending(done.result()).listen(end)
+
+    then(pending, lambda _: go_on()).listen(begin)
+    return made
+
+
 class Tasks:
     """Runs coroutines, and keeps them alive until they end."""
 

@@ -9,6 +9,7 @@ tests/core/formats/test_transaction_format.py pin the layout: DO NOT CHANGE IT, 
     "decision/" anchor attempt    commit time   the anchors of the items that were locked
     "memo/" anchor name           kept until    fingerprint | answer
     "tombstone/" item key         deleted at    nothing; the header has the Region
+    "journal/" anchor ...         a term        see `journal/log.py`
 
 An anchor is the 12 bytes of table and hash that begin an item's key; `home` is one. So every record
 lies in one partition's range, and goes with it. An attempt, a name and a fingerprint have 16 bytes.
@@ -30,7 +31,8 @@ LOCK: Final = b"lock/"
 DECISION: Final = b"decision/"
 MEMO: Final = b"memo/"
 TOMBSTONE: Final = b"tombstone/"  # of a global table: `regions/versions.py`
-KINDS: Final = (DECISION, LOCK, MEMO, TOMBSTONE)
+JOURNAL: Final = b"journal/"
+KINDS: Final = (DECISION, LOCK, MEMO, TOMBSTONE, JOURNAL)
 ANCHOR_BYTES: Final = 12
 DIGEST_BYTES: Final = 16
 NO_DIGEST: Final = bytes(DIGEST_BYTES)
@@ -132,11 +134,21 @@ def read_tombstone(key: bytes, stored: bytes) -> tuple[int, int]:
     return _read(key, stored)[2:]
 
 
+def journal_write(key: bytes, term: int, content: bytes) -> StoredWrite:
+    return _write(key, content, term)
+
+
+def read_journal(key: bytes, stored: bytes) -> tuple[int, bytes]:
+    content, _, term, _ = _read(key, stored)
+    return term, content
+
+
 READERS: Final = {
     DECISION: read_decision,
     LOCK: read_lock,
     MEMO: read_memo,
     TOMBSTONE: read_tombstone,
+    JOURNAL: read_journal,
 }
 
 

@@ -16,7 +16,7 @@ from typing import Any
 import orjson
 
 from stator_core import capacity
-from stator_core.errors import ItemCollectionSizeLimitExceededException
+from stator_core.errors import ItemCollectionSizeLimitExceededException, ValidationException
 from stator_core.followers import expiry
 from stator_core.followers.indexes import IndexChange, index_changes
 from stator_core.followers.stream import NEW_IMAGES, OLD_IMAGES
@@ -100,8 +100,7 @@ def evaluate_write(
     after, versions, stamp, region = evaluated.item, None, timestamp, 0
     if table.replication is not None:
         replaced = version_of(key, stored, view.record)
-        own, time = region_number(table.replication.region), view.commit_time or timestamp
-        stamp, region = view.arrived or following(replaced, time, own, by_service=by_service)
+        stamp, region = view.arrived or _version(table, view, replaced, timestamp, by_service)
         versions = (stamp, region), replaced
     if after is None:
         value, unchanged = None, not (is_blind or stored or versions)
@@ -142,6 +141,15 @@ def evaluate_write(
         if metrics is not None:
             answer["ItemCollectionMetrics"] = metrics
     return Evaluation(key, value, beside, orjson.dumps(answer), unchanged)
+
+
+def _version(table: Table, view: View, replaced: Version, stamp: int, by_service: bool) -> Version:
+    """Of a write that begins here. A lock keeps a table from becoming strong, so it may end."""
+    assert table.replication is not None
+    if table.strong is not None and not view.is_promised:
+        raise ValidationException("A strongly consistent table takes no write of this kind")
+    own = region_number(table.replication.region)
+    return following(replaced, view.commit_time or stamp, own, by_service=by_service)
 
 
 def _is_recorded(

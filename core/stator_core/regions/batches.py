@@ -111,6 +111,10 @@ def admitted(table: Table | None, head: Head) -> tuple[Table, Replication]:
     """Raises ResourceNotFoundException unless this table takes from that sender now."""
     if table is None or table.table_id != head.target_id or table.status.startswith("DELET"):
         raise ResourceNotFoundException("The replica does not exist in this Region")
+    if table.replication is not None and table.strong is not None:
+        if (head.source_region, head.source_id) != (table.replication.region, table.strong.group):
+            raise ResourceNotFoundException("A strong table takes writes from its journal alone")
+        return table, table.replication
     peer = table.replication.peer(head.source_region) if table.replication else None
     if table.replication is None or peer is None or peer.table_id != head.source_id:
         raise ResourceNotFoundException("This Region does not know the sender as a replica")

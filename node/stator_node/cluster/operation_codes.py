@@ -33,6 +33,7 @@ class OperationCode(IntEnum):
     READ_CHANGES = 27  # its body: `feed_reading.py`
     ARCHIVE_CUT = 28  # with 52 and 53: `storage_node/archive_requests.py`
     REPLICATE = 29  # with 54 and 55: `storage_node/replication_requests.py`
+    JOURNAL = 30  # its body: `replication/journals.py`
     SNAPSHOT_CHUNK = 32
     REPORT = 33
     CREATE_PARTITION = 34

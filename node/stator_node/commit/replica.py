@@ -12,9 +12,10 @@ import asyncio
 import itertools
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from typing import Protocol
 
 from stator_core.clock import HybridClock, stamp_at
-from stator_core.errors import DynamoDBError, InternalServerError
+from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.formats.item_format import contents_of, payload_and_size
 from stator_core.keys import keys
 from stator_core.keys.key_format import PREFIX_BYTES, identifier_of
@@ -34,6 +35,23 @@ SLICE_ENTRIES = 200
 
 
 WRITTEN_IN_PART = "The request may have taken effect in part."
+NO_REGIONS = "This table is strongly consistent over Regions, and this server was told of none."
+
+
+class Journaled(Protocol):
+    """Where a strong table's requests go: see `strong/items.py`."""
+
+    def write(self, table: Table, request: WriteRequest) -> Pending[bytes]: ...
+
+    def catch_up(self, table: Table) -> Pending[bool]: ...
+
+
+class _NoJournal:
+    def write(self, table: Table, request: WriteRequest) -> Pending[bytes]:
+        raise ServiceUnavailable(NO_REGIONS)
+
+    def catch_up(self, table: Table) -> Pending[bool]:
+        raise ServiceUnavailable(NO_REGIONS)
 
 
 class Replica:
@@ -58,6 +76,7 @@ class Replica:
         self.loop = loop
         self._clock = clock
         self._stamps = stamps
+        self.journaled: Journaled = _NoJournal()
         is_one_of_many = partition_id is not None
         self._view = View(
             commit.item, commit.index_entry, partition_id, is_one_of_many, record=commit.record
@@ -73,6 +92,8 @@ class Replica:
         commit = self.commit
         if commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
+        if table.strong is not None:
+            return self.journaled.write(table, request)
         timestamp = self._stamps.next(int(self._clock.now() * 1000))
         try:
             evaluation = evaluate_write(

@@ -9,6 +9,7 @@ the one that is reported.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import orjson
@@ -36,7 +37,7 @@ from stator_node.commit.replica import Replica
 from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.operations.batch_totals import merge_metrics
 from stator_node.operations.fence import Fence
-from stator_node.pending import Pending
+from stator_node.pending import Pending, after
 
 Answer = bytes | Pending[bytes]
 ItemOperation = Callable[[dict[str, Any]], Answer]
@@ -98,7 +99,16 @@ class ItemOperations:
         request.check(table)
         if self._fence is not None:
             self._fence.check(keys.item_key(table, request.key))
+        if table.strong and request.consistent_read:
+            return self._caught_up([table], partial(self._replica.get, table, request))
         return self._replica.get(table, request)
+
+    def _caught_up(self, tables: list[Table], read: Callable[[], Answer]) -> Answer:
+        """A storage node has caught up before, since it must confirm its lead afterwards."""
+        if not tables or self._fence is not None:
+            return read()
+        rest = partial(self._caught_up, tables[1:], read)
+        return after(self._replica.journaled.catch_up(tables[0]), rest)
 
     def _query(self, body: dict[str, Any]) -> Answer:
         request = query.parse(body)
@@ -107,6 +117,8 @@ class ItemOperations:
             self._fence.check_query(read)
         if type(body) is Translated and type(left := body.get(PAGE_BYTES)) is int:
             read.page_bytes_max = min(read.page_bytes_max, left)
+        if read.table.strong and request.consistent_read:
+            return self._caught_up([read.table], partial(self._replica.read_page, read))
         return self._replica.read_page(read)
 
     def _scan(self, body: dict[str, Any]) -> Answer:
@@ -115,6 +127,8 @@ class ItemOperations:
         if self._fence is not None:
             read = self._fence.clip(read, int(body[START_PLACE], 16), int(body[END_PLACE], 16))
             read.page_bytes_max = min(read.page_bytes_max, body.get(PAGE_BYTES, PAGE_BYTES_MAX))
+        if read.table.strong and request.consistent_read:
+            return self._caught_up([read.table], partial(self._replica.read_page, read))
         return self._replica.read_page(read)
 
     def _batch_get_item(self, body: dict[str, Any]) -> Answer:
@@ -129,9 +143,10 @@ class ItemOperations:
         if self._fence is not None:
             self._fence.check_all([key for wanted in stored_keys for key in wanted])
         prefixes = [key[:PREFIX_BYTES] for wanted in stored_keys for key in wanted]
-        return self._replica.read_durable(
-            prefixes, lambda: self._answer_batch_get(request, tables, stored_keys)
-        )
+        answer = partial(self._answer_batch_get, request, tables, stored_keys)
+        asked = zip(request.tables, tables, strict=True)
+        strong = [table for wanted, table in asked if table.strong and wanted.consistent_read]
+        return self._caught_up(strong, partial(self._replica.read_durable, prefixes, answer))
 
     def _answer_batch_get(
         self, request: BatchGetItem, tables: list[Table], stored_keys: list[list[bytes]]

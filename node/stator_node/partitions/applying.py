@@ -197,7 +197,7 @@ class Applying(Generic[Hosted]):
             self._around.lives.absorbed(batch.absorbed)
         if is_changed:
             self._around.changed(hosted)
-        if hosted.state.followers and hosted.raft.leads:
+        if (hosted.state.followers or hosted.state.table.strong) and hosted.raft.leads:
             self._around.followed(hosted)
         if last - self._compacted_at >= self._around.settings.compact_every:
             self._compact(last)

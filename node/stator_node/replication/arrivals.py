@@ -1,7 +1,8 @@
 """Where a Region takes batches in: unpacks one, and brings its writes to their partitions.
 
 A body is a batch (`stator_core.regions.batches`) in zstd. The answer is {"winners": [NUMBER, ...]},
-and says that this Region durably has each write or a newer one.
+and says that this Region durably has each write or a newer one. The letters of a strong table's
+journal come the same way.
 """
 
 from __future__ import annotations
@@ -12,11 +13,13 @@ from dataclasses import dataclass
 import orjson
 
 from stator_core.errors import ValidationException
+from stator_core.journal import letters
 from stator_core.regions import batches
 from stator_core.regions.batches import Head, Write
 from stator_core.tables.table import Table
 
 UNPACKED_BYTES_MAX = 16 << 20
+Deliver = Callable[[Table, Head, list[Write]], Awaitable[list[int]]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,15 +27,26 @@ class Arrivals:
     """`deliver` gives the numbers of the winners."""
 
     tables: Callable[[], Mapping[str, Table]]
-    deliver: Callable[[Table, Head, list[Write]], Awaitable[list[int]]]
+    deliver: Deliver
+    hear: Callable[[Table, bytes], Awaitable[None]]
 
     async def take(self, sender_region: str, body: bytes) -> bytes:
         """Raises DynamoDBError."""
-        head, writes = batches.decode(_unpacked(body))
-        if head.source_region != sender_region:
-            raise ValidationException("The batch names another Region than its connection")
+        data = _unpacked(body)
+        if data.startswith(letters.MARK):
+            letter, _ = letters.decode(data)
+            _check_sender(letter.source_region, sender_region)
+            await self.hear(letters.admitted(self.tables().get(letter.table), letter), data)
+            return b"{}"
+        head, writes = batches.decode(data)
+        _check_sender(head.source_region, sender_region)
         table, _ = batches.admitted(self.tables().get(head.table), head)
         return orjson.dumps({"winners": await self.deliver(table, head, writes)})
+
+
+def _check_sender(named: str, sender_region: str) -> None:
+    if named != sender_region:
+        raise ValidationException("The batch names another Region than its connection")
 
 
 def packed(batch: bytes) -> bytes:

@@ -1,4 +1,4 @@
-"""Takes away the tombstones that no Region needs any more."""
+"""Takes away the tombstones that no Region needs any more, and the logs of ended journals."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ import logging
 from collections.abc import Callable, Iterable
 
 from stator_core.errors import DynamoDBError
-from stator_core.formats.transaction_format import TOMBSTONE, read_tombstone, removal
+from stator_core.formats.transaction_format import JOURNAL, TOMBSTONE, read_tombstone, removal
+from stator_core.journal.log import prefix_of
 from stator_core.partitions.state import place_key
+from stator_core.tables.table import Table
 from stator_node.commit.raft_commit import NotLeading
 from stator_node.commit.storage_errors import STORAGE_ERRORS
 from stator_node.pending import wait
@@ -32,17 +34,32 @@ async def run(led: Callable[[], Iterable[Source]]) -> None:
 
 
 async def sweep(source: Source) -> None:
+    await _sweep(source, TOMBSTONE, _is_forgotten)
+    await _sweep(source, JOURNAL, _has_ended)
+
+
+def _is_forgotten(table: Table, key: bytes, stored: bytes) -> bool:
+    replication = table.replication
+    return replication is None or read_tombstone(key, stored)[0] < replication.forgets_before
+
+
+def _has_ended(table: Table, key: bytes, _: bytes) -> bool:
+    return table.strong is None or not key.startswith(prefix_of(table))
+
+
+async def _sweep(
+    source: Source, kind: bytes, is_over: Callable[[Table, bytes, bytes], bool]
+) -> None:
     commit, position = source.commit, b""
     while True:
         table = source.table()
-        start, end = (TOMBSTONE + place_key(table.identifier, each) for each in source.held())
-        before = table.replication.forgets_before if table.replication else 2**64
+        start, end = (kind + place_key(table.identifier, each) for each in source.held())
         cursor = commit.store.cursor("transactions", max(position, start), end)
         found = cursor.take(SLICE_TOMBSTONES)
         over = [
             removal(key)
             for key, stored in found
-            if read_tombstone(key, stored)[0] < before and commit.record(key) == stored
+            if is_over(table, key, stored) and commit.record(key) == stored
         ]
         if over:
             await wait(commit.answer_after(commit.stage_together(over), b""))

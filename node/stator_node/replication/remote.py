@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+from functools import partial
 from typing import Any
 
 import orjson
@@ -18,12 +19,14 @@ from stator_node.cluster.errand import Errands
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.pending import wait
 from stator_node.replication.arrivals import Arrivals
+from stator_node.replication.journals import Journals
 from stator_node.replication.progress import Conflict, Progress
 from stator_node.replication.taking import CONFLICTS_MAX
 from stator_node.transactions.parts import send_parts
 from stator_node.transport.frame_format import Status
 
 REPLICATION = "replication"  # in the report of every node that can reach other Regions
+JOURNALS = "journals"  # and that can hold strong tables
 ANSWER_SECONDS = 1.0
 BATCH_SECONDS = 4.0
 NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no Region yet: try again."
@@ -33,13 +36,14 @@ class ClusterReplication:
     """The `progress.Replicating` of a cluster."""
 
     def __init__(self, errands: Errands) -> None:
-        self.arrivals = Arrivals(errands.view.all_tables, self._deliver)
+        self.journals = Journals(self._send, partial(self.check_able, JOURNALS))
+        self.arrivals = Arrivals(errands.view.all_tables, self._deliver, self.journals.hear)
         self._errands = errands
         self._view = errands.view
 
-    def check_able(self) -> None:
+    def check_able(self, ability: str = REPLICATION) -> None:
         self._view.check_informed()
-        if not self._view.all_know(REPLICATION):
+        if not self._view.all_know(ability):
             raise ServiceUnavailable(NOT_ALL_ABLE)
 
     async def progress(self) -> list[Progress]:
@@ -48,6 +52,10 @@ class ClusterReplication:
     async def conflicts(self, table: Table) -> list[Conflict]:
         told = await self._of_all(OperationCode.REPLICATION_CONFLICTS, b"%d" % table.identifier)
         return sorted(map(Conflict._make, told), key=lambda each: -each.time)[:CONFLICTS_MAX]
+
+    async def _send(self, table: Table, place: int, body: bytes, once: bool) -> bytes:
+        code = OperationCode.JOURNAL
+        return await wait(self._errands.send(table.identifier, (place,), code, body, is_write=once))
 
     async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
         winners: list[int] = []

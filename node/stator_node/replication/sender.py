@@ -52,6 +52,9 @@ class Source(Protocol):
     def held(self) -> tuple[int, int]:
         """Its hashes [start, end)."""
 
+    async def confirm(self) -> None:
+        """Wait until it is sure that no later leader had written when this was called."""
+
     def follower(self, name: str) -> Follower | None: ...
 
     def note(self, follower: Follower) -> None:

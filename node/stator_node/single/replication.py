@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import orjson
 
+from stator_core.errors import ServiceUnavailable
 from stator_core.keys.key_format import HASH_SPACE, identifier_of
 from stator_core.partitions.state import Follower
 from stator_core.regions.batches import Head, Write
@@ -15,10 +16,13 @@ from stator_node.doors import Clock
 from stator_node.pending import wait
 from stator_node.replication import forgetting
 from stator_node.replication.arrivals import Arrivals
+from stator_node.replication.journals import Journals
 from stator_node.replication.progress import Carrier, Conflict, Progress
 from stator_node.replication.senders import Senders
 from stator_node.replication.taking import Taking
 from stator_node.single.streams import Feed, LocalStreams
+from stator_node.strong.items import StrongItems
+from stator_node.strong.seats import Seats
 from stator_node.tables.catalog import Catalog
 
 
@@ -34,12 +38,17 @@ class LocalReplication:
         carrier: Carrier,
         clock: Clock,
     ) -> None:
-        self.arrivals = Arrivals(lambda: catalog.tables, self._deliver)
+        self.journals = Journals(self._send, self.check_able)
+        self.arrivals = Arrivals(lambda: catalog.tables, self._deliver, self.journals.hear)
         self._commit = commit
         self._replica = replica
         self._streams = streams
         self._senders = Senders(carrier, clock)
         self._taking = Taking(clock)
+        self._seats = seats = Seats(carrier, self._deliver, clock)
+        replica.journaled = StrongItems(
+            replica, lambda table: self._source(table.identifier), self.journals, seats.tasks, clock
+        )
 
     async def run(self) -> None:
         """Until cancelled."""
@@ -52,6 +61,7 @@ class LocalReplication:
         finally:
             self._commit.on_written = streams.on_described = None
             self._senders.tasks.cancel()
+            self._seats.tasks.cancel()
 
     def check_able(self) -> None:
         """There is no other process."""
@@ -62,6 +72,12 @@ class LocalReplication:
     async def conflicts(self, table: Table) -> list[Conflict]:
         return self._taking.conflicts(table.identifier)
 
+    async def _send(self, table: Table, place: int, body: bytes, once: bool) -> bytes:
+        try:
+            return await self._seats.answer(self._source(table.identifier), body)
+        except NotLeading:
+            raise ServiceUnavailable("The table's journal does not run here now.") from None
+
     async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
         return list(orjson.loads(await wait(self._taking.take(self._replica, table, head, writes))))
 
@@ -71,7 +87,9 @@ class LocalReplication:
 
     def _wake(self, identifier: int) -> None:
         if identifier in self._streams.feeds:
-            self._senders.wake(self._source(identifier))
+            source = self._source(identifier)
+            self._senders.wake(source)
+            self._seats.wake(source)
 
     def _source(self, identifier: int) -> LocalSource:
         return LocalSource(self._streams, self._commit, identifier)
@@ -88,6 +106,9 @@ class LocalSource:
 
     def held(self) -> tuple[int, int]:
         return 0, HASH_SPACE
+
+    async def confirm(self) -> None:
+        """There is no other leader."""
 
     def follower(self, name: str) -> Follower | None:
         return next((each for each in self._feed().followers if each.name == name), None)

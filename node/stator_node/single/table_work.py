@@ -16,7 +16,7 @@ import orjson
 from stator_core.followers import expiry
 from stator_core.followers.indexes import index_change
 from stator_core.formats import item_format
-from stator_core.formats.transaction_format import TOMBSTONE
+from stator_core.formats.transaction_format import JOURNAL, TOMBSTONE
 from stator_core.keys import keys
 from stator_core.keys.key_format import IDENTIFIER_BYTES
 from stator_core.partitions.partition import index_writes
@@ -73,9 +73,9 @@ class LocalTableWork:
         end = (identifier + 1).to_bytes(IDENTIFIER_BYTES, "big")
         self._replica.store.delete_range("items", start, end)
         self._replica.store.delete_range("indexes", start, end)
-        tombstones = TOMBSTONE + start, TOMBSTONE + end
-        if self._replica.store.cursor("transactions", *tombstones).take(1):
-            self._replica.store.delete_range("transactions", *tombstones)
+        for kind in (TOMBSTONE, JOURNAL):
+            if self._replica.store.cursor("transactions", kind + start, kind + end).take(1):
+                self._replica.store.delete_range("transactions", kind + start, kind + end)
 
     async def fill_index(self, table: Table, index: Index) -> None:
         """Backfill: walk the table in slices, and put each item's entry as the item is by then.

@@ -59,7 +59,8 @@ class ItemRequests:
 
     def kinds(self) -> RequestKinds:
         """For `PartitionRequests.dock`."""
-        return RequestKinds(self._of, READS, WRITES, in_steps=(OperationCode.BATCH_WRITE_ITEM,))
+        in_steps, of_items = (OperationCode.BATCH_WRITE_ITEM,), READS - {OperationCode.READ_CHANGES}
+        return RequestKinds(self._of, READS, WRITES, in_steps, of_items=of_items)
 
     def _of(self, hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
         host = self._host

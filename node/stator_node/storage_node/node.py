@@ -71,6 +71,7 @@ class Node:
     requests: NodeRequests
     items: PartitionRequests
     members: ClusterMembers
+    errands: Errands
     catching_up: CatchingUp
     background: list[asyncio.Task[None]]
     ended: asyncio.Event  # the pod must end: its disk refuses
@@ -78,7 +79,7 @@ class Node:
 
     def replicate_by(self, carrier: Carrier) -> ReplicationRequests:
         """Serve global tables too; before the start."""
-        replication = ReplicationRequests(self.host, carrier)
+        replication = ReplicationRequests(self.host, carrier, self.errands)
         self.background.append(replication.dock(self.items, self.requests))
         return replication
 
@@ -184,5 +185,5 @@ def build(
     catching_up = CatchingUp(host, view)
     ended = asyncio.Event()
     parts = host, feeder, archiving.archivers, server, links, requests, items, members
-    node = Node(*parts, catching_up, background, ended)
+    node = Node(*parts, errands, catching_up, background, ended)
     return node

@@ -68,9 +68,10 @@ class RequestKinds:
     writes: Collection[int] = ()
     in_steps: Collection[int] = ()  # those of the writes that may fail when a part is done
     give_reasons: Collection[int] = ()  # are not refused for a lock or a late index: they tell it
+    of_items: Collection[int] = ()  # those of the reads that wait for a strong table's journal
 
 
-Served = tuple[HostedPartition, dict[int, OfBytes], Fence]
+Served = tuple[HostedPartition, dict[int, OfBytes], Fence, Replica]
 
 
 class PartitionRequests:
@@ -89,6 +90,7 @@ class PartitionRequests:
         self._docked: list[RequestKinds] = []
         self._reads: set[int] = set()
         self._give_reasons: set[int] = set()
+        self._of_items: set[int] = set()
         self._claimed: set[int] = set()
 
     def dock(self, kinds: RequestKinds) -> None:
@@ -97,6 +99,7 @@ class PartitionRequests:
         self._docked.append(kinds)
         self._reads.update(kinds.reads)
         self._give_reasons.update(kinds.give_reasons)
+        self._of_items.update(kinds.of_items)
 
     def claim(self, codes: Collection[int]) -> None:
         """Requests to partitions and to the pod share their codes. Raises ValueError if taken."""
@@ -104,7 +107,7 @@ class PartitionRequests:
         self._claimed.update(codes)
 
     def handle(self, request: Request, asked: bool = False) -> None:
-        """Answer a request now or later. `asked`: so have been the homes of the locks it met."""
+        """Answer a request now or later. `asked`: so has been its journal, or its locks' homes."""
         hosted = self._host.partitions.get(request.partition_id)
         if hosted is None:
             absorber = self._host.lives.absorber_of(request.partition_id)
@@ -126,8 +129,9 @@ class PartitionRequests:
             request.answer(Status.UNAVAILABLE, b"")
             return
         if request.operation in self._reads:
-            waiting = hosted.confirm_lead()
-            if waiting is None:
+            if hosted.state.table.strong and not asked and request.operation in self._of_items:
+                self._catch_up(hosted, hosted.state.table, request)
+            elif (waiting := hosted.confirm_lead()) is None:
                 self._execute(hosted, request, asked)
             else:
                 waiting.listen(partial(self._confirmed, hosted, request, asked))
@@ -150,6 +154,18 @@ class PartitionRequests:
         late = self._feeder.late(hosted.partition_id, hosted.state.table)
         return None if late is None else throttled(hosted.state.table, late)
 
+    def _catch_up(self, hosted: HostedPartition, table: Table, request: Request) -> None:
+        def go_on(done: Pending[bool]) -> None:
+            if done.error is None:
+                self.handle(request, asked=True)
+            else:
+                self._refuse(hosted, request, done.error)
+
+        try:
+            self._of(hosted)[3].journaled.catch_up(table).listen(go_on)
+        except DynamoDBError as error:
+            self._refuse(hosted, request, error)
+
     def _confirmed(
         self, hosted: HostedPartition, request: Request, asked: bool, confirmed: Pending[None]
     ) -> None:
@@ -162,7 +178,7 @@ class PartitionRequests:
 
     def _execute(self, hosted: HostedPartition, request: Request, asked: bool) -> None:
         try:
-            _, operations, fence = self._of(hosted)
+            _, operations, fence, _ = self._of(hosted)
             fence.guard = self._guard(hosted, request, asked) if hosted.commit.open.locks else None
             answer: Answer = operations[request.operation](request.body)
         except ItemsLocked as met:
@@ -241,7 +257,7 @@ class PartitionRequests:
         operations: dict[int, OfBytes] = {}
         for kinds in self._docked:
             operations.update(kinds.of(hosted, replica, fence))
-        return hosted, operations, fence
+        return hosted, operations, fence, replica
 
     def _noter(self, partition_id: int) -> Callable[[int], None]:
         """Notes the place of each key that is read or written, for the planner."""

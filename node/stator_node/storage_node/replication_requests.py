@@ -3,6 +3,7 @@
 REPLICATE               a batch                 the numbers of its winners
 REPLICATION_PROGRESS                            a `Progress` of each sender
 REPLICATION_CONFLICTS   a table's identifier    its `Conflict`s
+JOURNAL                 see `replication/journals.py`
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from stator_core.partitions.state import Follower, PartitionState
 from stator_core.raft.refusals import Refusal
 from stator_core.regions import batches
 from stator_core.tables.table import Table
+from stator_node.cluster.errand import Errands
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commit.group_commit import Commit
 from stator_node.commit.open_records import ItemsLocked
@@ -28,38 +30,45 @@ from stator_node.commit.replica import Replica
 from stator_node.operations.fence import Fence
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.hosted import HostedPartition
-from stator_node.pending import Pending
+from stator_node.pending import Pending, wait
 from stator_node.replication import forgetting
 from stator_node.replication.progress import Carrier
-from stator_node.replication.remote import REPLICATION
+from stator_node.replication.remote import JOURNALS, REPLICATION, ClusterReplication
 from stator_node.replication.senders import Senders
 from stator_node.replication.taking import Taking
 from stator_node.storage_node.node_requests import NodeRequests
 from stator_node.storage_node.partition_requests import OfBytes, PartitionRequests, RequestKinds
+from stator_node.strong.items import StrongItems
+from stator_node.strong.seats import Seats
 from stator_node.transport.frame_format import Status
 from stator_node.transport.server import Request
 
 
 class ReplicationRequests:
-    def __init__(self, host: PartitionHost, carrier: Carrier) -> None:
+    def __init__(self, host: PartitionHost, carrier: Carrier, errands: Errands) -> None:
         self._host = host
         self._senders = Senders(carrier, host.clock)
         self._taking = Taking(host.clock)
+        self._cluster = ClusterReplication(errands)
+        self._seats = Seats(carrier, self._cluster.arrivals.deliver, host.clock)
 
     def dock(self, items: PartitionRequests, requests: NodeRequests) -> asyncio.Task[None]:
         """The senders end when the task is cancelled."""
         host, codes = self._host, (OperationCode.REPLICATE,)
-        items.dock(RequestKinds(self._of, writes=codes, in_steps=codes))
+        items.dock(RequestKinds(self._of, (OperationCode.JOURNAL,), codes, in_steps=codes))
         requests.dock({OperationCode.REPLICATION_PROGRESS: self._progress})
         requests.dock({OperationCode.REPLICATION_CONFLICTS: self._conflicts})
         requests.reported[REPLICATION] = lambda: batches.VERSION
+        requests.reported[JOURNALS] = lambda: 1
         host.on_followed = partial(self._wake, host.on_followed)
         life = host.loop.create_task(forgetting.run(self._led))
         life.add_done_callback(lambda _: self._senders.tasks.cancel())
+        life.add_done_callback(lambda _: self._seats.tasks.cancel())
         return life
 
     def families(self) -> Iterator[Family]:
         yield from self._senders.families()
+        yield from self._seats.families()
         yield self._taking.family()
 
     def _of(self, hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
@@ -72,7 +81,15 @@ class ReplicationRequests:
             _check_older_locks(replica, stamps)
             return self._taking.take(replica, table, head, writes)
 
-        return {OperationCode.REPLICATE: replicate}
+        def source(_: object = None) -> HostedSource:
+            return HostedSource(self._host, hosted)
+
+        seats, journals = self._seats, self._cluster.journals
+        replica.journaled = StrongItems(replica, source, journals, seats.tasks, self._host.clock)
+        return {
+            OperationCode.REPLICATE: replicate,
+            OperationCode.JOURNAL: lambda body: seats.tasks.start(seats.answer(source(), body)),
+        }
 
     def _wake(self, others: Callable[[HostedPartition], None], hosted: HostedPartition) -> None:
         others(hosted)
@@ -80,6 +97,7 @@ class ReplicationRequests:
             source = HostedSource(self._host, hosted)
             if source.is_led():
                 self._senders.wake(source)
+                self._seats.wake(source)
 
     def _led(self) -> Iterator[HostedSource]:
         sources = (HostedSource(self._host, each) for each in self._host.partitions.values())
@@ -121,6 +139,13 @@ class HostedSource:
     def held(self) -> tuple[int, int]:
         held = self._state().descriptor.range
         return held.start, held.end
+
+    async def confirm(self) -> None:
+        self._state()
+        if (waiting := self._hosted.confirm_lead()) is not None:
+            await wait(waiting)
+        if self._state().frozen_for is not None:
+            raise NotLeading
 
     def follower(self, name: str) -> Follower | None:
         return self._state().follower(name)

@@ -53,6 +53,10 @@ class Repeatable:
 
     def write(self, replica: Replica, fence: Fence | None = None) -> Pending[bytes]:
         """Write, or answer as before. Raises what the fence does."""
+        if self.table.strong is not None:  # Its journal carries no answers.
+            if fence is not None:
+                fence.check(self.key)
+            return replica.write(self.table, self.request)
         name = blake2b(self.sent, digest_size=DIGEST_BYTES).digest()
         memo_key = MEMO + self.key[:ANCHOR_BYTES] + name
 

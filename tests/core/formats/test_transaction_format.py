@@ -25,6 +25,7 @@ GOLDEN = {
     ),
     b"memo/": (MEMO, records.memo_write(b"memo/name", MEMO), b"name", PRINT + b"[]", 0),
     b"tombstone/": ((7, 0), records.tombstone_write(b"key", (7, 0)), b"key", b"", 0),
+    b"journal/": ((7, b"x"), records.journal_write(b"journal/key", 7, b"x"), b"key", b"x", 0),
 }
 
 

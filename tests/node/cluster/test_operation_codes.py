@@ -21,6 +21,7 @@ NUMBERS = {
     **OF_TRANSACTIONS,
     "TABLES_GONE": 51,
     "REPLICATE": 29,
+    "JOURNAL": 30,
     "REPLICATION_PROGRESS": 54,
     "REPLICATION_CONFLICTS": 55,
     "PUT_ITEM": 1,
@@ -75,5 +76,6 @@ def test_the_item_operations_are_those_that_a_partition_executes() -> None:
     # These take no JSON.
     others = {OperationCode.PLAIN_PUT, OperationCode.PLAIN_GET}
     others |= {OperationCode.INDEX_WRITE, OperationCode.READ_CHANGES, OperationCode.REPLICATE}
+    others.add(OperationCode.JOURNAL)
     others |= {*OF_TRANSACTIONS.values(), *OF_BACKUPS.values()}
     assert {code for code in OperationCode if code < 32} == set(NAMES) | others

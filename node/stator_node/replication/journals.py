@@ -1,0 +1,70 @@
+"""How any process of a Region asks a strong table's journal. `strong/seats.py` answers, in JSON.
+
+question u8 | group | the hash whose partition is asked u64 | an ask, or a letter
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from enum import IntEnum
+from struct import Struct
+from typing import Any
+
+import orjson
+
+from stator_core.journal.letters import Ask, Kind, ask_bytes
+from stator_core.journal.member import Outcome
+from stator_core.keys.key_format import HASH_SPACE
+from stator_core.tables.table import Table
+from stator_node.replication.progress import JournalState
+
+QUESTION = Struct(">B8sQ")
+
+
+class Question(IntEnum):
+    ASK = 0
+    HEAR = 1
+    STATE = 2
+    EMPTY_UNTIL = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Journals:
+    """The `progress.Journaling`. `send` gets a hash, a body, and whether it must not come twice."""
+
+    send: Callable[[Table, int, bytes, bool], Awaitable[bytes]]
+    check_able: Callable[[], None]
+
+    async def ask(self, table: Table, ask: Ask) -> Outcome:
+        once = ask.kind is Kind.WRITE
+        return Outcome(*await self._put(table, Question.ASK, ask_bytes(ask), once=once))
+
+    async def hear(self, table: Table, letter: bytes) -> None:
+        await self._put(table, Question.HEAR, letter)
+
+    async def state(self, table: Table) -> JournalState:
+        return JournalState(*await self._put(table, Question.STATE))
+
+    async def seal(self, table: Table) -> str:
+        sealed_by = (await self.ask(table, Ask(Kind.SEAL))).sealed_by
+        assert sealed_by is not None
+        return sealed_by
+
+    async def is_empty(self, table: Table) -> bool:
+        last: int | None = -1
+        while last is not None and last + 1 < HASH_SPACE:
+            last = await self._put(table, Question.EMPTY_UNTIL, place=last + 1)
+        return last is not None
+
+    async def _put(
+        self,
+        table: Table,
+        question: Question,
+        body: bytes = b"",
+        place: int = 0,
+        once: bool = False,
+    ) -> Any:
+        assert table.strong is not None
+        head = QUESTION.pack(question, bytes.fromhex(table.strong.group), place)
+        return orjson.loads(await self.send(table, place, head + body, once))

@@ -1,0 +1,110 @@
+"""Writes and strong reads of strong tables, at their own partitions.
+
+A write is evaluated on what is here, and holds if the journal finds that nobody came between. So it
+takes one round between Regions. A refusal tells what the item is, so it counts only after a read
+of the journal. This Region's writes to one item take turns, and do not conflict.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import replace
+from weakref import WeakValueDictionary
+
+from stator_core.errors import DynamoDBError, ReplicatedWriteConflictException, ServiceUnavailable
+from stator_core.formats import item_format
+from stator_core.journal.letters import Ask, Kind
+from stator_core.keys import keys
+from stator_core.keys.key_format import IDENTIFIER_BYTES, hash_of
+from stator_core.partitions.partition import WriteRequest, evaluate_write
+from stator_core.tables.table import Table
+from stator_node.commit.raft_commit import NotLeading
+from stator_node.commit.replica import Replica
+from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.doors import Clock
+from stator_node.pending import Pending, Tasks
+from stator_node.replication.journals import Journals
+from stator_node.replication.sender import Source
+from stator_node.strong.seat import ASK_SECONDS
+
+TRIES_MAX = 4  # the first two may be lost to a change of the journal's leader
+CONFLICT = "One or more items in this request are being modified by a request in another Region."
+SEALED = "The replicas of this strongly consistent table are being deleted."
+BUSY = "This item's earlier writes still wait for the other Regions. Nothing was begun: try again."
+
+
+class StrongItems:
+    """The `Journaled` of a replica. `source` gives its partition under the present leadership."""
+
+    def __init__(
+        self,
+        replica: Replica,
+        source: Callable[[Table], Source],
+        journals: Journals,
+        tasks: Tasks,
+        clock: Clock,
+    ) -> None:
+        self._replica = replica
+        self._source = source
+        self._journals = journals
+        self._tasks = tasks
+        self._clock = clock
+        self._applied: dict[object, int] = {}  # by group: this Region's items have at least so much
+        self._turns: WeakValueDictionary[bytes, asyncio.Lock] = WeakValueDictionary()
+
+    def catch_up(self, table: Table) -> Pending[bool]:
+        """Resolved once this Region has every write that was answered anywhere before."""
+        return self._tasks.start(self._ask(table, Ask(Kind.READ)))
+
+    def write(self, table: Table, request: WriteRequest) -> Pending[bytes]:
+        """Fails with DynamoDBError; with NotLeading if nothing was written."""
+        return self._tasks.start(self._write(self._source(table), table, request))
+
+    async def _write(self, source: Source, table: Table, request: WriteRequest) -> bytes:
+        key, until = keys.item_key(table, request.key_item()), self._clock.monotonic() + ASK_SECONDS
+        tries, is_caught_up = 0, False
+        async with self._turns.setdefault(key, asyncio.Lock()):
+            while self._clock.monotonic() < until:
+                based_on = self._applied.get(table.strong, 0)
+                await source.confirm()
+                start, end = source.held()
+                if not start <= hash_of(key) < end:
+                    raise NotLeading
+                try:
+                    ask, answer = _evaluated(self._replica, table, request, based_on)
+                except DynamoDBError:
+                    if is_caught_up:
+                        raise
+                    await self._ask(table, Ask(Kind.READ))
+                    is_caught_up = True
+                    continue
+                if await self._ask(table, ask):
+                    return answer
+                tries += 1
+                # A blind write goes on: it may be one of a batch, which cannot fail in part.
+                if tries >= TRIES_MAX and request.needs_previous:
+                    break
+        raise ReplicatedWriteConflictException(CONFLICT) if tries else ServiceUnavailable(BUSY)
+
+    async def _ask(self, table: Table, ask: Ask) -> bool:
+        """Whether it is written."""
+        outcome = await self._journals.ask(table, ask)
+        self._applied[table.strong] = max(outcome.applied, self._applied.get(table.strong, 0))
+        if outcome.sealed_by and not outcome.is_written:
+            raise ServiceUnavailable(SEALED)
+        return outcome.is_written
+
+
+def _evaluated(
+    replica: Replica, table: Table, request: WriteRequest, based_on: int
+) -> tuple[Ask, bytes]:
+    """With the client's answer. Nothing is written."""
+    ground = replica.ground()
+    stamp = ground.stamp()
+    try:
+        done = evaluate_write(table, request, replace(ground.view, arrived=(stamp, 0)), stamp)
+    except STORAGE_ERRORS as error:
+        raise for_client(error, (table,)) from None
+    item = item_format.payload_of(done.key, done.value) if done.value else b""
+    return Ask(Kind.WRITE, based_on, stamp, key=done.key[IDENTIFIER_BYTES:], item=item), done.answer
