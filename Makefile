@@ -40,19 +40,21 @@ help: ## list what can be made
 run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1)
 ifeq ($(REGIONS),1)
 	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES)
-else ifeq ($(REGIONS),2)
+else ifneq ($(filter 2 3,$(REGIONS)),)
 	@region() { \
 		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) \
 			--port $$(($(PORT) + $$2)) --grpc-port $$(($(GRPC_PORT) + $$2)) \
-			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12)); }; \
-	end() { trap '' INT TERM HUP; kill $$first $$second 2>/dev/null; wait; exit $$1; }; \
+			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12))$$more; }; \
+	third=; more=; [ $(REGIONS) = 2 ] || more=,us-west-2=127.0.0.1:$$(($(PORT) + 22)); \
+	end() { trap '' INT TERM HUP; kill $$first $$second $$third 2>/dev/null; wait; exit $$1; }; \
 	trap 'end 0' INT TERM HUP; \
 	region eu-west-1 0 & first=$$!; \
 	region us-east-1 10 & second=$$!; \
-	while kill -0 $$first 2>/dev/null && kill -0 $$second 2>/dev/null; do sleep 1; done; \
+	if [ $(REGIONS) = 3 ]; then region us-west-2 20 & third=$$!; fi; \
+	while { kill -0 $$first && kill -0 $$second && kill -0 $${third:-$$first}; } 2>/dev/null; do sleep 1; done; \
 	end 1
 else
-	@echo "REGIONS is 1 or 2; for more see docs/how-to/make-a-global-table.md"; exit 2
+	@echo "REGIONS is 1, 2 or 3; for more see docs/how-to/make-a-global-table.md"; exit 2
 endif
 
 setup: .venv/installed-development ## install the product and everything its tests need into .venv

@@ -82,6 +82,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/storage_node/fill_requests.py": "likewise: backups/test_filling",
     "node/stator_node/backups/item_sinks.py": "test_filling, test_restores",
     "core/stator_core/regions/membership.py": "tests/node/regions",
+    "core/stator_core/regions/strong.py": "tests/node/regions",
     "core/stator_core/regions/rounds.py": "tests/node/regions",
     "core/stator_core/regions/settings.py": "tests/node/regions",
     "core/stator_core/wishes/replica_steps.py": "tests/node/regions",

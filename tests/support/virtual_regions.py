@@ -160,6 +160,27 @@ async def linked(first, *others, **members):
         await together(first, *others[:count])
 
 
+async def make_strong(first, *others, witness=None):
+    """UpdateTable's answer. `witness` is one of the others."""
+    return await change_strong("Create", first, others, witness, MultiRegionConsistency="STRONG")
+
+
+async def change_strong(kind, first, others, witness=None, **members):
+    updates = [{kind: {"RegionName": each.name}} for each in others if each is not witness]
+    if witness:
+        members["GlobalTableWitnessUpdates"] = [{kind: {"RegionName": witness.name}}]
+    return await first.call("UpdateTable", ReplicaUpdates=updates, **members)
+
+
+async def strongly_linked(first, *others, witness=None, **members):
+    """A strong table with the item `a`."""
+    await first.create(**members)
+    await make_strong(first, *others, witness=witness)
+    await together(first, *(each for each in others if each is not witness))
+    await asyncio.sleep(5)
+    await first.put("a")
+
+
 async def refusal(call):
     with pytest.raises(DynamoDBError) as refused:
         await call

@@ -5,8 +5,8 @@
     compare        a person has asked for a round         updating:KEY   it has overrides to apply
     legacy         when CreateGlobalTable made the table  unguarded:KEY  it may be disassociated
 
-The others are `settings.py`'s. Of two facts with one name the greater stays, so Regions agree
-whatever the order of their messages, and hand on facts that they do not understand.
+The others are those of `settings.py` and `strong.py`. Of two facts with one name the greater stays,
+so Regions agree whatever the order of their messages, and hand on facts that they do not know.
 """
 
 from __future__ import annotations
@@ -23,7 +23,8 @@ from stator_core.tables.table import Table
 Facts = dict[str, list[Any]]
 VERSION_MAX = 2**62
 TYPES: dict[str, type] = {
-    **dict.fromkeys(("form", "index"), dict),
+    **dict.fromkeys(("form", "index", "strong"), dict),
+    "ends": list,
     **dict.fromkeys(("mode", "class", "key", "expires_by"), str),
     **dict.fromkeys(("compared", "legacy", "read", "write", "max_read", "max_write"), int),
 }
@@ -110,6 +111,10 @@ class Agreement:
     @property
     def me(self) -> Member:
         return self.member(self.own)
+
+    @property
+    def is_strong(self) -> bool:
+        return "strong" in self.facts
 
     def everyone(self) -> list[Member]:
         """In the order in which this Region learnt of them."""

@@ -20,11 +20,14 @@ from stator_core.tables.table import StreamSpecification, Table
 # Why a table is a replica no more: `Table.parted`.
 ALONE, LEFT, GIVEN_UP, TOO_OLD = "Alone", "Left", "GivenUp", "TooOld"
 REGIONS_MAX = 16
+NO_MORE = "Cannot add replicas to a global table with strong MultiRegionConsistency"
 
 
-def founded(table: Table, key: str, region: str, endpoint: str, now: float) -> Agreement:
+def founded(
+    table: Table, key: str, region: str, endpoint: str, now: float, state: State = State.ACTIVE
+) -> Agreement:
     agreement, added = Agreement(key, {}), int(now * 1000)
-    agreement.add(Member(key, region, endpoint, table.table_id, "", False, added, State.ACTIVE))
+    agreement.add(Member(key, region, endpoint, table.table_id, "", False, added, state))
     agreement.put("form", settings.form_of(table), now)
     settings.note(agreement, {}, settings.settings_of(table), now)
     return agreement
@@ -32,6 +35,8 @@ def founded(table: Table, key: str, region: str, endpoint: str, now: float) -> A
 
 def invite(agreement: Agreement, member: Member) -> None:
     """Raises ValidationException."""
+    if agreement.is_strong:
+        raise ValidationException(NO_MORE)
     if len(agreement.others()) + 1 >= REGIONS_MAX:
         raise ValidationException(f"A global table can have at most {REGIONS_MAX} Regions")
     for name in (each.region for each in agreement.everyone()):
@@ -84,13 +89,10 @@ def described(
         elif me.state is State.GONE and why == ALONE:
             why = GIVEN_UP
         return table.changed(replication=None, parted=table.parted and why)
-    if table.stream is None:
-        stream = StreamSpecification(True, settings.STREAM_VIEW)
-        table = table.changed(stream=stream, latest_stream_label=stream_label(now), stream_tags=())
-        table = _announced(table)
+    table = with_stream(table, now)
     if me.is_made and was < me.state == State.FILLED:
-        table = _announced(table)
-    peers = [_peer(table, each, endpoints, now) for each in agreement.partners()]
+        table = announced(table)
+    peers = [as_peer(table, each, endpoints, now) for each in agreement.partners()]
     if me.state > was and me.state >= State.LEAVING:
         peers = [rounds.begun(each, now) for each in peers]
     replication = Replication(
@@ -98,9 +100,9 @@ def described(
         tuple(peers),
         rounds.forgets_before(agreement, now),
         agreement.stored(),
-        status=_table_status(agreement),
+        status=table_status(agreement),
         is_closed=me.state is State.DELETING or (me.is_made and me.state < State.FILLED),
-        shown=_shown(agreement),
+        shown=shown_members(agreement),
     )
     return table.changed(replication=replication, parted=ALONE if peers else table.parted)
 
@@ -111,21 +113,28 @@ def replica_status(agreement: Agreement, member: Member) -> str:
     return "CREATING" if member.state < State.ACTIVE else "DELETING"
 
 
-def _announced(table: Table) -> Table:
+def with_stream(table: Table, now: float) -> Table:
+    if table.stream is not None:
+        return table
+    stream, label = StreamSpecification(True, settings.STREAM_VIEW), stream_label(now)
+    return announced(table.changed(stream=stream, latest_stream_label=label, stream_tags=()))
+
+
+def announced(table: Table) -> Table:
     """It is ACTIVE again once every partition and gateway knows it like this."""
     if table.status != "ACTIVE":
         return table
     return table.changed(status="UPDATING", change_under_way="STREAM")
 
 
-def _peer(table: Table, member: Member, endpoints: Mapping[str, str], now: float) -> Peer:
+def as_peer(table: Table, member: Member, endpoints: Mapping[str, str], now: float) -> Peer:
     peer = table.replication.peer(member.region) if table.replication else None
     if peer is None or peer.table_id != member.table_id:
         peer = rounds.begun(Peer(member.region, member.endpoint, member.table_id), now)
     return replace(peer, endpoint=endpoints.get(member.region, peer.endpoint))
 
 
-def _table_status(agreement: Agreement) -> str | None:
+def table_status(agreement: Agreement) -> str | None:
     me = agreement.me
     if me.state is State.DELETING:
         return "DELETING"
@@ -135,7 +144,7 @@ def _table_status(agreement: Agreement) -> str | None:
     return "UPDATING" if fills or me.state is not State.ACTIVE else None
 
 
-def _shown(agreement: Agreement) -> dict[str, Any]:
+def shown_members(agreement: Agreement) -> dict[str, Any]:
     own = settings.wanted_of(agreement, agreement.own)
     mode = {"GlobalTableSettingsReplicationMode": "ENABLED_WITH_OVERRIDES"}
     replicas = [

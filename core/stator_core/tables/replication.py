@@ -9,6 +9,8 @@ import zlib
 from dataclasses import dataclass, field
 from typing import Any
 
+STRONG_TABLES = "global tables with MultiRegionConsistency set to STRONG"  # in refusals
+
 
 @dataclass(frozen=True, slots=True)
 class Peer:

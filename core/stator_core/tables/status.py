@@ -206,6 +206,8 @@ def check_absent(existing: Table | None) -> None:
     """CreateTable: refuse a name that is taken, in whatever state its table is."""
     if existing is None:
         return
+    if existing.is_witness:
+        raise _in_use(f"This Region is the witness of a global table: {existing.name}")
     if existing.shown_status == "CREATING":
         raise _in_use(f"Table is being created: {existing.name}")
     raise ResourceInUseException(f"Table already exists: {existing.name}")

@@ -203,6 +203,12 @@ class Table:
         set_derived(self, "strong", self.replication.strong if self.replication else None)
 
     @property
+    def is_witness(self) -> bool:
+        """It holds a strong table's log and the name. To clients it does not exist."""
+        own = self.replication
+        return own is not None and own.strong is not None and own.strong.witness == own.region
+
+    @property
     def shown_status(self) -> str:
         """As clients know it."""
         if self.replication is None or self.status == "DELETING":

@@ -42,6 +42,13 @@ def creation(name: str, agreement: Agreement) -> Members:
     return body | {"AttributeDefinitions": definitions}
 
 
+def witness_creation(name: str, agreement: Agreement) -> Members:
+    keys = agreement.get("form")["keys"]
+    types = [{"AttributeName": each, "AttributeType": it} for each, it in keys["types"].items()]
+    body = {"TableName": name, "KeySchema": keys["schema"], "AttributeDefinitions": types}
+    return body | {"BillingMode": "PAY_PER_REQUEST"}
+
+
 def next_step(table: Table, agreement: Agreement) -> Step | Waiting | None:
     """Raises DynamoDBError where no table can have those settings."""
     wanted, present = wanted_of(agreement, agreement.own), settings_of(table)

@@ -64,7 +64,7 @@ class Exports:
 
     async def _start(self, body: Members, caller: Caller) -> Members:
         parts, asked = self._parts, export_table.parse(body)
-        table = parts.catalog.tables.get(table_name_in(asked["TableArn"], caller.account))
+        table = parts.catalog.visible(table_name_in(asked["TableArn"], caller.account))
         now, others = round(parts.clock.now(), 3), parts.jobs.of(KIND)
         job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
         if job is None:

@@ -87,7 +87,7 @@ class Restores:
 
     def cancel(self, table_name: str) -> Job:
         """Raises DynamoDBError, StorageFailed."""
-        table = self._parts.catalog.tables.get(table_name)
+        table = self._parts.catalog.visible(table_name)
         for job in self._parts.jobs.of(KIND):
             if table and table.is_being_filled and job.facts["table_id"] == table.table_id:
                 if job.failure is None:

@@ -164,6 +164,7 @@ class ReplicationSettings:
     output: str
     table: str | None = None
     region: str | None = None
+    accept_loss: bool = False
 
 
 Settings = (

@@ -19,6 +19,7 @@ from stator_core.wishes import replica_steps
 from stator_core.wishes.table_steps import Step
 from stator_node.pending import Tasks
 from stator_node.regions.parts import UNREADABLE, Parts, Trouble, peer_of, with_peers
+from stator_node.regions.strong_tables import StrongTables
 from stator_node.replication.progress import LinkState, Progress, link_state
 
 logger = logging.getLogger(__name__)
@@ -31,6 +32,7 @@ class Controller:
         self.troubles: dict[str, Trouble] = {}  # by TableId
         self._parts = parts
         self._tasks = tasks
+        self._strong = StrongTables(parts, tasks)
         self._stepping: set[str] = set()
         for _, agreement in parts.replicas():
             for member in agreement.partners():  # This may be an older copy: a round is due.
@@ -45,7 +47,12 @@ class Controller:
         known = set(parts.links)
         for table, agreement in parts.replicas():
             keys.update(each.key for each in agreement.others())
-            self._advance(table, agreement, told[table.identifier])
+            if table.strong:
+                keys.add(agreement.own)
+                self._follow_settings(table, agreement)
+                self._strong.advance(table, agreement)
+            else:
+                self._advance(table, agreement, told[table.identifier])
             await asyncio.sleep(0)
         for key in known - keys:
             del parts.links[key]
@@ -71,8 +78,7 @@ class Controller:
         membership.advance(agreement, table, received, delivered)
         if peers and len(completed) == len(peers):
             agreement.put(f"compared:{agreement.own}", min(completed), parts.clock.now())
-        if agreement.me.state is State.ACTIVE and table.table_id not in self._stepping:
-            self._follow_settings(table, agreement)
+        self._follow_settings(table, agreement)
         present, now = table.replication, parts.clock.now()
         assert present is not None
         wanted = tuple(peers), agreement.stored(), rounds.forgets_before(agreement, now)
@@ -105,6 +111,9 @@ class Controller:
         return rounds.begun(peer, now)
 
     def _follow_settings(self, table: Table, agreement: Agreement) -> None:
+        is_active = agreement.me.state is State.ACTIVE
+        if not is_active or table.is_witness or table.table_id in self._stepping:
+            return
         try:
             step = replica_steps.next_step(table, agreement)
         except (DynamoDBError, *UNREADABLE) as error:

@@ -19,7 +19,7 @@ from stator_core.regions import membership, rounds, settings
 from stator_core.regions.agreement import Agreement, Member, State
 from stator_core.tables.table import Table
 from stator_node.borders.calls import RegionUnreachable
-from stator_node.regions import joining
+from stator_node.regions import joining, strong_tables
 from stator_node.regions.parts import (
     UNREADABLE,
     Contact,
@@ -27,6 +27,7 @@ from stator_node.regions.parts import (
     Parts,
     Trouble,
     bad_answer,
+    member_missing,
     new_key,
     peer_of,
 )
@@ -81,9 +82,12 @@ class Exchange:
     async def _talk(self, region: str, contact: Contact, names: list[str]) -> None:
         parts, words = self._parts, {}
         for table, agreement in parts.replicas():
+            may_invite = not table.strong or agreement.me.state is State.FILLED
             # An invitation goes first, since it has to end one way or the other.
             for member in sorted(agreement.others(), key=lambda each: -each.state):
-                is_ours = member.state > State.INVITED or member.source == agreement.own
+                is_ours = member.state > State.INVITED or (
+                    may_invite and member.source == agreement.own
+                )
                 if member.region == region and is_ours:
                     words[table.name] = self._word(table, agreement, member)
             await asyncio.sleep(0)
@@ -131,23 +135,19 @@ class Exchange:
             word["invites"] = settings.likeness_of(table)
         return word
 
-    def _replica(self, name: str, key: str) -> tuple[Table, Agreement] | None:
-        agreement = Agreement.of(self._parts.tables.get(name))
-        return (self._parts.tables[name], agreement) if agreement and agreement.own == key else None
-
     def _answer(self, region: str, name: str, word: Members) -> Members:
-        if "invites" in word and self._replica(name, word["to"]) is None:
+        if "invites" in word and self._parts.replica(name, word["to"]) is None:
             agreement = Agreement(word["to"], {})
             agreement.merge(word["facts"])
             try:
                 joining.accept(self._parts, name, agreement, word["invites"])
             except DynamoDBError as error:
                 return {"end": "refused" if error.http_status < 500 else "later", "why": str(error)}
-        if found := self._replica(name, word["to"]):
+        if found := self._parts.replica(name, word["to"]):
             if "facts" not in word and found[1].get(f"member:{word['from']}") is None:
                 return {"end": "later", "why": "It does not know this replica yet"}
             self._take(region, *found, word)
-        if found := self._replica(name, word["to"]):
+        if found := self._parts.replica(name, word["to"]):
             return self._word(*found, found[1].member(word["from"]))
         table = self._parts.tables.get(name)
         if table is None or table.table_id != word["table_id"]:
@@ -155,7 +155,7 @@ class Exchange:
         return {"end": "deleting" if table.status == "DELETING" else "parted", "why": table.parted}
 
     def _answered(self, region: str, name: str, sent: Members, word: Members) -> None:
-        found = self._replica(name, sent["from"])
+        found = self._parts.replica(name, sent["from"])
         if found is None:
             return
         if "end" not in word:
@@ -166,14 +166,15 @@ class Exchange:
         link.digest = None
         if end == "refused":
             logger.error("table %s gets no replica in %s: %s", name, region, why)
-        if end in ("parted", "refused") or (end == "absent" and member.state > State.ACTIVE):
+        if table.strong and end in ("absent", "deleting", "parted", "refused"):
+            strong_tables.hear_end(self._parts, table, agreement, member, word)
+        elif end in ("parted", "refused") or (end == "absent" and member.state > State.ACTIVE):
             agreement.move(member.key, State.GONE)
             was_dropped = why == membership.ALONE and member.state <= State.ACTIVE
             reason = membership.GIVEN_UP if was_dropped else membership.ALONE
             self._parts.save(table, agreement, reason)
         elif end == "absent":
-            message = f"{region} answers, but not with this replica. If it is lost, give it up"
-            link.trouble = Trouble("ReplicaMissing", message)
+            link.trouble = member_missing(region)
         elif end == "later":
             link.trouble = Trouble("NotReady", str(why))
 
@@ -194,4 +195,4 @@ class Exchange:
         if said[:2] != (link.digest, link.has_filled_us):
             parts.news.set()
         link.digest, link.has_filled_us, link.is_paused_there = said
-        link.trouble = None
+        link.trouble, link.is_missing = None, False

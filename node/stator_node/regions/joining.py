@@ -10,7 +10,7 @@ import uuid
 from typing import NamedTuple
 
 from stator_core.errors import ValidationException
-from stator_core.regions import membership, settings
+from stator_core.regions import membership, settings, strong
 from stator_core.regions.agreement import Agreement, Member, State
 from stator_core.requests.tables.replica_updates import exists_already
 from stator_core.tables.table import Table, TimeToLive
@@ -90,15 +90,21 @@ def accept(parts: Parts, name: str, agreement: Agreement, likeness: Members) -> 
     table, me = parts.tables.get(name), agreement.me
     if me.region != parts.region:
         raise ValidationException(f"This is Region {parts.region}, not {me.region}")
+    if agreement.is_strong:
+        parts.replicating.journals.check_able()
     if me.is_made:
         if table is not None:
             raise exists_already(name)
-        table = parts.life.new_table(replica_steps.creation(name, agreement), parts.caller)
+        is_witness = strong.is_witness(agreement)
+        creation = replica_steps.witness_creation if is_witness else replica_steps.creation
+        table = parts.life.new_table(creation(name, agreement), parts.caller)
         table = table.changed(table_id=me.table_id)
         if attribute := agreement.get("expires_by:"):
             table = table.changed(time_to_live=TimeToLive(attribute, "ENABLED", table.created))
     elif table is None or table.table_id != me.table_id:
         raise ValidationException("The table was deleted meanwhile")
+    elif agreement.is_strong and table.table_id in parts.failures:
+        raise ValidationException(parts.failures[table.table_id].message)
     elif trouble := obstacle(likeness, look_of(table), parts.region):
         raise ValidationException(trouble.message)
     else:

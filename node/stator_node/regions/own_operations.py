@@ -8,6 +8,7 @@ With Consistency "STRONG" there are three Regions, and Witness may name one. All
 wish. The replicas' Regions need equal, empty tables; the witness's has none, and is ABSENT until it
 is invited. A replica that gives a Region up ends the table and keeps it, and the others are
 deleted. With both others in GivenUp it does not wait for them, so answered writes may be missing.
+A wish that lacks the own Region, or gives it up, leaves a running strong table as it is.
 The answer gains Consistency, Witness, Leader and KeptEntries.
 """
 
@@ -17,13 +18,15 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from stator_core.errors import ValidationException
-from stator_core.regions import membership
+from stator_core.regions import membership, strong
 from stator_core.regions.agreement import Agreement, Member, State
 from stator_core.regions.rounds import TOMBSTONE_DAYS
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, STRING_LIST, List, Structure, check
 from stator_core.requests.tables.members import read_table_name
+from stator_core.requests.tables.replica_updates import NOT_THREE
 from stator_core.tables.table import Table
+from stator_node.regions import strong_tables
 from stator_node.regions.controller import Controller
 from stator_node.regions.parts import (
     Contact,
@@ -36,11 +39,24 @@ from stator_node.regions.parts import (
     peer_of,
     with_peers,
 )
+from stator_node.regions.strong_changes import StrongChanges
 from stator_node.regions.wishes import Wishes
 
-SHAPE = Structure("Replication", {"TableName": STRING, "Action": STRING, "RegionName": STRING})
+SHAPE = Structure(
+    "Replication",
+    {"TableName": STRING, "Action": STRING, "RegionName": STRING, "AcceptLoss": BOOLEAN},
+)
 REGIONS = List(Structure("Region", {"Name": STRING, "Endpoint": STRING, "Paused": BOOLEAN}))
-WISH = Structure("Wish", {"TableName": STRING, "Regions": REGIONS, "GivenUp": STRING_LIST})
+WISH = Structure(
+    "Wish",
+    {
+        "TableName": STRING,
+        "Regions": REGIONS,
+        "GivenUp": STRING_LIST,
+        "Consistency": STRING,
+        "Witness": STRING,
+    },
+)
 ACTIONS = ("PAUSE", "RESUME", "GIVE_UP", "COMPARE")
 STALLED_SECONDS = 5.0
 PARTINGS = {
@@ -50,7 +66,10 @@ PARTINGS = {
 
 
 class OwnOperations:
-    def __init__(self, parts: Parts, wishes: Wishes, controller: Controller) -> None:
+    def __init__(
+        self, parts: Parts, wishes: Wishes, changes: StrongChanges, controller: Controller
+    ) -> None:
+        self._strong = changes
         self._parts = parts
         self._wishes = wishes
         self._controller = controller
@@ -70,21 +89,30 @@ class OwnOperations:
         if len(regions) != len(listed) or len(listed) > membership.REGIONS_MAX:
             most = membership.REGIONS_MAX
             raise ValidationException(f"Regions are at most {most}, each with a Name of its own")
+        is_strong = _is_strong(body, regions, parts.region)
         parts.endpoints |= {it["Name"]: it["Endpoint"] for it in listed if it.get("Endpoint")}
-        if name not in parts.tables:
-            return self._table(name)
-        table, given_up = parts.tables[name], body.get("GivenUp", ())
+        given_up = body.get("GivenUp", ())
         wanted = [each for each in regions if each not in given_up]
         stays = parts.region in wanted
-        self._wishes.put(table, [each for each in wanted if stays and each != parts.region])
+        is_whole = is_strong and stays and len(wanted) == 3
+        self._strong.put(name, wanted if is_whole else [], body.get("Witness"))
+        if name not in parts.tables:
+            return self._table(name)
+        table, joins = parts.tables[name], stays and not is_strong
+        self._wishes.put(table, [each for each in wanted if joins and each != parts.region])
         if agreement := Agreement.of(table):
             paused = [each for each in regions if regions[each].get("Paused")]
-            for each in agreement.partners():
+            for each in table.replication.peers if table.replication else ():
                 is_paused = stays and (each.region in paused or parts.region in paused)
                 table = _paused(table, each.region, is_paused)
-            if not stays:
-                agreement.move(agreement.own, State.LEAVING)
-            _give_up(agreement, given_up)
+            if not table.strong:
+                if not stays:
+                    agreement.move(agreement.own, State.LEAVING)
+                _give_up(agreement, given_up)
+            elif stays and strong.lost_with(agreement, given_up):
+                strong.end(agreement, given_up, parts.clock.now())
+            elif not stays and agreement.me.state < State.ACTIVE and not agreement.me.source:
+                strong.withdraw(agreement)
             parts.save(table, agreement)
         return self._table(name)
 
@@ -111,13 +139,18 @@ class OwnOperations:
         if region == parts.region:
             raise ValidationException(f"{region} is this Region. Ask one of the others.")
         named = parts.table(read_table_name(body)).name if "TableName" in body else None
-        for table, agreement in parts.replicas():
-            if named not in (None, table.name):
-                continue
+        replicas = [each for each in parts.replicas() if named in (None, each[0].name)]
+        for table, agreement in replicas:
+            if action == "GIVE_UP" and table.strong and agreement.in_region(region):
+                _check_giving_up(table, agreement, body)
+        for table, agreement in replicas:
             if action == "COMPARE":
                 agreement.put("compare", new_key(), parts.clock.now())
             elif action == "GIVE_UP" and agreement.in_region(region):
-                _give_up(agreement, [region])
+                if table.strong:
+                    strong.end(agreement, [region], parts.clock.now())
+                else:
+                    _give_up(agreement, [region])
             elif peer_of(table, region):
                 table = _paused(table, region, action == "PAUSE")
             else:
@@ -132,7 +165,11 @@ class OwnOperations:
         return [
             name
             for name, table in self._parts.tables.items()
-            if table.replication or table.parted in PARTINGS or self._wishes.regions(name)
+            if table.replication
+            or table.parted in PARTINGS
+            or self._wishes.regions(name)
+            or name in self._strong.wishes
+            or table.table_id in self._parts.failures
         ]
 
     def _answer(self, names: list[str]) -> Members:
@@ -140,21 +177,28 @@ class OwnOperations:
 
     def _table(self, name: str) -> Members:
         table = self._parts.tables.get(name)
-        if table is None:
+        if table is None or (table.strong and table.status == "DELETING"):
             return {"TableName": name, "State": "ABSENT", "Regions": []}
         agreement, trouble = Agreement.of(table), None
+        parts, more = self._parts, {}
         if agreement:
             trouble = self._controller.troubles.get(table.table_id)
+            if table.strong:
+                more = strong_tables.shown(parts, agreement)
+                trouble = strong_tables.trouble(parts, agreement) or trouble
         elif table.parted in PARTINGS:
             cure = "The table keeps its data. To be a replica again, it has to be deleted first"
             trouble = Trouble(table.parted, f"{PARTINGS[table.parted]}. {cure}")
+        else:
+            trouble = parts.failures.get(table.table_id)
+        trouble = trouble or self._strong.trouble(name, parts.region)
         others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
         regions = [
             self._region(table, each, agreement.in_region(each) if agreement else None)
-            for each in (*others, *self._wishes.missing(name))
+            for each in (*others, *self._wishes.missing(name), *self._strong.missing(name))
         ]
         state = _state(agreement.me) if agreement else "PLAIN"
-        return {"TableName": name, "State": state, "Regions": regions, **_shown(trouble)}
+        return {"TableName": name, "State": state, "Regions": regions, **more, **_shown(trouble)}
 
     def _region(self, table: Table, region: str, member: Member | None) -> Members:
         parts, peer = self._parts, peer_of(table, region)
@@ -173,8 +217,39 @@ class OwnOperations:
         if contact.skew is not None:
             shown["SkewSeconds"] = round(contact.skew, 3)
         if member is None:
-            return shown | _shown(contact.trouble or self._wishes.trouble(table.name, region))
+            wishes = self._strong if table.name in self._strong.wishes else self._wishes
+            return shown | _shown(contact.trouble or wishes.trouble(table.name, region))
+        if table.strong and (agreement := Agreement.of(table)) and not link.is_paused_there:
+            journal = parts.links[agreement.own].journal
+            why = journal.troubles.get(region) if journal and not shown["Paused"] else None
+            stalled = Trouble("Stalled", why) if why else None
+            return shown | _shown(contact.trouble or link.trouble or stalled)
         return shown | _shown(contact.trouble or link.trouble or _trouble(member, contact, link))
+
+
+def _is_strong(wish: Members, regions: Collection[str], own: str) -> bool:
+    violations, is_strong = Violations(), wish.get("Consistency") == "STRONG"
+    violations.enum("consistency", wish.get("Consistency"), ("EVENTUAL", "STRONG"))
+    violations.raise_any()
+    named = {*regions, *wish.get("GivenUp", ())}
+    if own in regions and is_strong and not len(regions) <= 3 <= len(named):
+        raise ValidationException(NOT_THREE)
+    if own in regions and "Witness" in wish and not (is_strong and wish["Witness"] in named):
+        raise ValidationException("Witness needs Consistency STRONG, and is one of Regions")
+    return is_strong
+
+
+def _check_giving_up(table: Table, agreement: Agreement, body: Members) -> None:
+    if "TableName" not in body:
+        raise ValidationException(
+            f"Table {table.name} is strongly consistent. Giving up a Region leaves a plain table "
+            "in the replica's Region that is asked, and deletes both others. Name it with --table."
+        )
+    if len(strong.lost_with(agreement, [body["RegionName"]])) > 1 and not body.get("AcceptLoss"):
+        raise ValidationException(
+            f"Without both other Regions, table {table.name} may lack writes that were answered. "
+            "If both are lost for good, add --accept-loss."
+        )
 
 
 def _trouble(member: Member, contact: Contact, link: Link) -> Trouble | None:

@@ -7,19 +7,22 @@ import logging
 import uuid
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from stator_core.regions import membership
+from stator_core.errors import DynamoDBError, InternalServerError
+from stator_core.regions import membership, strong
 from stator_core.regions.agreement import Agreement
 from stator_core.tables.replication import Peer
 from stator_core.tables.status import not_found
 from stator_core.tables.table import Table
 from stator_node.borders.calls import RegionUnreachable
-from stator_node.doors import Caller, Clock
+from stator_node.commit.storage_errors import for_client
+from stator_node.doors import Caller, Clock, StorageFailed
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import as_pending, wait
-from stator_node.replication.progress import LinkState, Replicating
+from stator_node.replication.progress import JournalState, LinkState, Replicating
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 
@@ -64,6 +67,8 @@ class Link:
     trouble: Trouble | None = None
     state: LinkState | None = None
     occasion: tuple[int, ...] | None = None  # of the present round
+    is_missing: bool = False  # its Region has answered without it
+    journal: JournalState | None = None  # under a strong table's own key
 
 
 class Parts:
@@ -87,6 +92,7 @@ class Parts:
         self.operations: Mapping[str, StreamOperation] = life.operations()
         self.contacts: dict[str, Contact] = {}
         self.links: dict[str, Link] = defaultdict(Link)  # by the member's key
+        self.failures: dict[str, Trouble] = {}  # why a table did not become strong, by TableId
         self.news = asyncio.Event()
         self.changed_at = clock.monotonic()
         self._ask = ask
@@ -95,6 +101,10 @@ class Parts:
         if name not in self.tables:
             raise not_found(name)
         return self.tables[name]
+
+    def replica(self, name: str, key: str) -> tuple[Table, Agreement] | None:
+        agreement = Agreement.of(self.tables.get(name))
+        return (self.tables[name], agreement) if agreement and agreement.own == key else None
 
     def replicas(self) -> Iterator[tuple[Table, Agreement]]:
         """Each global table as it is when its turn comes."""
@@ -108,9 +118,13 @@ class Parts:
             table, new_key(), self.region, self.endpoints.get(self.region, ""), self.clock.now()
         )
 
+    def described(self, table: Table, agreement: Agreement, why: str = membership.ALONE) -> Table:
+        describe = strong.described if agreement.is_strong else membership.described
+        return describe(table, agreement, self.endpoints, self.clock.now(), why)
+
     def save(self, table: Table, agreement: Agreement, why: str = membership.ALONE) -> Table:
         """Only a change is written. Nothing may be awaited since `table` was read."""
-        after = membership.described(table, agreement, self.endpoints, self.clock.now(), why)
+        after = self.described(table, agreement, why)
         if after != self.tables.get(table.name):
             self.life.save(after)
             self.wake()
@@ -145,12 +159,31 @@ class Parts:
         await wait(as_pending(self.operations[operation](body, self.caller)))
 
 
+@contextmanager
+def answering() -> Iterator[None]:
+    """Every failure becomes a DynamoDBError."""
+    try:
+        yield
+    except DynamoDBError:
+        raise
+    except StorageFailed as error:
+        raise for_client(error, ()) from None
+    except Exception:
+        logger.exception("the controller of global tables has met a bug")
+        raise InternalServerError("Internal server error") from None
+
+
 def new_key() -> str:
     return uuid.uuid4().hex[-16:]
 
 
 def bad_answer(region: str) -> RegionUnreachable:
     return RegionUnreachable(f"The answer of Region {region} cannot be read", "BadAnswer")
+
+
+def member_missing(region: str) -> Trouble:
+    message = f"{region} answers, but not with this replica. If it is lost, give it up"
+    return Trouble("ReplicaMissing", message)
 
 
 def peer_of(table: Table, region: str) -> Peer | None:

@@ -16,20 +16,24 @@ from stator_core.regions.agreement import Agreement, State
 from stator_core.regions.settings import Settings
 from stator_core.requests.tables.replica_updates import (
     GUARD,
+    ONLY_ONE,
     ReplicaUpdate,
     check_at_rest,
     exists_already,
+    protected,
 )
 from stator_core.tables.description import description
-from stator_core.tables.status import replicas_in_use
+from stator_core.tables.status import not_found, replicas_in_use
 from stator_node.doors import Caller
 from stator_node.regions import joining
 from stator_node.regions.parts import Members, Parts, bad_answer, new_key
+from stator_node.regions.strong_changes import StrongChanges
 from stator_node.tables.life import Change
 
 
 class ReplicaChanges:
-    def __init__(self, parts: Parts) -> None:
+    def __init__(self, parts: Parts, strong: StrongChanges) -> None:
+        self._strong = strong
         self._parts = parts
         self._held: set[str] = set()
 
@@ -46,9 +50,15 @@ class ReplicaChanges:
 
     async def update(self, name: str, asked: ReplicaUpdate) -> Members:
         parts, table = self._parts, self._parts.table(name)
+        if table.is_witness:
+            raise not_found(name)
         asked.check(table, parts.region, parts.endpoints)
         with self.holding(name):
-            if asked.kind == "Create":
+            if asked.consistency == "STRONG":
+                await self._strong.create(name, asked)
+            elif asked.kind == "Delete" and table.strong:
+                await self._strong.end(name, asked)
+            elif asked.kind == "Create":
                 await self._create(name, asked)
             elif asked.kind in ("Delete", "Disassociate"):
                 await self.remove(name, next(iter(asked.regions)), keeps=asked.kind != "Delete")
@@ -116,10 +126,7 @@ class ReplicaChanges:
                 return {"leaves": asked["key"]}
             check_at_rest(parts.tables[name])
             if parts.tables[name].deletion_protection:
-                raise ValidationException(
-                    f"Cannot delete table {name} in region {parts.region} because it has deletion "
-                    "protection enabled. Disable deletion protection first."
-                )
+                raise protected(name, parts.region)
             await parts.request("DeleteTable", {"TableName": name})
         return {"leaves": asked["key"]}
 
@@ -129,7 +136,10 @@ class ReplicaChanges:
         agreement, now = Agreement.of(before), parts.clock.now()
         if before is None or agreement is None:
             return change
-        if after.status == "DELETING":
+        if after.status == "DELETING" and before.strong:
+            if agreement.me.state is not State.DELETING:
+                raise ValidationException(ONLY_ONE)
+        elif after.status == "DELETING":
             membership.check_no_source(agreement, agreement.own, now)
             if before.shown_status != "ACTIVE":
                 raise replicas_in_use()
@@ -138,4 +148,4 @@ class ReplicaChanges:
         elif caller is not parts.caller:
             settings.note(agreement, settings.settings_of(before), settings.settings_of(after), now)
         parts.wake()
-        return replace(change, after=membership.described(after, agreement, parts.endpoints, now))
+        return replace(change, after=parts.described(after, agreement))

@@ -6,32 +6,29 @@ Each other Region has a task of its own, so a slow one holds up no other.
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from functools import partial
 
 import orjson
 
-from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
+from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
 from stator_core.requests.tables import update_table
-from stator_node.commit.storage_errors import for_client
-from stator_node.doors import Caller, Clock, StorageFailed
+from stator_node.doors import Caller, Clock
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending, Tasks, rest
 from stator_node.regions.controller import Controller
 from stator_node.regions.exchange import Exchange
 from stator_node.regions.legacy_operations import LegacyOperations
 from stator_node.regions.own_operations import OwnOperations
-from stator_node.regions.parts import UNREADABLE, Ask, Contact, Members, Operation, Parts
+from stator_node.regions.parts import UNREADABLE, Ask, Contact, Members, Operation, Parts, answering
 from stator_node.regions.replica_changes import ReplicaChanges
+from stator_node.regions.strong_changes import StrongChanges
 from stator_node.regions.wishes import Wishes
 from stator_node.replication.progress import Replicating
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
-
-logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 1.0
 SOON_SECONDS = 0.1  # between the looks in the second after a change
@@ -55,8 +52,9 @@ class GlobalTables:
         self._wishes = Wishes(parts)
         self._exchange = Exchange(parts, self._wishes)
         self._controller = Controller(parts, self._tasks)
-        self._changes = ReplicaChanges(parts)
-        own = OwnOperations(parts, self._wishes, self._controller)
+        self._strong = StrongChanges(parts, self._tasks)
+        self._changes = ReplicaChanges(parts, self._strong)
+        own = OwnOperations(parts, self._wishes, self._strong, self._controller)
         self._operations = own.operations() | LegacyOperations(parts, self._changes).operations()
         self.want = own.want
         life.amend = self._changes.amended
@@ -74,8 +72,10 @@ class GlobalTables:
         """Answer another Region's controller. Raises DynamoDBError."""
         if sender_region == self._parts.region:
             raise ValidationException(f"The name {sender_region} is in use by this Region")
-        with _answering():
+        with answering():
             try:
+                if "strong" in members:
+                    return self._strong.hear(members["strong"])
                 if "leave" in members:
                     return await self._changes.hear_leave(sender_region, members["leave"])
                 return await self._exchange.hear(sender_region, members)
@@ -87,8 +87,9 @@ class GlobalTables:
         parts = self._parts
         try:
             while True:
-                with suppress(DynamoDBError), _answering():
+                with suppress(DynamoDBError), answering():
                     self._keep_contacts()
+                    self._strong.look()
                     await self._controller.look()
                 is_lively = parts.clock.monotonic() - parts.changed_at < LOOK_SECONDS
                 await asyncio.sleep(BREATH_SECONDS)
@@ -108,6 +109,7 @@ class GlobalTables:
         parts = self._parts
         regions = {it.region for _, agreement in parts.replicas() for it in agreement.others()}
         regions.update(region for _, region in self._wishes.open())
+        regions.update(*map(self._strong.missing, self._strong.wishes))
         for region in parts.contacts.keys() - regions:
             del parts.contacts[region]
         for region in sorted(regions - parts.contacts.keys()):
@@ -116,7 +118,7 @@ class GlobalTables:
 
     async def _talk(self, region: str, contact: Contact) -> None:
         while self._parts.contacts.get(region) is contact:
-            with suppress(DynamoDBError), _answering():
+            with suppress(DynamoDBError), answering():
                 await self._exchange.talk(region, contact)
             await asyncio.sleep(BREATH_SECONDS)
             await rest(contact.news, LOOK_SECONDS)
@@ -129,21 +131,7 @@ class GlobalTables:
 
     def _start(self, operation: Operation, body: Members, _: Caller) -> Pending[bytes]:
         async def answer() -> bytes:
-            with _answering():
+            with answering():
                 return orjson.dumps(await operation(body))
 
         return self._tasks.start(answer())
-
-
-@contextmanager
-def _answering() -> Iterator[None]:
-    """Every failure becomes a DynamoDBError."""
-    try:
-        yield
-    except DynamoDBError:
-        raise
-    except StorageFailed as error:
-        raise for_client(error, ()) from None
-    except Exception:
-        logger.exception("the controller of global tables has met a bug")
-        raise InternalServerError("Internal server error") from None

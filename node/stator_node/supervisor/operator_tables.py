@@ -58,7 +58,8 @@ class OperatorTables:
         owner = request.query.get("owner", "")
         if owner not in ("", NOBODY) or set(request.query) - {"owner"}:
             raise malformed(f"the query is owner={NOBODY}, or there is none")
-        names = {*self._catalog.tables, *self._wanted.names()}
+        names = {name for name, each in self._catalog.tables.items() if not each.is_witness}
+        names.update(self._wanted.names())
         if owner == NOBODY:
             names -= set(self._wanted.names())
         counts = self._partition_counts(None) if names else {}
@@ -106,7 +107,7 @@ class OperatorTables:
         return self._entry(name, self._partition_counts(name))
 
     def _entry(self, name: str, counts: dict[str, Members]) -> Members:
-        table, wanted = self._catalog.tables.get(name), self._wanted.object_of(name)
+        table, wanted = self._catalog.visible(name), self._wanted.object_of(name)
         progress = self._wanted.progress(name)
         refused = progress.refused
         return {

@@ -148,7 +148,7 @@ class WantedTables:
                 raise _is_going(name)
             if known.generation >= wanted.generation:
                 return
-        present = self._catalog.tables.get(name)
+        present = self._catalog.visible(name)
         against = None if present is None else table_steps.contradiction(desired, present)
         if against is not None:
             raise Refused(HTTPStatus.CONFLICT, "Contradicts", f"table {name}: {against}")
@@ -202,7 +202,7 @@ class WantedTables:
             waiting = Progress(settled=False, waiting="a client's request is under way")
             self._rest(name, waiting, 0.0)
             return
-        present, desired = self._catalog.tables.get(name), self._desired[name]
+        present, desired = self._catalog.visible(name), self._desired[name]
         step: Step | Waiting | None
         if self._wanted[name].deleting:
             # A restore or an import may have taken the name since the last look.

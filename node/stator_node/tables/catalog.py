@@ -101,6 +101,10 @@ class Catalog:
             raise ResourceNotFoundException("Requested resource not found")
         return found
 
+    def visible(self, name: str) -> Table | None:
+        found = self.tables.get(name)
+        return None if found is None or found.is_witness else found
+
     def identifiers(self) -> Iterator[int]:
         """Fresh identifiers, durable once the `save` that uses them returns."""
         while True:

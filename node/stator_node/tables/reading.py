@@ -70,7 +70,7 @@ class TableReading:
     def table(self, name: str) -> Table:
         """The table of this name. Raises ResourceNotFoundException."""
         found = self._tables().get(name)
-        if found is None:
+        if found is None or found.is_witness:
             raise table_status.not_found(name)
         return found
 
@@ -83,7 +83,7 @@ class TableReading:
         # A table keeps its ARN where the server is started with another account.
         if found is None or not resource.text.startswith(found.arn):
             resource.check_owner(self._account)
-        if found is None:
+        if found is None or found.is_witness:
             raise tags.resource_not_found(resource)
         return found
 
@@ -94,7 +94,8 @@ class TableReading:
         return orjson.dumps(request.answer(table, self._statistics(table), self._clock.now()))
 
     def _list_tables(self, body: dict[str, Any], _caller: Caller) -> bytes:
-        return orjson.dumps(list_tables.parse(body).answer(self._tables()))
+        shown = {name: each for name, each in self._tables().items() if not each.is_witness}
+        return orjson.dumps(list_tables.parse(body).answer(shown))
 
     def _list_tags_of_resource(self, body: dict[str, Any], _caller: Caller) -> bytes:
         request = tags.parse_list_tags_of_resource(body)

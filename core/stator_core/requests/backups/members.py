@@ -23,7 +23,7 @@ def not_found(name: str) -> TableNotFoundException:
 
 def source_table(tables: Mapping[str, Table], name: str) -> Table:
     table = tables.get(name)
-    if table is None or table.shown_status == "CREATING":
+    if table is None or table.is_witness or table.shown_status == "CREATING":
         raise not_found(name)
     return table
 

@@ -12,12 +12,14 @@ from typing import Any
 from stator_core.errors import ValidationException
 from stator_core.limits import THROUGHPUT_UNITS_VALUE_MAX
 from stator_core.regions.agreement import Agreement, State
+from stator_core.regions.membership import NO_MORE
 from stator_core.regions.settings import OVERRIDES, Settings, settings_of
 from stator_core.requests.members.constraints import TABLE_CLASS, Violations
 from stator_core.requests.members.shapes import BOOLEAN, LONG, STRING, List, Shape, Structure
 from stator_core.requests.tables.change_combinations import NO_CHANGE, wanted_changes
 from stator_core.requests.tables.members import INVALID, collect_index_name
 from stator_core.requests.tables.throughput import REMOVE_CAP
+from stator_core.tables.replication import STRONG_TABLES, Strong
 from stator_core.tables.status import check_changeable, check_replicas_rest, replicas_in_use
 from stator_core.tables.table import Table
 
@@ -45,12 +47,19 @@ _ACTIONS: dict[str, Shape] = {
         ("Disassociate", REGION | {"DisassociationMode": STRING}),
     )
 }
+_WITNESS: dict[str, Shape] = {
+    kind: Structure(f"{kind}GlobalTableWitnessGroupMemberAction", REGION)
+    for kind in ("Create", "Delete")
+}
 REPLICA_MEMBERS: dict[str, Shape] = {
     "ReplicaUpdates": List(Structure("ReplicationGroupUpdate", _ACTIONS)),
     "MultiRegionConsistency": STRING,
-    "GlobalTableWitnessUpdates": List(Structure("GlobalTableWitnessGroupUpdate", {})),
+    "GlobalTableWitnessUpdates": List(Structure("GlobalTableWitnessGroupUpdate", _WITNESS)),
     GUARD: BOOLEAN,
 }
+NOT_THREE = f"Unsupported replica count for {STRONG_TABLES}."
+ONLY_ONE = f"Deletion of only one table replica is not supported for {STRONG_TABLES}."
+SEVERAL = "Update table operation with more than one create or delete replica actions not allowed"
 NOT_FOUND = (
     "Replica specified in the Replica Update or Replica Delete action of the request was not found."
 )
@@ -63,41 +72,77 @@ class ReplicaUpdate:
     kind: str
     regions: dict[str, Settings] = field(default_factory=dict)
     is_guarded: bool = True
-    names_consistency: bool = False
+    consistency: str | None = None
+    witness: str | None = None
+
+    @property
+    def everywhere(self) -> list[str]:
+        return [*self.regions] if self.witness is None else [*self.regions, self.witness]
 
     def check(self, table: Table, own: str, known: Collection[str]) -> None:
         """`known`: the Regions that there are. Raises DynamoDBError."""
         agreement = Agreement.of(table)
+        if self.kind == "Delete" and len(self.regions) > 1 and not table.strong:
+            raise ValidationException(SEVERAL)
         if own in self.regions and self.kind in ("Create", "Delete"):
             raise ValidationException(
                 "Cannot add or delete the local region through ReplicaUpdates. Use CreateTable, "
                 "DeleteTable, or UpdateTable as required."
             )
         if self.kind == "Create":
-            check_known(self.regions, known)
+            if self.consistency == "STRONG" and agreement is None:
+                self._check_beginning(table, own)
+            check_known(self.everywhere, known)
         elif agreement is None:
             plain = f"{INVALID}{GUARD} can only be specified for a replica of a global table"
             raise ValidationException(plain if self.kind == GUARD else NOT_FOUND)
         else:
-            self._check_members(agreement)
-        if self.names_consistency and agreement is not None:
+            self._check_members(agreement, table.strong)
+        if self.consistency and agreement is not None:
             raise ValidationException(
                 "MultiRegionConsistency parameter is unsupported on existing global table"
             )
+        if table.strong:
+            self._check_strong(table.strong)
         check_at_rest(table)
         for overrides in self.regions.values():
             check_overrides(settings_of(table), overrides)
 
-    def _check_members(self, agreement: Agreement) -> None:
+    def _check_beginning(self, table: Table, own: str) -> None:
+        if self.witness == own:
+            raise ValidationException(
+                "Cannot add a witness in the same region as an existing replica when creating a "
+                "global table with MultiRegionConsistency set to STRONG."
+            )
+        if len(self.everywhere) != 2:
+            raise ValidationException(NOT_THREE)
+        check_may_be_strong(table)
+
+    def _check_strong(self, group: Strong) -> None:
+        if self.kind == "Create":
+            raise ValidationException(NO_MORE)
+        if self.kind in ("Disassociate", GUARD):
+            raise ValidationException(f"Disassociation is not supported for {STRONG_TABLES}.")
+        if self.kind == "Delete" and self.witness != group.witness:
+            message = "Update table delete operation does not include all witnesses."
+            raise ValidationException(message)
+        if self.kind == "Delete" and len(self.everywhere) != 2:
+            raise ValidationException(ONLY_ONE)
+
+    def _check_members(self, agreement: Agreement, group: Strong | None) -> None:
         members = agreement.me, *agreement.others()
         joined = {each.region for each in members if each.state >= State.ACTIVE}
-        if strangers := [region for region in self.regions if region not in joined]:
+        witness = group.witness if group else None
+        strangers = [each for each in self.regions if each not in joined or each == witness]
+        if self.witness is not None and self.witness != witness:
+            strangers.append(self.witness)
+        if strangers:
             raise ValidationException(
                 "Update global table operation failed because one or more replicas were not part "
                 "of the global table. Please retry the request without these replicas: "
                 f"[{', '.join(strangers)}]."
             )
-        if self.kind != "Disassociate":
+        if self.kind != "Disassociate" or group:
             return
         if list(self.regions) != [agreement.me.region]:
             raise ValidationException("Only the replica of the local region can be disassociated.")
@@ -106,6 +151,13 @@ class ReplicaUpdate:
                 "Replica cannot be disassociated because it has disassociation protection enabled. "
                 "Disable disassociation protection first."
             )
+
+
+def check_may_be_strong(table: Table) -> None:
+    if table.local_indexes:
+        raise ValidationException(f"Local secondary indexes are not supported for {STRONG_TABLES}.")
+    if table.expires_by:
+        raise ValidationException(f"Time To Live is not supported for {STRONG_TABLES}.")
 
 
 def check_known(regions: Collection[str], known: Collection[str]) -> None:
@@ -145,6 +197,13 @@ def check_overrides(present: Settings, overrides: Settings) -> None:
             raise ValidationException(f"Given value {value} for {member} is out of bounds")
 
 
+def protected(name: str, region: str) -> ValidationException:
+    return ValidationException(
+        f"Cannot delete table {name} in region {region} because it has deletion protection "
+        "enabled. Disable deletion protection first."
+    )
+
+
 def exists_already(name: str) -> ValidationException:
     return ValidationException(
         f"Failed to create a the new replica of table with name: \u2018{name}\u2019 because one or "
@@ -165,40 +224,46 @@ def parse_replica_update(body: Members) -> ReplicaUpdate | None:
             path = f"replicaUpdates.{number}.member.{kind.lower()}"
             overrides = _collect(violations, path, kind, entry[kind])
             actions.setdefault(kind, {})[entry[kind].get("RegionName")] = overrides
+    told = (witnesses[0] if witnesses else None) or {}
+    witness = {kind: told[kind].get("RegionName") for kind in _WITNESS if kind in told}
+    for kind, region in witness.items():
+        violations.require(f"globalTableWitnessUpdates.1.member.{kind.lower()}.regionName", region)
     violations.raise_any()
     if witnesses and not entries:
         raise ValidationException(NO_CHANGE)
-    if consistency == "STRONG":
-        raise ValidationException(
-            f"{INVALID}MultiRegionConsistency STRONG is not supported: global tables are "
-            "eventually consistent"
-        )
-    if witnesses:
+    is_strong = consistency == "STRONG"
+    if "Create" in witness and not is_strong:
         raise ValidationException(
             "MultiRegionConsistency must be set as STRONG when GlobalTableWitnessUpdates parameter "
             "is present."
         )
+    if (is_strong or witnesses) and (wanted_changes(body) or GUARD in body):
+        raise ValidationException(
+            "Requests that modify replicas or witnesses must not also modify other fields"
+        )
     if entries is None:
+        if is_strong:
+            return ReplicaUpdate("Create", consistency=consistency)
         # Switched off beside another change, it asks for nothing.
         if GUARD not in body or (wanted_changes(body) and not body[GUARD]):
             return None
         _check_alone("DisassociationProtection", bool(wanted_changes(body)))
         return ReplicaUpdate(GUARD, is_guarded=body[GUARD])
-    if not all(_ACTIONS.keys() & (entry or {}) for entry in entries):
+    if (witnesses and not witness) or not all(_ACTIONS.keys() & (entry or {}) for entry in entries):
         raise ValidationException(
             "There are no actions specified in the Replica Update Action of the request."
         )
     _check_alone("Replica", bool(wanted_changes(body)) or GUARD in body)
     kind, regions = actions.popitem()
-    if actions:
+    if actions or witness.keys() - {kind}:
         raise ValidationException(
             "Update table operation with more than one type of replica actions not allowed."
         )
-    if len(regions) > 1 and kind in ("Create", "Delete"):
-        raise ValidationException(
-            "Update table operation with more than one create or delete replica actions not allowed"
-        )
-    return ReplicaUpdate(kind, regions, names_consistency=consistency is not None)
+    if witness.get(kind) in regions or (is_strong and len(regions) < len(entries)):
+        raise ValidationException("Cannot target multiple regions with the same action")
+    if len(regions) > 1 and kind == "Create" and not is_strong:
+        raise ValidationException(SEVERAL)
+    return ReplicaUpdate(kind, regions, consistency=consistency, witness=witness.get(kind))
 
 
 def _check_alone(words: str, has_company: bool) -> None:

@@ -15,6 +15,7 @@ from stator_core.limits import TRANSACTION_BYTES_MAX
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.transactions.action_parsing import Write
 from stator_core.requests.transactions.actions import Reason, cancelled, reason_of
+from stator_core.tables.replication import STRONG_TABLES
 from stator_core.tables.table import Table
 
 ITEM_TWICE: Final = "Transaction request cannot include multiple operations on one item"
@@ -44,6 +45,8 @@ def checked_keys(requests: Sequence[Write | GetItem], tables: Sequence[Table]) -
     faults: dict[int, Reason] = {}
     for number, request in enumerate(requests):
         table = tables[number]
+        if table.strong:  # The text is UNCONFIRMED.
+            raise ValidationException(f"Transactions are not supported for {STRONG_TABLES}.")
         try:
             request.check(table)
         except ValidationException as error:

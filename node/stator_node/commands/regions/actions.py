@@ -24,7 +24,9 @@ def run(settings: ReplicationSettings) -> int:
 def carry_out(settings: ReplicationSettings, call: Callable[[str, Json], Json]) -> int:
     action = settings.action
     given = {"TableName": settings.table, "RegionName": settings.region}
-    members = {name: value for name, value in given.items() if value is not None}
+    members: Json = {name: value for name, value in given.items() if value is not None}
+    if settings.accept_loss:
+        members["AcceptLoss"] = True
     if action not in READS:
         members["Action"] = action.upper().replace("-", "_")
     try:
@@ -55,6 +57,13 @@ def _status(answer: Json) -> str:
             cells = "paused" if each["Paused"] else link, each.get("Pending", "?"), lag, skew
             rows.append((name, each["Name"], each["State"], *cells))
     text = table_text("TABLE REGION STATE LINK PENDING LAG SKEW", rows)
+    logs = [
+        (it["TableName"], it.get("Leader", "?"), it.get("Witness", "-"), it.get("KeptEntries", "?"))
+        for it in answer["Tables"]
+        if it.get("Consistency") == "STRONG"
+    ]
+    if logs:
+        text = f"{text.rstrip()}\n\n{table_text('STRONG LEADER WITNESS KEPT', logs)}"
     return text or f"{answer['Region']} has no global table."
 
 

@@ -22,6 +22,8 @@ def add(parser: argparse.ArgumentParser) -> None:
         actions.add_parser(name, help=purpose).add_argument("region", metavar="REGION")
     for action in actions.choices.values():
         action.add_argument("--table", help="only this table (all global tables)")
+    purpose = "go on without two Regions of a strong table, though answered writes may be missing"
+    actions.choices["give-up"].add_argument("--accept-loss", action="store_true", help=purpose)
     conflicts = actions.add_parser("conflicts", help="this Region's lost writes of the last hour")
     conflicts.add_argument("table", metavar="TABLE")
     for action in actions.choices.values():

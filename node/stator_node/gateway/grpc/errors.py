@@ -56,6 +56,7 @@ STATUS_OF: dict[type[DynamoDBError], grpc.StatusCode] = {
     # Only its reasons tell whether repeating can help.
     errors.TransactionCanceledException: Code.FAILED_PRECONDITION,
     errors.TransactionConflictException: Code.ABORTED,
+    errors.ReplicatedWriteConflictException: Code.ABORTED,
     errors.TransactionInProgressException: Code.ABORTED,
     errors.IdempotentParameterMismatchException: Code.INVALID_ARGUMENT,
     errors.ProvisionedThroughputExceededException: Code.RESOURCE_EXHAUSTED,
