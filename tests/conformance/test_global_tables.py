@@ -12,6 +12,7 @@ ABSENT = "GlobalTableNotFoundException", f"Global table not found: {NO_TABLE}"
 
 def test_replica_updates_that_are_refused(connection, create_table):
     table, create = create_table(), [{"Create": FAR}]
+    strong, witness = {"MultiRegionConsistency": "STRONG"}, "GlobalTableWitnessUpdates"
     for updates, members, words in (
         ([], {}, "at 'replicaUpdates' failed to satisfy constraint"),
         ([{"Create": {}}], {}, "Value null at 'replicaUpdates.1.member.create.regionName'"),
@@ -28,6 +29,15 @@ def test_replica_updates_that_are_refused(connection, create_table):
         ([{"Disassociate": OWN}], {}, "disassociate.disassociationMode"),
         (create, {"GlobalTableWitnessUpdates": create}, "must be set as STRONG when"),
         (None, {"GlobalTableWitnessUpdates": create}, "At least one of ProvisionedThroughput"),
+        ([{"Delete": FAR}, {"Delete": OTHER}], {}, "more than one create or delete replica"),
+        (create, strong, "Unsupported replica count for global tables"),
+        (create * 2, strong, "Cannot target multiple regions with the same action"),
+        (create, strong | {witness: create}, "Cannot target multiple regions"),
+        (create, strong | {witness: [{"Create": OWN}]}, "Cannot add a witness in the same region"),
+        (create, strong | {witness: create * 2}, "length less than or equal to 1"),
+        (create, strong | {witness: [{"Create": {}}]}, "Updates.1.member.create.regionName"),
+        (create, strong | {witness: [None]}, "There are no actions specified"),
+        (create, strong | {"TableClass": "STANDARD"}, "must not also modify other fields"),
         (None, {"DisassociationProtectionEnabled": True}, "for a replica of a global table"),
     ):
         body = {"TableName": table, "ReplicaUpdates": updates, **members}

@@ -30,7 +30,7 @@ from support.file_rows import BOATS
 from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
 from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
-from support.virtual_regions import in_regions, linked, together
+from support.virtual_regions import in_regions, linked, refusal, strongly_linked, together
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 SERVICES = ("dynamodb", "dynamodbstreams")
@@ -500,14 +500,11 @@ def test_a_few_refusals_differ_in_order_or_detail(connection: Connection) -> Non
     assert "x...' at 'requestItems'" in str(connection.call("BatchWriteItem", batch).message)
 
 
-def test_strong_consistency_over_regions_is_refused(connection: Connection) -> None:
-    updates = [{"Create": {"RegionName": name}} for name in ("us-east-2", "us-west-2")]
-    body = {"TableName": "Music", "ReplicaUpdates": updates, "MultiRegionConsistency": "STRONG"}
+@in_regions
+async def test_a_witness_holds_the_name_of_its_table(west, east, south):
+    await strongly_linked(west, east, south, witness=south)
 
-    answer = connection.call("UpdateTable", body)
-
-    assert answer.error == "ValidationException"
-    assert "STRONG is not supported" in str(answer.message)
+    assert (await refusal(south.create())).startswith("ResourceInUseException")
 
 
 @in_regions

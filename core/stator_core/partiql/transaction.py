@@ -33,7 +33,11 @@ from stator_core.requests.transactions.actions import (
     reason_of,
 )
 from stator_core.requests.transactions.client_token import token_of
-from stator_core.requests.transactions.together import check_distinct, check_payload
+from stator_core.requests.transactions.together import (
+    check_distinct,
+    check_not_strong,
+    check_payload,
+)
 from stator_core.tables.table import Table
 
 MIXED: Final = (
@@ -74,6 +78,8 @@ class Transaction:
             ) from None
         if 0 < self._verbs.count("SELECT") < len(self._verbs):
             raise ValidationException(MIXED)
+        for table in [each.table for each in self.actions] or [table for table, _ in self.items]:
+            check_not_strong(table)
         check_payload(self._payload)
         if any(reasons):
             raise cancelled(reasons)

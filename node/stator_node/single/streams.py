@@ -113,7 +113,8 @@ class LocalStreams:
         if gone:
             descriptor = descriptor.unarchived().changed(replication=None)
         line = descriptor.archive_line
-        if not shards and line is None and descriptor.identifier not in self.feeds:
+        is_fed = shards or line is not None or descriptor.strong
+        if not is_fed and descriptor.identifier not in self.feeds:
             return [], lambda: None
         archived = before.archived
         if line is not None:
@@ -245,7 +246,8 @@ class LocalStreams:
             if feed.table.archive_line is not None:
                 horizon = min(horizon, feed.archived + 1) if feed.shards else feed.archived + 1
             elif not feed.shards:  # Its line has ended.
-                self._trim(feed, horizon)
+                if not feed.table.strong:  # A journal runs by its feed.
+                    self._trim(feed, horizon)
                 continue
             if feed_keeping.is_trim_due(feed.shards, feed.trimmed, horizon, oldest):
                 self._trim(feed, horizon)

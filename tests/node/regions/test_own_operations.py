@@ -2,12 +2,13 @@
 
 import asyncio
 import json
+import re
 
 from stator_core.errors import DynamoDBError
 from stator_node.commands import cli
 from stator_node.commands.archive.endpoint import Refused
 from stator_node.commands.regions.actions import carry_out
-from support.virtual_regions import in_regions, linked, together
+from support.virtual_regions import in_regions, linked, strongly_linked, together
 
 
 async def command(region, capsys, words):
@@ -61,3 +62,16 @@ async def test_only_another_member_is_given_up_and_it_hears_so(west, east, capsy
     await together(east)
     assert "Music in east: GivenUp" in (await command(east, capsys, "status"))[1]
     assert await east.held() == "a"
+
+
+@in_regions
+async def test_a_strong_table_shows_its_log_and_is_given_up_by_name(west, east, south, capsys):
+    await strongly_linked(west, east, south, witness=south)
+    code, text = await command(west, capsys, "status")
+    assert code == 0
+    assert re.search(r"STRONG LEADER WITNESS KEPT Music (west|east|south) south \d+$", text)
+    assert "Name it with --table" in (await command(west, capsys, "give-up east"))[1]
+    west.cut = {"east", "south"}
+    for words, code in (("east", 0), ("south", 1), ("south --accept-loss", 0)):
+        assert (await command(west, capsys, f"give-up {words} --table Music"))[0] == code
+    await together(west)

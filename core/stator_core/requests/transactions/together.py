@@ -35,6 +35,11 @@ def check_distinct(stored_keys: Collection[bytes]) -> None:
         raise ValidationException(ITEM_TWICE)
 
 
+def check_not_strong(table: Table) -> None:
+    if table.strong:  # The text is UNCONFIRMED.
+        raise ValidationException(f"Transactions are not supported for {STRONG_TABLES}.")
+
+
 def checked_keys(requests: Sequence[Write | GetItem], tables: Sequence[Table]) -> list[bytes]:
     """The stored key of each request, which fits its table.
 
@@ -45,8 +50,7 @@ def checked_keys(requests: Sequence[Write | GetItem], tables: Sequence[Table]) -
     faults: dict[int, Reason] = {}
     for number, request in enumerate(requests):
         table = tables[number]
-        if table.strong:  # The text is UNCONFIRMED.
-            raise ValidationException(f"Transactions are not supported for {STRONG_TABLES}.")
+        check_not_strong(table)
         try:
             request.check(table)
         except ValidationException as error:
