@@ -170,6 +170,7 @@ class Errand(Pending[bytes]):
         elif at_once:
             errands.loop.call_soon(self._retry)
         else:
+            errands.look()
             pause = min(RETRY_SECONDS_MAX, RETRY_SECONDS_MIN * 2 ** min(self._tries, 6))
             errands.loop.call_later(pause * (0.5 + errands.chance()), self._retry)
 
@@ -216,8 +217,18 @@ class Hedges:
 class Errands:
     """Begins errands, and holds what they share. One per gateway."""
 
-    def __init__(self, view: ClusterView, clock: Clock, chance: Callable[[], float]) -> None:
-        """`chance` gives numbers in [0, 1) that spread retries."""
+    def __init__(
+        self,
+        view: ClusterView,
+        clock: Clock,
+        chance: Callable[[], float],
+        look: Callable[[], None] = lambda: None,
+    ) -> None:
+        """`chance` gives numbers in [0, 1) that spread retries.
+
+        `look` is called when an errand has to wait: it freshens a view that nobody polls.
+        """
+        self.look = look
         self.view = view
         self.clock = clock
         self.chance = chance

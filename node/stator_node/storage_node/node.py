@@ -185,5 +185,6 @@ def build(
     catching_up = CatchingUp(host, view)
     ended = asyncio.Event()
     parts = host, feeder, archiving.archivers, server, links, requests, items, members
-    node = Node(*parts, errands, catching_up, background, ended)
+    looking = Errands(view, clock, chance.random, homes.look)
+    node = Node(*parts, looking, catching_up, background, ended)
     return node

@@ -83,8 +83,11 @@ class Homes:
         return fate
 
     def _seek(self, tables: set[int]) -> None:
-        """A node's view is kept fresh only while it is needed. Errands wait for what it finds."""
         self.missed |= tables
+        self.look()
+
+    def look(self) -> None:
+        """A node's view is kept fresh only while it is needed. Errands wait for what it finds."""
         now = self._errands.clock.monotonic()
         if now >= self._looked_at + POLL_SECONDS:
             self._looked_at = now
