@@ -103,7 +103,8 @@ def described(
 
 
 def _shown(agreement: Agreement, witness: str | None) -> dict[str, Any]:
-    shown = membership.shown_members(agreement) | {"MultiRegionConsistency": "STRONG"}
+    shown = membership.shown_members(agreement)
+    shown["MultiRegionConsistency"] = "STRONG"
     if member := agreement.in_region(witness or ""):
         status = membership.replica_status(agreement, member)
         shown["GlobalTableWitnesses"] = [{"RegionName": witness, "WitnessStatus": status}]

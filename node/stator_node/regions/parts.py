@@ -129,7 +129,8 @@ class Parts:
             self.life.save(after)
             self.wake()
             if after.replication is None and after.status != "DELETING":
-                logger.warning("table %s is a plain table again (%s)", table.name, after.parted)
+                why = after.parted or "nobody has joined"
+                logger.warning("table %s is a plain table again (%s)", table.name, why)
         return after
 
     def wake(self) -> None:

@@ -100,13 +100,16 @@ class StrongChanges:
     def put(self, name: str, regions: list[str], witness: str | None) -> None:
         """Without `regions` there is no wish."""
         terms = {"regions": sorted(regions), "witness": witness}
-        if name in self.wishes and self.wishes[name].terms != terms:
-            del self.wishes[name]
-            if table := self._parts.tables.get(name):
-                self._parts.failures.pop(table.table_id, None)
-        if regions and name not in self.wishes:
+        before = self.wishes[name].terms if name in self.wishes else None
+        if before == (terms if regions else None):
+            return
+        if regions:
             self.wishes[name] = Wish(terms)
-            self._parts.wake()
+        else:
+            del self.wishes[name]
+        if table := self._parts.tables.get(name):
+            self._parts.failures.pop(table.table_id, None)
+        self._parts.wake()
 
     def missing(self, name: str) -> list[str]:
         """The other Regions of a wish that is still open."""

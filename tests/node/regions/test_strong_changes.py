@@ -2,6 +2,10 @@
 
 import asyncio
 
+import pytest
+
+from stator_core.errors import TableNotFoundException
+from stator_core.requests.backups.members import source_table
 from support.one_node import item, key
 from support.virtual_regions import (
     change_strong,
@@ -84,6 +88,8 @@ async def test_a_witness_has_nothing_for_clients(west, east, south):
         south.change("Delete", "west"),
     ):
         assert (await refusal(call)).startswith("ResourceNotFound")
+    with pytest.raises(TableNotFoundException):
+        source_table(south.node.catalog.tables, "Music")
     assert "is the witness" in await refusal(south.create())
     assert "not include all witnesses" in await refusal(west.change("Delete", "east"))
     assert "were not part" in await refusal(change_strong("Delete", west, (east, south)))
