@@ -12,8 +12,11 @@ import pytest
 import table_specs
 from operators import define_resources
 from resource_changes import CHANGES, NEW, Case, Object, own_storage, pool, rich_table, table
+from stator_operator.kubernetes.kinds import kind_of
 from table_specs import REFUSED, Refused
-from testbed.kubectl import Kubectl, KubectlFailed
+from testbed import api
+from testbed.kubectl import Kubectl
+from testbed.proxy import Proxy, proxy_of
 
 
 @pytest.fixture(scope="module")
@@ -30,54 +33,65 @@ def namespace(kubectl: Kubectl) -> Iterator[str]:
         yield name
 
 
-def put(kubectl: Kubectl, made: Object, namespace: str) -> None:
+@pytest.fixture(scope="module")
+def shared_namespace(kubectl: Kubectl) -> Iterator[str]:
+    with kubectl.namespace() as name:
+        yield name
+
+
+@pytest.fixture(scope="module")
+def proxy(kubectl: Kubectl, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Proxy]:
+    with proxy_of(kubectl, tmp_path_factory.mktemp("proxy")) as made:
+        yield made
+
+
+def put(proxy: Proxy, made: Object, namespace: str) -> None:
     """Create or replace an object, its status too where it has one."""
-    words = (f"--namespace={namespace}", "--filename=-")
-    given = json.dumps(made)
-    kubectl("apply", "--server-side", "--force-conflicts", *words, given=given)
+    path = kind_of(made).path(namespace, made["metadata"]["name"])
+    stored = proxy.write("PATCH", path, made, force="true")
     if "status" in made:
-        kubectl("replace", "--subresource=status", *words, given=given)
+        proxy.write("PUT", f"{path}/status", stored | {"status": made["status"]})
 
 
-def try_new(kubectl: Kubectl, made: Object) -> None:
-    kubectl("create", "--dry-run=server", "--filename=-", given=json.dumps(made))
+def try_new(proxy: Proxy, made: Object) -> None:
+    proxy.write("POST", kind_of(made).path("default"), made, dryRun="All")
 
 
 @pytest.mark.parametrize("case", NEW, ids=lambda each: each.name)
-def test_a_new_object_is_taken_or_refused_with_the_reason(kubectl: Kubectl, case: Case) -> None:
+def test_a_new_object_is_taken_or_refused_with_the_reason(proxy: Proxy, case: Case) -> None:
     if case.words is None:
-        try_new(kubectl, case.changed())
+        try_new(proxy, case.changed())
         return
-    try_new(kubectl, case.start())
-    with pytest.raises(KubectlFailed) as refusal:
-        try_new(kubectl, case.changed())
+    try_new(proxy, case.start())
+    with pytest.raises(api.Refused) as refusal:
+        try_new(proxy, case.changed())
     assert case.words in str(refusal.value)
 
 
 @pytest.mark.parametrize("refused", REFUSED, ids=lambda each: each.name)
-def test_a_table_that_cannot_be_is_refused_with_the_reason(
-    kubectl: Kubectl, refused: Refused
-) -> None:
-    try_new(kubectl, table(refused.start()))
-    with pytest.raises(KubectlFailed) as refusal:
-        try_new(kubectl, table(refused.spec()))
+def test_a_table_that_cannot_be_is_refused_with_the_reason(proxy: Proxy, refused: Refused) -> None:
+    try_new(proxy, table(refused.start()))
+    with pytest.raises(api.Refused) as refusal:
+        try_new(proxy, table(refused.spec()))
     assert refused.words in str(refusal.value)
 
 
 @pytest.mark.parametrize("case", CHANGES, ids=lambda each: each.name)
 def test_a_change_is_taken_or_refused_with_the_reason(
-    kubectl: Kubectl, namespace: str, case: Case
+    proxy: Proxy, shared_namespace: str, case: Case
 ) -> None:
-    put(kubectl, case.start(), namespace)
+    start, changed = case.start(), case.changed()
+    start["metadata"]["name"] = changed["metadata"]["name"] = f"case-{CHANGES.index(case)}"
+    put(proxy, start, shared_namespace)
     if case.words is None:
-        put(kubectl, case.changed(), namespace)
+        put(proxy, changed, shared_namespace)
         return
-    with pytest.raises(KubectlFailed) as refusal:
-        put(kubectl, case.changed(), namespace)
+    with pytest.raises(api.Refused) as refusal:
+        put(proxy, changed, shared_namespace)
     assert case.words in str(refusal.value)
 
 
-def test_the_largest_table_is_not_too_dear_to_check(kubectl: Kubectl) -> None:
+def test_the_largest_table_is_not_too_dear_to_check(proxy: Proxy) -> None:
     """Rules have a budget at every request too: what is allowed must fit in it."""
     spec = table_specs.with_indexes()
     spec["localSecondaryIndexes"], spec["globalSecondaryIndexes"] = [], []
@@ -97,11 +111,11 @@ def test_the_largest_table_is_not_too_dear_to_check(kubectl: Kubectl) -> None:
         )
     spec["tags"] = [{"key": f"k{number}", "value": "v" * 256} for number in range(50)]
 
-    try_new(kubectl, table(spec))
+    try_new(proxy, table(spec))
 
 
-def test_what_was_not_said_is_filled_in(kubectl: Kubectl, namespace: str) -> None:
-    put(kubectl, own_storage(), namespace)
+def test_what_was_not_said_is_filled_in(kubectl: Kubectl, proxy: Proxy, namespace: str) -> None:
+    put(proxy, own_storage(), namespace)
 
     spec = kubectl.get("table", "one", f"--namespace={namespace}")["spec"]
 
@@ -113,9 +127,11 @@ def test_what_was_not_said_is_filled_in(kubectl: Kubectl, namespace: str) -> Non
     assert spec["storage"]["resources"]["requests"] == {"cpu": "500m", "memory": "1Gi"}
 
 
-def test_pools_and_tables_are_scaled_like_everything_else(kubectl: Kubectl, namespace: str) -> None:
-    put(kubectl, pool(), namespace)
-    put(kubectl, own_storage(), namespace)
+def test_pools_and_tables_are_scaled_like_everything_else(
+    kubectl: Kubectl, proxy: Proxy, namespace: str
+) -> None:
+    put(proxy, pool(), namespace)
+    put(proxy, own_storage(), namespace)
 
     kubectl("scale", "storagepool/one", "--replicas=2", f"--namespace={namespace}")
     kubectl("scale", "table/one", "--replicas=3", f"--namespace={namespace}")
@@ -125,11 +141,11 @@ def test_pools_and_tables_are_scaled_like_everything_else(kubectl: Kubectl, name
     assert storage["podsPerZone"] == 3
 
 
-def test_tables_are_found_by_name_and_pool(kubectl: Kubectl, namespace: str) -> None:
+def test_tables_are_found_by_name_and_pool(kubectl: Kubectl, proxy: Proxy, namespace: str) -> None:
     other = copy.deepcopy(rich_table())
     other["metadata"]["name"] = "two"
-    put(kubectl, table(), namespace)
-    put(kubectl, other, namespace)
+    put(proxy, table(), namespace)
+    put(proxy, other, namespace)
 
     def found(selector: str) -> list[str]:
         words = ("tables", f"--field-selector={selector}", f"--namespace={namespace}")
@@ -149,9 +165,9 @@ def test_a_status_is_not_written_with_the_spec(kubectl: Kubectl, namespace: str)
     assert "status" not in kubectl.get("table", "one", f"--namespace={namespace}")
 
 
-def test_the_columns_that_people_see(kubectl: Kubectl, namespace: str) -> None:
-    put(kubectl, pool(), namespace)
-    put(kubectl, table(), namespace)
+def test_the_columns_that_people_see(kubectl: Kubectl, proxy: Proxy, namespace: str) -> None:
+    put(proxy, pool(), namespace)
+    put(proxy, table(), namespace)
 
     listed = kubectl("get", "stator", f"--namespace={namespace}")
 
