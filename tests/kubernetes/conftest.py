@@ -37,6 +37,9 @@ from testbed.programs import Missing, program
 
 # A test's own time. Fixtures have longer, and end by themselves: the first one may have to build.
 TEST_SECONDS = 300
+# How late a timer may be in all that a lane starts. Go's runtime sleeps 20 microseconds at a time,
+# and waking it so often is a tenth of what a control plane costs.
+TIMER_SLACK_NANOSECONDS = 2_000_000
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -45,6 +48,7 @@ def pytest_configure(config: pytest.Config) -> None:
     if hasattr(config, "workerinput"):
         os.setsid()
         os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+        Path("/proc/self/timerslack_ns").write_text(str(TIMER_SLACK_NANOSECONDS))
 
 
 def pytest_xdist_auto_num_workers() -> int:

@@ -30,7 +30,7 @@ from testbed.chart import (
     values,
 )
 from testbed.given import GivenCluster
-from testbed.kubectl import Kubectl, KubectlFailed
+from testbed.kubectl import Kubectl, KubectlFailed, as_list
 
 POLICIES = ("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
 ACCESS = ("ServiceAccount", "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding")
@@ -76,9 +76,8 @@ def applied(kubectl: Kubectl, helm_here: Helm) -> Iterator[Any]:
         return objects
 
     yield apply
-    for each in made:
-        place = [f"--namespace={space}"] if (space := each["metadata"].get("namespace")) else []
-        kubectl("delete", each["kind"], each["metadata"]["name"], "--ignore-not-found", *place)
+    if made:
+        kubectl("delete", "--ignore-not-found", "--filename=-", given=json.dumps(as_list(made)))
 
 
 def test_the_server_takes_every_object(kubectl: Kubectl, helm_here: Helm) -> None:

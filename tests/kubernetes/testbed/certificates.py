@@ -97,6 +97,7 @@ class Certificates:
 
         cluster = {
             "server": self._server,
+            "disable-compression": True,
             "certificate-authority-data": embedded("authority.crt"),
         }
         user = {

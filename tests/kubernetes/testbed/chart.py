@@ -12,6 +12,8 @@ from typing import Any
 
 import yaml
 
+from testbed.processes import THRIFTY_GO
+
 Object = dict[str, Any]
 
 CHART = Path(__file__).resolve().parents[3] / "charts" / "stator"
@@ -31,7 +33,7 @@ class Helm:
 
     def __init__(self, program: Path, home: Path, kubeconfig: Path | None = None) -> None:
         self._program = program
-        self._environment = {"PATH": "/usr/bin:/bin", "HOME": str(home)}
+        self._environment = {"PATH": "/usr/bin:/bin", "HOME": str(home), **THRIFTY_GO}
         if kubeconfig is not None:
             self._environment["KUBECONFIG"] = str(kubeconfig)
 
@@ -58,7 +60,7 @@ class Helm:
         words = ("template", RELEASE, str(chart), f"--namespace={NAMESPACE}")
         version = f"--kube-version={KUBERNETES_VERSION}"
         text = self(*words, version, values=values)
-        return [each for each in yaml.safe_load_all(text) if each is not None]
+        return [each for each in yaml.load_all(text, yaml.CSafeLoader) if each is not None]
 
 
 def values(**changes: Any) -> Object:

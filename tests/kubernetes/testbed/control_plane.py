@@ -125,6 +125,7 @@ class ControlPlane:
             # On by default from Kubernetes 1.35 on: a pod learns the zone that it was placed in.
             "--feature-gates=PodTopologyLabelsAdmission=true",
             "--enable-priority-and-fairness=false",
+            "--feature-gates=APIResponseCompression=false",
             "--allow-privileged=true",
             f"--service-cluster-ip-range={SERVICES}",
             "--service-account-issuer=https://kubernetes.default.svc.cluster.local",

@@ -100,11 +100,23 @@ class Kubectl:
         name = f"{purpose}-{next(NUMBERS)}-{secrets.token_hex(3)}"
         labels = {"pod-security.kubernetes.io/enforce": level}
         metadata = {"name": name, "labels": labels}
-        self.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata})
+        given = json.dumps({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata})
+        self("create", "--raw=/api/v1/namespaces", "--filename=-", given=given)
         try:
             yield name
         finally:
             self("delete", "namespace", name, "--wait=false", "--ignore-not-found")
+            self._remove_finalizers(f"--namespace={name}")
+
+    def _remove_finalizers(self, own: str) -> None:
+        """The test's operator is gone, and Kubernetes would try for ever to empty the namespace."""
+        found = self._reader and self._reader.get("tables,globaltables,backups", own)
+        for each in found["items"] if found else ():
+            if each["metadata"].get("finalizers"):
+                name = f"{each['kind']}/{each['metadata']['name']}"
+                patch = json.dumps({"metadata": {"finalizers": None}})
+                with contextlib.suppress(KubectlFailed):  # It may have gone meanwhile.
+                    self("patch", name, "--type=merge", f"--patch={patch}", own)
 
     @contextlib.contextmanager
     def forward(self, target: str, port: int, namespace: str = "default") -> Iterator[int]:

@@ -23,7 +23,13 @@ RESOURCES = {
     "/apis/apps/v1": ("statefulsets", "deployments"),
     "/apis/policy/v1": ("poddisruptionbudgets",),
     "/apis/networking.k8s.io/v1": ("networkpolicies",),
-    "/apis/stator.dev/v1alpha1": ("storagepools", "tables", "partitions", "globaltables"),
+    "/apis/stator.dev/v1alpha1": (
+        "storagepools",
+        "tables",
+        "partitions",
+        "globaltables",
+        "backups",
+    ),
 }
 PATHS = {
     word: f"{api}/namespaces/{{}}/{plural}"
