@@ -87,7 +87,9 @@ def described(
         closed = Replication(me.region, agreed=agreed, is_closed=True, strong=group)
         return table.changed(replication=closed, status="DELETING" if goes else table.status)
     if was < State.FILLED <= me.state and not is_witness(agreement):
-        table = membership.announced(membership.with_stream(table, now))
+        table = membership.with_stream(table, now)
+    if was < me.state:
+        table = membership.announced(table)
     partners = agreement.partners() if me.state is State.ACTIVE else ()
     replication = Replication(
         me.region,

@@ -33,7 +33,8 @@ class StrongTables:
         """Raises StorageFailed."""
         parts, me, why = self._parts, agreement.me, membership.ALONE
         is_ready = table.status == "ACTIVE"
-        if me.state is State.FILLING and me.is_made:
+        # Until all have reported the group, an old report would pass for the way back to plain.
+        if me.state is State.FILLING and (me.is_made or not is_ready):
             agreement.move(me.key, State.FILLED if is_ready else me.state)
         elif me.state is State.FILLED:
             if is_ready and strong.may_begin(agreement):

@@ -31,6 +31,7 @@ from stator_node.strong.seat import ASK_SECONDS
 TRIES_MAX = 4  # the first two may be lost to a change of the journal's leader
 CONFLICT = "One or more items in this request are being modified by a request in another Region."
 SEALED = "The replicas of this strongly consistent table are being deleted."
+JOINING = "The Regions of this strongly consistent table have not all joined yet. Try again."
 BUSY = "This item's earlier writes still wait for the other Regions. Nothing was begun: try again."
 
 
@@ -89,6 +90,8 @@ class StrongItems:
 
     async def _ask(self, table: Table, ask: Ask) -> bool:
         """Whether it is written."""
+        if table.replication and not table.replication.peers:
+            raise ServiceUnavailable(JOINING)
         outcome = await self._journals.ask(table, ask)
         self._applied[table.strong] = max(outcome.applied, self._applied.get(table.strong, 0))
         if outcome.sealed_by and not outcome.is_written:

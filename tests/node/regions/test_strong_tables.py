@@ -59,7 +59,7 @@ async def test_a_refused_invitation_leaves_nothing(west, east, south):
     await make_strong(west, east, south)
     await south.create()
     await asyncio.sleep(6)
-    assert "ServiceUnavailable" in await refusal(east.put("a"))
+    assert "have not all joined yet" in await refusal(east.put("a"))
     south.answers = None
     await together(west)
     await until(lambda: east.table is None)
