@@ -29,12 +29,11 @@ FUNCTION_LINES_MAX = 70  # docstring not counted; 50 is the aim
 FILE_LINES_MAX = 600  # 400 is the aim
 
 # path -> why it may be longer than FILE_LINES_MAX.
-LONG_FILES: dict[str, str] = {
-    "tests/guides/commands.py": "a table of commands, to the letter, as guides print them",
-}
+LONG_FILES: dict[str, str] = {}
 # path -> why its lines may be wider than LINE_COLUMNS_MAX.
 WIDE_FILES: dict[str, str] = {
-    "tests/guides/commands.py": "commands to the letter, as guides print them",
+    "tests/guides/item_commands.py": "commands to the letter, as guides print them",
+    "tests/guides/setting_commands.py": "commands to the letter, as guides print them",
     "pyproject.toml": "one module list that TOML cannot break in a readable way",
 }
 # "path:function" -> why it may be longer than FUNCTION_LINES_MAX.

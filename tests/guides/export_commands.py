@@ -1,4 +1,4 @@
-"""The guides' commands on export and import, as `commands.py` has the others."""
+"""The guides' commands on export and import."""
 
 from guides.commands import ANY, Command, Section, table
 

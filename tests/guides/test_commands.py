@@ -1,6 +1,6 @@
 """What guides tell a newcomer to type works, and answers as the guide says.
 
-Each section of `commands.py` runs in order through the real AWS CLI, in a shell, on a server of its
+Each section of a guide runs in order through the real AWS CLI, in a shell, on a server of its
 own. The endpoint comes from the environment (or replaces the one in the command); nothing else of a
 command is changed.
 """
@@ -17,13 +17,19 @@ from typing import Any
 
 import pytest
 
-from guides.commands import ANY, SECTIONS, WAITING, Command, Json, Section
+from guides import item_commands, query_commands, setting_commands
+from guides.commands import ANY, WAITING, Command, Json, Section
 from guides.export_commands import EXPORT_AND_IMPORT
 from support import blackbox
 from support.blackbox import Start, wait_until_active
 
 COMMAND_SECONDS = 60
-ALL = (*SECTIONS, EXPORT_AND_IMPORT)
+ALL = (
+    *item_commands.SECTIONS,
+    *query_commands.SECTIONS,
+    *setting_commands.SECTIONS,
+    EXPORT_AND_IMPORT,
+)
 
 
 @pytest.fixture
