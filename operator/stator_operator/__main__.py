@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 import sys
@@ -19,9 +20,12 @@ def main() -> None:
             f"stator-operator needs {', '.join(missing)}: install Stator as before, with its extra"
             " stator[operator]; in a checkout: pip install '.[operator]'"
         )
+    gc.disable()  # What is imported stays to the end: the collector need never look at it.
     from stator_operator.operator_process import run
     from stator_operator.operator_settings import parse
 
+    gc.freeze()
+    gc.enable()
     logging.basicConfig(
         level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s"
     )
