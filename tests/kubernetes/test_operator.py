@@ -9,6 +9,7 @@ import json
 import signal
 import time
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -43,9 +44,12 @@ def namespace(kubectl: Kubectl) -> Iterator[str]:
 
 
 @pytest.fixture
-def operator(kubectl: Kubectl, namespace: str, tmp_path: Path) -> Iterator[OperatorProcess]:
-    """One that serves its own namespace."""
-    with OperatorProcess(kubectl, namespace, tmp_path, IMAGE) as running:
+def operator(
+    request: pytest.FixtureRequest, kubectl: Kubectl, namespace: str, tmp_path: Path
+) -> Iterator[OperatorProcess]:
+    """One that serves its own namespace, unless the test gives other options."""
+    options = getattr(request, "param", {})
+    with OperatorProcess(kubectl, namespace, tmp_path, IMAGE, **options) as running:
         yield running
         said = running.says()
         assert "Traceback" not in said, said
@@ -90,18 +94,28 @@ def test_a_pool_becomes_its_children_and_a_status(
     assert operator.resident_bytes() < MEMORY_BYTES_MAX
 
 
+@pytest.fixture
+def namespaces(kubectl: Kubectl) -> Iterator[list[str]]:
+    """Four: to find one table by its name, the API server reads all of a namespace."""
+    with ExitStack() as stack:
+        yield [stack.enter_context(kubectl.namespace("tables")) for _ in range(4)]
+
+
 @pytest.mark.timeout(900, func_only=True)
+@pytest.mark.parametrize("operator", [{"all_namespaces": True}], indirect=True, ids=["of all"])
 def test_with_200_tables_it_stays_under_150_megabytes(
-    operator: OperatorProcess, kubectl: Kubectl, namespace: str
+    namespaces: list[str], operator: OperatorProcess, kubectl: Kubectl
 ) -> None:
     """Each is watched, reconciled and given a status. Without nodes none becomes active."""
-    own = f"--namespace={namespace}"
     names = [f"table-{number}" for number in range(200)]
     tables = [table(plain() | {"pool": "one", "tableName": name}, name) for name in names]
-    kubectl.apply(pool(), *tables, namespace=namespace, server_side=True)
+    for number, namespace in enumerate(namespaces):
+        share = tables[number :: len(namespaces)]
+        kubectl.apply(pool(), *share, namespace=namespace, server_side=True)
 
     def with_status() -> int:
-        return sum("conditions" in each.get("status", {}) for each in kubectl.items("tables", own))
+        lists = (kubectl.items("tables", f"--namespace={each}") for each in namespaces)
+        return sum("conditions" in each.get("status", {}) for found in lists for each in found)
 
     def reconciled() -> int:
         said = operator.says()
@@ -410,6 +424,14 @@ def test_an_operator_that_is_told_to_end_gives_the_lease_up(
     assert lease["spec"].get("holderIdentity", "") == ""
 
 
+@pytest.fixture(scope="module")
+def who(kubectl: Kubectl) -> Iterator[tuple[str, str]]:
+    """kubectl's words for acting as an operator's account in its namespace."""
+    with kubectl.namespace("account") as namespace:
+        kubectl.apply(*account_objects(namespace, all_namespaces=False), namespace=namespace)
+        yield f"--as=system:serviceaccount:{namespace}:{ACCOUNT}", f"--namespace={namespace}"
+
+
 @pytest.mark.parametrize(
     "words",
     [
@@ -430,10 +452,8 @@ def test_an_operator_that_is_told_to_end_gives_the_lease_up(
     ids=" ".join,
 )
 def test_the_account_may_no_more_than_it_must(
-    kubectl: Kubectl, namespace: str, words: tuple[str, str]
+    kubectl: Kubectl, who: tuple[str, str], words: tuple[str, str]
 ) -> None:
-    kubectl.apply(*account_objects(namespace, all_namespaces=False), namespace=namespace)
-    who = (f"--as=system:serviceaccount:{namespace}:{ACCOUNT}", f"--namespace={namespace}")
     assert "yes" in kubectl("auth", "can-i", "get", "storagepools", *who)
 
     with pytest.raises(KubectlFailed):
