@@ -6,19 +6,16 @@ reconcile may be broken off anywhere and begin again in another process.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass, replace
+from collections.abc import Iterable
+from dataclasses import replace
 from datetime import datetime
 
 from stator_operator.backups import backup_plan, rehearsal_plan, restore_plan, scheduled_plan
-from stator_operator.backups.outcome import HELD_SECONDS, Held, Outcome, status_of, succeeded
+from stator_operator.backups.looking import Looking
+from stator_operator.backups.outcome import HELD_SECONDS, Held, Outcome, succeeded
 from stator_operator.backups.surroundings import Surroundings
-from stator_operator.kubernetes.errors import Refused, WebhookFails
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.pools.apply import write_refused
-from stator_operator.tables.observing import TableObserver
 
 
 def concerned(body: Object) -> Iterable[Key]:
@@ -29,33 +26,19 @@ def concerned(body: Object) -> Iterable[Key]:
         yield Key("ScheduledBackup", metadata["namespace"], schedule)
 
 
-@dataclass(frozen=True, slots=True)
-class BackupReconcile:
-    """For all of `BACKUP_KINDS`. `wall`: the time of day."""
+class BackupReconcile(Looking):
+    """For all of `BACKUP_KINDS`."""
 
-    observer: TableObserver
-    status_writer: StatusWriter
-    wall: Callable[[], datetime]
+    ends = True
 
-    async def __call__(self, key: Key) -> float | None:
-        """Look at the object once. Raises ApiError."""
-        around = Surroundings(self.observer, self.status_writer.metrics, key.namespace)
-        body = await around.get(key.kind, key.name)
-        if body is None:
-            around.metrics.said(key.kind, key.namespace, key.name, [])
+    async def step(self, around: Surroundings, body: Object) -> Outcome | None:
+        if "deletionTimestamp" in body["metadata"]:
+            await _let_go(around, body)
             return None
-        try:
-            if "deletionTimestamp" in body["metadata"]:
-                await _let_go(around, body)
-                return None
-            outcome = await _STEPS[key.kind](around, body, self.wall())
-        except Held as held:
-            outcome = _waiting(held, Outcome())
-        except (Refused, WebhookFails) as error:
-            refused = write_refused(error)
-            outcome = _waiting(Held(refused.reason, refused.message), Outcome())
-        await self.status_writer.write(body, status_of(body, outcome, self.wall()))
-        return outcome.again
+        return await _STEPS[body["kind"]](around, body, self.wall())
+
+    def hindered(self, held: Held) -> Outcome:
+        return _waiting(held, Outcome())
 
 
 def _waiting(held: Held, outcome: Outcome) -> Outcome:

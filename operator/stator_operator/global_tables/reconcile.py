@@ -6,52 +6,31 @@ Invariant: the finalizer is there before the Region joins, and stays until it ha
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
-from datetime import datetime
-
-from stator_operator.backups.outcome import Held, Outcome, status_of
+from stator_operator.backups.looking import Looking
+from stator_operator.backups.outcome import Held, Outcome
 from stator_operator.backups.surroundings import Surroundings
 from stator_operator.global_tables import plan
-from stator_operator.kubernetes.errors import Refused, WebhookFails
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.kubernetes.status_writing import StatusWriter
-from stator_operator.kubernetes.work_queue import Key
-from stator_operator.pools.apply import write_refused
-from stator_operator.tables.observing import TableObserver
 
 # For these an object has nothing to leave, or nobody who could do it.
 _LETS_GO = ("NameInUse", "TableUnknown", "PoolUnknown", "NoRegion")
 
 
-@dataclass(frozen=True, slots=True)
-class GlobalTableReconcile:
-    """`wall`: the time of day."""
+class GlobalTableReconcile(Looking):
+    ends = False
 
-    observer: TableObserver
-    status_writer: StatusWriter
-    wall: Callable[[], datetime]
-
-    async def __call__(self, key: Key) -> float | None:
-        """Look at the object once. Raises ApiError."""
-        around = Surroundings(self.observer, self.status_writer.metrics, key.namespace)
-        body = await around.get(key.kind, key.name)
-        if body is None:
-            around.metrics.said(key.kind, key.namespace, key.name, [])
-            return None
+    async def step(self, around: Surroundings, body: Object) -> Outcome | None:
         try:
-            outcome = await _want(around, body)
+            if outcome := await _want(around, body):
+                return outcome
         except Held as held:
-            goes = plan.is_ending(body) and held.reason in _LETS_GO
-            outcome = None if goes else plan.hindered(held)
-        except (Refused, WebhookFails) as error:
-            refused = write_refused(error)
-            outcome = plan.hindered(Held(refused.reason, refused.message))
-        if outcome is None:
-            await around.set_finalizers(body, plan.finalizers(body, holds=False))
-            return None
-        await self.status_writer.write(body, status_of(body, outcome, self.wall(), ends=False))
-        return outcome.again
+            if not (plan.is_ending(body) and held.reason in _LETS_GO):
+                raise
+        await around.set_finalizers(body, plan.finalizers(body, holds=False))
+        return None
+
+    def hindered(self, held: Held) -> Outcome:
+        return plan.hindered(held)
 
 
 async def _want(around: Surroundings, body: Object) -> Outcome | None:

@@ -1,0 +1,54 @@
+"""One look at an object whose work a supervisor does: read it, take a step, write its status."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import ClassVar
+
+from stator_operator.backups.outcome import Held, Outcome, status_of
+from stator_operator.backups.surroundings import Surroundings
+from stator_operator.kubernetes.errors import Refused, WebhookFails
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.status_writing import StatusWriter
+from stator_operator.kubernetes.work_queue import Key
+from stator_operator.pools.apply import write_refused
+from stator_operator.tables.observing import TableObserver
+
+
+@dataclass(frozen=True, slots=True)
+class Looking(ABC):
+    """`wall`: the time of day. `ends`: the objects have the condition Succeeded."""
+
+    observer: TableObserver
+    status_writer: StatusWriter
+    wall: Callable[[], datetime]
+    ends: ClassVar[bool]
+
+    async def __call__(self, key: Key) -> float | None:
+        """Look at the object once. Raises ApiError."""
+        around = Surroundings(self.observer, self.status_writer.metrics, key.namespace)
+        body = await around.get(key.kind, key.name)
+        if body is None:
+            around.metrics.said(key.kind, key.namespace, key.name, [])
+            return None
+        try:
+            outcome = await self.step(around, body)
+        except Held as held:
+            outcome = self.hindered(held)
+        except (Refused, WebhookFails) as error:
+            refused = write_refused(error)
+            outcome = self.hindered(Held(refused.reason, refused.message))
+        if outcome is None:
+            return None
+        await self.status_writer.write(body, status_of(body, outcome, self.wall(), ends=self.ends))
+        return outcome.again
+
+    @abstractmethod
+    async def step(self, around: Surroundings, body: Object) -> Outcome | None:
+        """None: the object was let go. Raises Held."""
+
+    @abstractmethod
+    def hindered(self, held: Held) -> Outcome: ...
