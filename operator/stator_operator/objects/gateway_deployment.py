@@ -28,6 +28,8 @@ Object = dict[str, Any]
 HTTP_PORT = 8_000
 GRPC_PORT = 8_001
 GRACE_SECONDS = 30
+# The nodes send new connections to a pod that ends until they have heard of it.
+PAUSE_SECONDS = 2
 HTTPS = "https"
 HTTPS_PATH = "/etc/stator/https"
 ACCESS_KEYS_PATH = "/etc/stator/access-keys"
@@ -60,6 +62,7 @@ def gateway_deployment(pool: Pool) -> Object:
         ports["region"] = REGION_PORT
     gateway = container(pool, "gateway", arguments, ports)
     gateway["resources"] = pool.gateway_resources
+    gateway["lifecycle"] = {"preStop": {"sleep": {"seconds": PAUSE_SECONDS}}}
     # The zone's label comes to the pod with its place, from Kubernetes 1.35 on; before, and under
     # another label of zones than the usual one, nobody knows it and reads go anywhere.
     zone = {"fieldPath": f"metadata.labels['{pool.zone_key}']"}

@@ -367,3 +367,10 @@ def test_storage_pods_start_and_drain_by_commands_that_stator_takes() -> None:
     command = container["lifecycle"]["preStop"]["exec"]["command"]
     assert command[0] == "stator"
     assert parse(command[1:]) == DrainSettings(settings.health_port)
+
+
+def test_a_gateway_serves_on_while_its_service_lets_go_of_it():
+    pod = gateway_deployment(POOL)["spec"]["template"]["spec"]
+
+    pause = pod["containers"][0]["lifecycle"]["preStop"]["sleep"]["seconds"]
+    assert 0 < pause < pod["terminationGracePeriodSeconds"] / 2
