@@ -34,6 +34,11 @@ def link_series(name, *pods):
     return {f'stator_replication_{name}{{{link},pod="{n}"}}': each for n, each in enumerate(pods)}
 
 
+def journal_series(name, *pods):
+    table = 'namespace="a",table="Music"'
+    return {f'stator_journal_{name}{{{table},pod="{n}"}}': each for n, each in enumerate(pods)}
+
+
 # By alert: series under which it fires in the end, and series under which it does not.
 CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
     "StatorOperatorAway": (
@@ -96,6 +101,14 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
     ),
     "StatorRegionClocksDiffer": ({SKEW: "-9x60"}, {SKEW: "0.2x60"}),
     "StatorGlobalTableFails": condition_cases("GlobalTable", "Replicating"),
+    "StatorStrongTableHasNoLeader": (
+        journal_series("has_leader", "1x55 0x5"),
+        journal_series("has_leader", "0x60", "1x59 0"),
+    ),
+    "StatorStrongTableLogGrows": (
+        journal_series("kept_entries", "0+5000x60"),
+        journal_series("kept_entries", "0x55 900000x5"),
+    ),
 }
 
 

@@ -174,3 +174,19 @@ groups:
         annotations:
           summary: GlobalTable {{ $labels.namespace }}/{{ $labels.name }} does not replicate to all its Regions.
           description: Its condition Replicating says which Region, and what to change.
+      - alert: StatorStrongTableHasNoLeader
+        expr: max by (namespace, table) (stator_journal_has_leader) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Strong table {{ $labels.namespace }}/{{ $labels.table }} has no leader that this Region reaches.
+          description: Writes and strongly consistent reads fail here until it reaches a second Region.
+      - alert: StatorStrongTableLogGrows
+        expr: max by (namespace, table) (stator_journal_kept_entries) > 100000
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Strong table {{ $labels.namespace }}/{{ $labels.table }} keeps over 100,000 log entries that a Region lacks.
+          description: They take room on the volumes until all three Regions have them.
