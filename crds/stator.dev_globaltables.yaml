@@ -104,9 +104,75 @@ spec:
                 minItems: 1
                 x-kubernetes-list-map-keys:
                 - name
+              consistency:
+                type: string
+                description: 'Strong: a write is answered when two Regions have it. The tables must be
+                  empty.'
+                enum:
+                - Eventual
+                - Strong
+                default: Eventual
+                x-kubernetes-validations:
+                - rule: self == oldSelf
+                  message: consistency cannot be changed
+              witness:
+                type: object
+                description: The Region of a Strong table that keeps only its log. Its cluster gets no
+                  Table.
+                properties:
+                  region:
+                    type: string
+                    description: One of spec.regions.
+                    minLength: 1
+                    maxLength: 63
+                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                  pool:
+                    type: string
+                    description: The StoragePool there that keeps the log.
+                    minLength: 1
+                    maxLength: 30
+                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                    default: default
+                required:
+                - region
+                x-kubernetes-validations:
+                - rule: self == oldSelf
+                  message: the witness cannot be changed
+              keepOnly:
+                type: string
+                description: Ends a Strong table. This Region keeps a plain table, and the others are
+                  deleted.
+                minLength: 1
+                maxLength: 63
+                pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
             required:
             - tableName
             - regions
+            x-kubernetes-validations:
+            - rule: self.consistency != 'Strong' || size(self.regions) == 3
+              message: a Strong table has three Regions, and a witness counts as one
+              fieldPath: .regions
+            - rule: oldSelf.consistency != 'Strong' || oldSelf.regions.all(old, self.regions.exists(new,
+                new.name == old.name))
+              message: the Regions of a Strong table cannot be changed
+              fieldPath: .regions
+            - rule: '!has(self.witness) || self.consistency == ''Strong'''
+              message: 'a witness needs consistency: Strong'
+              fieldPath: .witness
+            - rule: '!has(self.witness) || self.regions.exists(each, each.name == self.witness.region)'
+              message: list the witness in spec.regions too
+              fieldPath: .witness
+            - rule: '!has(self.keepOnly) || self.consistency == ''Strong'' && self.regions.exists(each,
+                each.name == self.keepOnly) && !(has(self.witness) && self.witness.region == self.keepOnly)'
+              message: keepOnly names a Region of a Strong table, and not its witness
+              fieldPath: .keepOnly
+            - rule: self.consistency != 'Strong' || has(self.keepOnly) || !self.regions.exists(each, has(each.givenUp)
+                && each.givenUp)
+              message: 'giving up a Region ends a Strong table: name the replica that remains in keepOnly'
+              fieldPath: .regions
+            - rule: has(self.witness) == has(oldSelf.witness)
+              message: a witness can only be set at creation
+              fieldPath: .witness
           status:
             type: object
             description: How it is, as seen from this cluster.

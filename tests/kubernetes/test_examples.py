@@ -112,14 +112,15 @@ def test_the_backup_objects_succeed_and_the_server_takes_their_statuses(
     assert (listed.count("Completed"), listed.count("Passed")) == (3, 1)
 
 
+@pytest.mark.parametrize("file", ["global-table.yaml", "strong-table.yaml"])
 def test_the_server_takes_a_region_and_its_global_table(
-    kubectl, namespace, manifests, helm, tmp_path
+    kubectl, namespace, manifests, helm, tmp_path, file
 ):
     folder, own = EXAMPLES / "global-tables", f"--namespace={namespace}"
     values = f"--values={EXAMPLES / 'kind-values.yaml'},{folder / 'values.yaml'}"
     how = (own, values, "--show-only=templates/pool.yaml")
     rendered = Helm(helm, tmp_path)("template", RELEASE, str(CHART), *how)
-    given = f"{rendered}---\n{(folder / 'global-table.yaml').read_text()}"
+    given = f"{rendered}---\n{(folder / file).read_text()}"
 
     pool, table = (each["spec"] for each in admitted(kubectl, own, "--filename=-", given=given))
 

@@ -63,6 +63,10 @@ class Region:
             wait_for(is_said, f"{self.name} says {reason}", LIFE_SECONDS)
         print(time.strftime("%X"), self.name, reason)
 
+    def put(self, key):
+        with self.entered():
+            surely(self.client.put_item, **NAMED, Item={"Artist": {"S": key}})
+
     def items(self):
         pages = self.client.get_paginator("scan").paginate(**NAMED, ConsistentRead=True)
         with self.entered():
@@ -139,10 +143,11 @@ def more_writes(regions):
     wait_for(lambda: all(each.writes >= aim for each, aim in aims) or None, "writes", LIFE_SECONDS)
 
 
-def list_regions(regions, listed):
+def list_regions(regions, listed, **more):
     entries = [{"name": each.name, "endpoint": each.endpoint} for each in listed]
+    spec = {"tableName": NAMED["TableName"], "regions": entries, **more}
     for each in regions:
-        each.apply(an_object("GlobalTable", {"tableName": NAMED["TableName"], "regions": entries}))
+        each.apply(an_object("GlobalTable", spec))
 
 
 def until_active(regions):
@@ -239,3 +244,34 @@ def test_no_item_is_lost_or_comes_back_whatever_happens_to_a_region(regions, net
     with ledger.written(regions):
         more_writes(regions)
     ledger.judge(regions)
+
+
+@pytest.mark.timeout(900, func_only=True)
+def test_a_strong_table_serves_where_two_regions_meet(regions, network):
+    eu, us, witness = regions
+    for each in (eu, us):
+        each.apply(TABLE)
+    strong = {"consistency": "Strong", "witness": {"region": witness.name}}
+    list_regions(regions, regions, **strong)
+    until_active(regions)
+    eu.put("Nina")
+    assert us.items().keys() == {"Nina"}
+
+    network.cut(eu.pool.cluster)
+    us.put("Ella")
+    with eu.entered(), pytest.raises(ClientError, match="ServiceUnavailable"):
+        eu.client.get_item(**NAMED, Key={"Artist": {"S": "Ella"}}, ConsistentRead=True)
+    us.until("Unreachable")
+    network.mend()
+    assert eu.items().keys() == {"Nina", "Ella"}
+    until_active(regions)
+    assert witness.kubectl("get", "tables", "--output=name") == ""
+
+    list_regions(regions, regions, **strong, keepOnly=eu.name)
+    for each in regions:
+        each.until("Dissolved")
+    eu.put("Etta")
+    assert eu.items().keys() == {"Nina", "Ella", "Etta"}
+
+
+test_a_strong_table_serves_where_two_regions_meet.__test__ = len(NAMES) == 3

@@ -13,7 +13,7 @@ from typing import Any
 
 import table_specs
 from sample_backups import ARCHIVE, SPECS
-from sample_regions import REGION, global_table_spec
+from sample_regions import AP, EU, REGION, global_table_spec, strong_spec
 from table_specs import Spec, index, key
 
 Object = dict[str, Any]
@@ -76,6 +76,10 @@ def full_pool() -> Object:
 
 def global_table() -> Object:
     return an_object("GlobalTable", global_table_spec())
+
+
+def strong() -> Object:
+    return an_object("GlobalTable", strong_spec(AP))
 
 
 def _first_region(**members: Any) -> Callable[[Object], None]:
@@ -169,6 +173,10 @@ NEW = (
     Case("a URL for an endpoint", global_table, _first_region(endpoint="https://a:1"), "HOST:PORT"),
     Case("no such port", global_table, _first_region(endpoint="a:65536"), "HOST:PORT"),
     Case("one Region twice", global_table, _first_region(name="us-east-1"), "Duplicate value"),
+    Case("three strong replicas", strong, _drop("witness")),
+    Case("two strong Regions", global_table, _set("consistency", "Strong"), "has three Regions"),
+    Case("an eventual witness", strong, _drop("consistency"), "needs consistency: Strong"),
+    Case("an unlisted witness", strong, _set("witness.region", "a-1"), "list the witness"),
     Case("36 days", table, _set("pointInTimeRecovery.recoveryPeriodInDays", 36), "equal to 35"),
     Case("two sources", _sample("Restore"), _set("source.tableName", "Music"), "a source has one"),
     Case(
@@ -278,6 +286,15 @@ CHANGES = (
     Case("no Region any more", full_pool, _drop("region"), "a region cannot be taken away"),
     Case("a Region given up", global_table, _first_region(givenUp=True)),
     Case("another global table", global_table, _set("tableName", "Other"), "tableName cannot be"),
+    Case("a strong Region moves", strong, _first_region(endpoint="b:1", paused=True)),
+    Case("another strong Region", strong, _first_region(name="a-1"), "Strong table cannot be"),
+    Case("strong no more", strong, _drop("consistency"), "consistency cannot be changed"),
+    Case("another witness", strong, _set("witness.region", EU), "the witness cannot be changed"),
+    Case("no witness any more", strong, _drop("witness"), "only be set at creation"),
+    Case("one replica remains", strong, _set("keepOnly", EU)),
+    Case("the witness remains", strong, _set("keepOnly", AP), "keepOnly names a Region"),
+    Case("a stranger remains", strong, _set("keepOnly", "a-1"), "keepOnly names a Region"),
+    Case("nobody remains", strong, _first_region(givenUp=True), "remains in keepOnly"),
     Case("one zone more", pool, _set("zones", ["a", "b", "c", "d"])),
     Case("another zone", pool, _set("zones", ["a", "b", "d"]), "a zone cannot be taken away"),
     Case("another zone of a table", own_storage, _set("storage.zones", ["a", "b", "d"]),

@@ -18,6 +18,11 @@ def global_table_spec(names=(EU, US), **marked):
     return {"tableName": "Music", "regions": regions}
 
 
+def strong_spec(witness=None, **marked):
+    spec = global_table_spec((EU, US, AP), **marked) | {"consistency": "Strong"}
+    return spec | ({"witness": {"region": witness, "pool": "default"}} if witness else {})
+
+
 def certificates_of_the_page(folder, names):
     """A folder for each Region in `folder`, made by the commands of the how-to."""
     page = (ROOT / "docs" / "how-to" / "replicate-between-clusters.md").read_text()

@@ -25,17 +25,26 @@ _PASSING: Final = {
     "JOINING": ("Joining", "is being filled"),
     "LEAVING": ("Leaving", "hands over its last changes"),
 }
+_NOT_SERVING: Final = ("NoQuorum", "LogLost", "Sealed")
 _REMEDIES: Final = {
     "Unreachable": "check its endpoint, or set its givenUp if it is lost for good",
     "CertificateRefused": "check the Secret of spec.region.tlsSecretName of both pools",
     "WrongRegion": "correct its name or endpoint",
-    "NotWanted": "apply the Table and this GlobalTable there",
-    "TablesDiffer": "apply the same Table in both clusters",
+    "NotWanted": "apply this GlobalTable there, and the Table unless it is a witness",
+    "TablesDiffer": "replicas need the same Table",
 }
 
 
 def is_ending(body: Object) -> bool:
     return "deletionTimestamp" in body["metadata"]
+
+
+def is_strong(body: Object) -> bool:
+    return bool(body["spec"].get("consistency") == "Strong")
+
+
+def _witness(body: Object) -> str:
+    return str(body["spec"].get("witness", {}).get("region", ""))
 
 
 def speaker(body: Object, namesakes: list[Object]) -> str:
@@ -56,21 +65,37 @@ def finalizers(body: Object, *, holds: bool) -> list[str]:
 
 
 def request(body: Object, own: str) -> Object:
-    """The body of StatorWantReplicas. An object that goes leaves its own Region out."""
-    regions = body["spec"]["regions"]
-    return {
+    """The body of StatorWantReplicas. A Region that wants no part leaves itself out.
+
+    Of a strong table's replicas only the one that remains asks for the end: the first would win.
+    """
+    regions, kept = body["spec"]["regions"], body["spec"].get("keepOnly")
+    is_out = is_ending(body) or (kept is not None and own not in (kept, _witness(body)))
+    asked = {
         "TableName": body["spec"]["tableName"],
         "Regions": [
             {"Name": each["name"], "Endpoint": each["endpoint"], "Paused": bool(each.get("paused"))}
             for each in regions
-            if not each.get("givenUp") and not (is_ending(body) and each["name"] == own)
+            if not each.get("givenUp") and not (is_out and each["name"] == own)
         ],
         "GivenUp": [each["name"] for each in regions if each.get("givenUp")],
     }
+    if is_strong(body):
+        asked["Consistency"] = "STRONG"
+    if witness := _witness(body):
+        asked["Witness"] = witness
+    if kept == own:
+        asked["Ends"] = True
+    return asked
 
 
 def is_member(table: Object) -> bool:
     return table["State"] not in ("ABSENT", "PLAIN")
+
+
+def has_to_leave(table: Object) -> bool:
+    """Before its object goes. A strong table goes on without one, as its end deletes replicas."""
+    return is_member(table) and table.get("Consistency") != "STRONG"
 
 
 def hindered(held: Held) -> Outcome:
@@ -83,7 +108,7 @@ def hindered(held: Held) -> Outcome:
 def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
     """`table`: the answer to `request`."""
     listed = {each["name"]: each for each in body["spec"]["regions"]}
-    found, regions = [_own_state(own, listed, table)], []
+    found, regions = [_strong_state(body, own, table) or _own_state(own, listed, table)], []
     for link in table["Regions"]:
         found.append(_link_state(link, listed))
         regions.append({"name": link["Name"], "state": found[-1].reason})
@@ -97,10 +122,26 @@ def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
     )
     is_ready = table["State"] == "ACTIVE"
     ready = Condition("Ready", is_ready, "Member" if is_ready else "NoFullMember")
+    if found[0].reason in _NOT_SERVING:
+        ready = Condition("Ready", False, "NotServing", found[0].message)
     replicating = _steadied(_worst(found), body)
     fields = {"pool": pool, "region": own, "regions": regions or None, "summary": summary or None}
     again = AT_REST_SECONDS if replicating.is_so else HELD_SECONDS
     return Outcome((ready, replicating), fields, again)
+
+
+def _strong_state(body: Object, own: str, table: Object) -> Condition | None:
+    kept = body["spec"].get("keepOnly")
+    if table.get("Consistency") == "STRONG" and not is_strong(body):
+        text = "has a strong table: delete this object, and apply it with consistency: Strong"
+        return _state(own, False, "AnotherGlobalTable", text)
+    if kept and not is_member(table):
+        return _state(own, None, "Dissolved", "is in no strong table any more: delete this object")
+    if kept and "Trouble" not in table:
+        return _state(own, None, "Leaving", f"waits for {kept} to end the table, by keepOnly there")
+    if own == _witness(body) and table["State"] == "ABSENT":
+        return _state(own, None, "Joining", "waits for the replicas: see their GlobalTables")
+    return None
 
 
 def _own_state(own: str, listed: Object, table: Object) -> Condition:

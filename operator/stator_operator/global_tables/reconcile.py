@@ -1,7 +1,7 @@
 """The reconcile of a GlobalTable: tell this cluster's supervisor what is wanted, say how it is.
 
 The supervisors of the Regions agree among themselves, and no operator speaks to another cluster.
-Invariant: the finalizer is there before the Region joins, and stays until it has left.
+Invariant: the finalizer is there before the Region joins, and stays while it has to leave.
 """
 
 from __future__ import annotations
@@ -47,16 +47,25 @@ async def _want(around: Surroundings, body: Object) -> Outcome | None:
     own = spec["region"]["name"]
     await around.set_finalizers(body, plan.finalizers(body, holds=True))
     table = await around.ask(pool, "PUT", "/v1/replicas", plan.request(body, own))
-    if plan.is_ending(body) and not plan.is_member(table):
+    if plan.is_ending(body) and not plan.has_to_leave(table):
         return None
     return plan.outcome(body, pool, own, table)
 
 
 async def _pool_of(around: Surroundings, body: Object) -> str:
-    """A retained table outlives its Table object, and is still a replica."""
+    """A witness has no Table object. A retained table outlives its own, and is still a replica."""
+    if witness := body["spec"].get("witness"):
+        pool = await around.get("StoragePool", witness["pool"])
+        if pool and pool["spec"].get("region", {}).get("name") == witness["region"]:
+            return str(witness["pool"])
     try:
         return await around.pool_of(body["spec"]["tableName"])
-    except Held:
+    except Held as held:
         if "pool" not in body.get("status", {}):
+            if witness and not held.passes:
+                held.message += (
+                    f". If this is the witness, it needs a StoragePool {witness['pool']}"
+                    f" whose spec.region.name is {witness['region']}"
+                )
             raise
         return str(body["status"]["pool"])

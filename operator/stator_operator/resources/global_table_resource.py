@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stator_operator.naming import POOL_NAME_CHARACTERS_MAX
+from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.backup_resources import TABLE_NAME
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.schema import (
@@ -14,6 +14,8 @@ from stator_operator.resources.schema import (
     Text,
     Truth,
     Whole,
+    stays_or_stays_away,
+    unchangeable,
 )
 from stator_operator.resources.storage_pool_resource import region_name
 
@@ -38,6 +40,60 @@ _WANTED = Structure(
         "givenUp": Truth("Whether it is lost for good. What it has not sent yet is lost too."),
     },
     required=("name", "endpoint"),
+)
+
+_WITNESS = Structure(
+    "The Region of a Strong table that keeps only its log. Its cluster gets no Table.",
+    {
+        "region": region_name("One of spec.regions."),
+        "pool": Text(
+            "The StoragePool there that keeps the log.",
+            POOL_NAME_CHARACTERS_MAX,
+            1,
+            POOL_NAME_PATTERN,
+            default="default",
+        ),
+    },
+    required=("region",),
+    rules=(unchangeable("the witness"),),
+)
+
+_STRONG_RULES = (
+    Rule(
+        "self.consistency != 'Strong' || size(self.regions) == 3",
+        "a Strong table has three Regions, and a witness counts as one",
+        at=".regions",
+    ),
+    Rule(
+        "oldSelf.consistency != 'Strong'"
+        " || oldSelf.regions.all(old, self.regions.exists(new, new.name == old.name))",
+        "the Regions of a Strong table cannot be changed",
+        at=".regions",
+    ),
+    Rule(
+        "!has(self.witness) || self.consistency == 'Strong'",
+        "a witness needs consistency: Strong",
+        at=".witness",
+    ),
+    Rule(
+        "!has(self.witness) || self.regions.exists(each, each.name == self.witness.region)",
+        "list the witness in spec.regions too",
+        at=".witness",
+    ),
+    Rule(
+        "!has(self.keepOnly) || self.consistency == 'Strong'"
+        " && self.regions.exists(each, each.name == self.keepOnly)"
+        " && !(has(self.witness) && self.witness.region == self.keepOnly)",
+        "keepOnly names a Region of a Strong table, and not its witness",
+        at=".keepOnly",
+    ),
+    Rule(
+        "self.consistency != 'Strong' || has(self.keepOnly)"
+        " || !self.regions.exists(each, has(each.givenUp) && each.givenUp)",
+        "giving up a Region ends a Strong table: name the replica that remains in keepOnly",
+        at=".regions",
+    ),
+    stays_or_stays_away("witness", "a witness"),
 )
 
 _SEEN = Structure(
@@ -66,8 +122,19 @@ GLOBAL_TABLE = Resource(
                 items_max=REGIONS_MAX,
                 keys=("name",),
             ),
+            "consistency": Text(
+                "Strong: a write is answered when two Regions have it. The tables must be empty.",
+                values=("Eventual", "Strong"),
+                default="Eventual",
+                rules=(unchangeable("consistency"),),
+            ),
+            "witness": _WITNESS,
+            "keepOnly": region_name(
+                "Ends a Strong table. This Region keeps a plain table, and the others are deleted."
+            ),
         },
         required=("tableName", "regions"),
+        rules=_STRONG_RULES,
     ),
     status=Structure(
         "How it is, as seen from this cluster.",

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from sample_regions import AP, EU, US, global_table_spec
+from sample_regions import AP, EU, US, global_table_spec, strong_spec
 from stator_operator.backups.outcome import said, status_of
 from stator_operator.global_tables import plan
 from stator_operator.kubernetes.event_reasons import changes
@@ -12,6 +12,10 @@ from stator_operator.kubernetes.event_reasons import changes
 
 def body_of(names=(EU, US), **marked):
     return {"metadata": {"generation": 1}, "spec": global_table_spec(names, **marked)}
+
+
+def strong(witness=None, **more):
+    return body_of() | {"spec": strong_spec(witness) | more}
 
 
 def link(**members):
@@ -23,8 +27,8 @@ def troubled(reason, message="it is so", **members):
     return link(Trouble={"Reason": reason, "Message": message}, **members)
 
 
-def seen(body, *links, state="ACTIVE"):
-    outcome = plan.outcome(body, "default", EU, {"State": state, "Regions": links})
+def seen(body, *links, state="ACTIVE", **more):
+    outcome = plan.outcome(body, "default", EU, {"State": state, "Regions": links, **more})
     return body | {"status": status_of(body, outcome, datetime(2026, 1, 1, tzinfo=UTC), ends=False)}
 
 
@@ -36,6 +40,14 @@ def test_an_object_that_goes_wants_all_but_its_own_region():
     assert {each["Name"]: each["Paused"] for each in asked["Regions"]} == {EU: False, US: True}
     assert asked["GivenUp"] == [AP]
     assert plan.request(body, EU) == asked | {"Regions": asked["Regions"][1:]}
+
+
+def test_only_the_replica_that_remains_asks_for_the_end():
+    body = {"metadata": {}, "spec": strong_spec(givenUp=AP) | {"keepOnly": US}}
+    going, remaining = plan.request(body, EU), plan.request(body, US)
+
+    assert (going.get("Ends"), [each["Name"] for each in going["Regions"]]) == (None, [US])
+    assert (remaining["Ends"], len(remaining["Regions"]), remaining["GivenUp"]) == (True, 2, [AP])
 
 
 @pytest.mark.parametrize(
@@ -58,6 +70,10 @@ def test_an_object_that_goes_wants_all_but_its_own_region():
         (seen(body_of([US]), state="PLAIN"), "False", "NotListed", "spec.regions"),
         (seen(body_of(givenUp=EU), state="PLAIN"), "False", "GivenUp", EU),
         (seen(body_of(), state="ABSENT"), "False", "TableUnknown", "Table"),
+        (seen(strong(EU), state="ABSENT"), "Unknown", "Joining", "replicas"),
+        (seen(strong(keepOnly=US), link()), "Unknown", "Leaving", US),
+        (seen(strong(keepOnly=US), state="ABSENT"), "Unknown", "Dissolved", "delete"),
+        (seen(body_of(), link(), Consistency="STRONG"), "False", "AnotherGlobalTable", "Strong"),
     ],
 )
 def test_each_state_is_a_condition_and_an_event(body, status, reason, words):

@@ -1,19 +1,22 @@
-"""GlobalTables in two clusters, each with a real supervisor and real storage pods behind."""
+"""GlobalTables in several clusters, each with a real supervisor and real storage pods behind."""
 
 import asyncio
 import contextlib
 from functools import partial
 
 import orjson
+import pytest
 
 from pretended_api import PretendedApi
 from real_supervisor import NAMESPACE, POOL, Kept, play
 from resource_changes import an_object
-from sample_regions import EU, REGION, US, global_table_spec
+from sample_regions import AP, EU, REGION, US, global_table_spec, strong_spec
 from stator_node.borders.calls import RegionUnreachable
 from stator_node.regions.service import GlobalTables
 from stator_node.replication.remote import ClusterReplication
 from stator_operator.backups.outcome import said
+from stator_operator.metrics import Metrics
+from stator_operator.tables.adoption import TableAdoption
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 
@@ -26,7 +29,7 @@ class Regions:
         self.kept = []
         self._doors = {}
 
-    async def add(self, name, stack):
+    async def add(self, name, stack, has_table):
         cluster = await stack.enter_async_context(SmallCluster())
         server = await stack.enter_async_context(PretendedApi())
         for pod in cluster.pods:
@@ -41,8 +44,9 @@ class Regions:
             stack.callback(asyncio.create_task(run()).cancel)
         kept.put_pool()
         make_region(kept, name)
-        kept.put_table(deletionPolicy="Delete")
-        await kept.until_rest()
+        if has_table:
+            kept.put_table(deletionPolicy="Delete")
+            await kept.until_rest()
         self.kept.append(kept)
 
     def _reach(self, region):
@@ -72,12 +76,12 @@ class Regions:
         raise AssertionError(found)
 
 
-def play_two(scene):
+def play_regions(scene, *more, witness=None):
     async def played():
         regions = Regions()
         async with contextlib.AsyncExitStack() as stack:
-            for name in (EU, US):
-                await regions.add(name, stack)
+            for name in (EU, US, *more):
+                await regions.add(name, stack, name != witness)
             await scene(regions, *regions.kept)
 
     virtual_hosts.run(played())
@@ -87,11 +91,11 @@ def make_region(kept, name):
     kept.server.objects["storagepools", NAMESPACE, POOL]["spec"]["region"] = REGION | {"name": name}
 
 
-def put(kept, name="one", **spec):
+def put(kept, name="one", whole=None, **spec):
     new = an_object(KIND, {}, name)
     new["metadata"] |= {"namespace": NAMESPACE, "creationTimestamp": "2026-01-01T12:00:00Z"}
     found = kept.server.objects.get(("globaltables", NAMESPACE, name), new)
-    kept.server.put(found | {"spec": global_table_spec(**spec)})
+    kept.server.put(found | {"spec": whole or global_table_spec(**spec)})
 
 
 async def delete(kept, kind=KIND, name="one"):
@@ -132,7 +136,7 @@ def test_regions_join_pause_and_leave_with_their_items():
         await regions.apply("NotWanted", None)
         assert await artists(eu) == await artists(us) == {"Nina", "Ella", "Etta"}
 
-    play_two(scene)
+    play_regions(scene)
 
 
 def test_a_region_that_was_given_up_joins_again_with_a_new_table():
@@ -156,7 +160,7 @@ def test_a_region_that_was_given_up_joins_again_with_a_new_table():
         await regions.until("Active", "Active")
         assert await artists(eu) == {"Nina"}
 
-    play_two(scene)
+    play_regions(scene)
 
 
 def test_a_change_of_one_table_object_ends_in_the_other_and_its_deletion_does_not():
@@ -180,7 +184,7 @@ def test_a_change_of_one_table_object_ends_in_the_other_and_its_deletion_does_no
         await regions.until("TableUnknown", "NotWanted")
         assert await artists(us) == {"Nina"}
 
-    play_two(scene)
+    play_regions(scene)
 
 
 def test_a_second_object_takes_over_and_its_deletion_waits_for_the_other_region():
@@ -201,7 +205,7 @@ def test_a_second_object_takes_over_and_its_deletion_waits_for_the_other_region(
         put(eu, "two", givenUp=US)
         assert await eu.look(KIND, "two") is None
 
-    play_two(scene)
+    play_regions(scene)
 
 
 def test_what_it_lacks_is_said_and_without_its_pool_it_goes():
@@ -222,5 +226,49 @@ def test_what_it_lacks_is_said_and_without_its_pool_it_goes():
         await delete(kept, "StoragePool", POOL)
         assert await kept.look(KIND) is None
         assert {"TableUnknown", "NoRegion"} <= {each["reason"] for each in kept.server.of("Event")}
+
+    play(scene)
+
+
+@pytest.mark.long
+def test_a_strong_table_outlives_its_object_and_ends_where_it_is_told_to():
+    spec = strong_spec(AP)
+
+    async def scene(regions, eu, us, ap):
+        await regions.apply("Active", "Active", "Active", whole=spec)
+        await TableAdoption(ap.api, ap.supervisor, ap.backups.observer, Metrics()).once(
+            NAMESPACE, POOL
+        )
+        assert not ap.server.of("Table")
+        for kept in (eu, ap):
+            await delete(kept)
+        await regions.until(None, "Active", None)
+        put(eu, givenUp=US)
+        await regions.until("AnotherGlobalTable", "Active", None)
+        await asyncio.sleep(1)
+        await write(eu, "Nina")
+        assert await artists(us) == {"Nina"}
+
+        await regions.apply("NoQuorum", "Paused", "Paused", whole=strong_spec(AP, paused=EU))
+        assert said(await eu.look(KIND), "Ready")["status"] == "False"
+        assert "NoQuorum" in {each["reason"] for each in eu.server.of("Event")}
+
+        eu.put_table(deletionPolicy="Retain")
+        for kept in regions.kept:
+            put(kept, whole=spec | {"keepOnly": US})
+            await kept.look(KIND)
+        await eu.listener.once(NAMESPACE, POOL)
+        await eu.until(lambda: not eu.server.of("Table"))
+        await regions.until("Dissolved", "Dissolved", "Dissolved")
+        await write(us, "Ella")
+        assert await artists(us) == {"Nina", "Ella"}
+
+    play_regions(scene, AP, witness=AP)
+
+
+def test_a_witness_without_its_pool_says_so():
+    async def scene(kept):
+        put(kept, whole=strong_spec(AP))
+        assert f"spec.region.name is {AP}" in said(await kept.look(KIND), "Accepted")["message"]
 
     play(scene)
