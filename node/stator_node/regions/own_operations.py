@@ -9,7 +9,7 @@ wish. The replicas' Regions need equal, empty tables; the witness's has none, an
 is invited. A replica that gives a Region up ends the table and keeps it, and the others are
 deleted. With both others in GivenUp it does not wait for them, so answered writes may be missing.
 A wish that lacks the own Region, or gives it up, leaves a running strong table as it is.
-The answer gains Consistency, Witness, Leader and KeptEntries.
+Ends: true ends it with nobody given up. The answer gains Consistency, Witness, Leader and KeptEntries.
 """
 
 from __future__ import annotations
@@ -55,6 +55,7 @@ WISH = Structure(
         "GivenUp": STRING_LIST,
         "Consistency": STRING,
         "Witness": STRING,
+        "Ends": BOOLEAN,
     },
 )
 ACTIONS = ("PAUSE", "RESUME", "GIVE_UP", "COMPARE")
@@ -91,10 +92,10 @@ class OwnOperations:
             raise ValidationException(f"Regions are at most {most}, each with a Name of its own")
         is_strong = _is_strong(body, regions, parts.region)
         parts.endpoints |= {it["Name"]: it["Endpoint"] for it in listed if it.get("Endpoint")}
-        given_up = body.get("GivenUp", ())
+        given_up, ends = body.get("GivenUp", ()), body.get("Ends")
         wanted = [each for each in regions if each not in given_up]
         stays = parts.region in wanted
-        is_whole = is_strong and stays and len(wanted) == 3
+        is_whole = is_strong and stays and len(wanted) == 3 and not ends
         self._strong.put(name, wanted if is_whole else [], body.get("Witness"))
         if name not in parts.tables:
             return self._table(name)
@@ -109,7 +110,7 @@ class OwnOperations:
                 if not stays:
                     agreement.move(agreement.own, State.LEAVING)
                 _give_up(agreement, given_up)
-            elif stays and strong.lost_with(agreement, given_up):
+            elif is_strong and stays and (ends or strong.lost_with(agreement, given_up)):
                 strong.end(agreement, given_up, parts.clock.now())
             elif not stays and agreement.me.state < State.ACTIVE and not agreement.me.source:
                 strong.withdraw(agreement)
