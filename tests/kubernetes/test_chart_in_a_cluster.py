@@ -76,6 +76,9 @@ class Release:
         self.kubectl.wait("condition=Ready", "storagepool/default", self.own, seconds=READY_SECONDS)
         words = ("status", "deployment/default-gateway", "--timeout=120s", self.own)
         self.kubectl("rollout", *words, seconds=130)
+        # One that ends still serves for a moment, and port-forward may choose it.
+        gateways = "--selector=app.kubernetes.io/component=gateway"
+        wait_for(lambda: len(self.pods(gateways)) == 1 or None, "the others are gone", 60)
 
     def secret(self, name: str) -> dict[str, bytes]:
         data = self.kubectl.get("secret", name, self.own)["data"]
@@ -451,8 +454,6 @@ def test_clients_are_shown_a_certificate_where_the_pool_says_so(
     release.install(CHART)
     wait_for(lambda: not _gateway_has(release, "--https-key") or None, "plainly again", 60)
     release.wait_until_ready()
-    one = "--selector=app.kubernetes.io/component=gateway"
-    wait_for(lambda: len(release.pods(one)) == 1 or None, "the others are gone", 60)
 
 
 def _gateway_has(release: Release, option: str) -> bool | None:

@@ -9,7 +9,8 @@ wish. The replicas' Regions need equal, empty tables; the witness's has none, an
 is invited. A replica that gives a Region up ends the table and keeps it, and the others are
 deleted. With both others in GivenUp it does not wait for them, so answered writes may be missing.
 A wish that lacks the own Region, or gives it up, leaves a running strong table as it is.
-Ends: true ends it with nobody given up. The answer gains Consistency, Witness, Leader and KeptEntries.
+Ends: true ends it with nobody given up.
+The answer gains Consistency, Witness, Leader and KeptEntries.
 """
 
 from __future__ import annotations

@@ -138,7 +138,7 @@ def _strong_state(body: Object, own: str, table: Object) -> Condition | None:
     if kept and not is_member(table):
         return _state(own, None, "Dissolved", "is in no strong table any more: delete this object")
     if kept and "Trouble" not in table:
-        return _state(own, None, "Leaving", f"waits for {kept} to end the table, by keepOnly there")
+        return _state(own, None, "Leaving", f"the table ends once {kept} has this keepOnly")
     if own == _witness(body) and table["State"] == "ABSENT":
         return _state(own, None, "Joining", "waits for the replicas: see their GlobalTables")
     return None
