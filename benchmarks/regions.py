@@ -2,7 +2,7 @@
 
     python benchmarks/regions.py [--quick]
 
-Two `stator local` processes are the Regions. Prints as it goes and, unless --quick, writes
+Each Region is a `stator local` process. Prints as it goes and, unless --quick, writes
 benchmarks/results-regions.md.
 """
 
@@ -16,21 +16,24 @@ import signal
 import statistics
 import tempfile
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from backups import CLIENTS, Rewriting, call, head, until
+from backups import CLIENTS, Rewriting, call, head, send, until
 from clusters import load_average, stator_single
 from load import Signer, ask
 from processor_time import given_nanoseconds
 from report import QUIET, processor
 from run import ROUNDS
 from servers import ACCESS_KEY, ROOT, SECRET, SIGNER, Server, free_port
+from workloads import create_table
 
 FAR_SIGNER = Signer(ACCESS_KEY, SECRET, "eu-west-1")
 PLAIN, STREAMED, GLOBAL = "plain", "streamed", "global"
+STRONG, THIRD_REGION = "strong", "ap-south-1"
 MARK = {"id": {"S": "mark"}}
 MARK_SECONDS = 0.01
 LOOK_SECONDS = 0.003
@@ -40,34 +43,42 @@ SAMPLE = {"TableName": GLOBAL, "Segment": 7, "TotalSegments": 32, "ConsistentRea
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="A global table in two Regions")
+    parser = argparse.ArgumentParser(description="Global tables")
     parser.add_argument("--quick", action="store_true", help="small and short, printed only")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     seconds, backlog = (0.3, BACKLOG // 30) if options.quick else (1.5, BACKLOG)
     lines = foreword()
-    with contextlib.ExitStack() as stack:
-        folder = tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder)
-        parent, servers = Path(stack.enter_context(folder)), two_regions()
-        for server in servers:
-            stack.callback(server.stop)
-            server.start(parent)
+    with regions(options.folder, SIGNER.region, FAR_SIGNER.region) as servers:
         pair = Pair(*servers)
         for part, size in ((cost, seconds), (lag, 4 * seconds), (catching_up, backlog)):
             table = part(pair, size)
             print("\n".join(table), flush=True)
             lines += table
+    with regions(options.folder, SIGNER.region, FAR_SIGNER.region, THIRD_REGION) as servers:
+        table = strong(servers, seconds)
+    print("\n".join(table))
+    lines += table
     if not options.quick:
         (ROOT / "benchmarks/results-regions.md").write_text("\n".join(lines) + "\n")
 
 
-def two_regions() -> list[Server]:
-    one, names = stator_single(), (SIGNER.region, FAR_SIGNER.region)
-    both = ",".join(f"{name}=127.0.0.1:{free_port()}" for name in names)
-    return [
-        replace(one, name=name, words=[*one.words, "--region", name, "--regions", both])
+@contextlib.contextmanager
+def regions(parent: Path | None, *names: str) -> Iterator[list[Server]]:
+    one = stator_single()
+    linked = ",".join(f"{name}=127.0.0.1:{free_port()}" for name in names)
+    servers = [
+        replace(one, name=name, words=[*one.words, "--region", name, "--regions", linked])
         for name in names
     ]
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(
+            tempfile.TemporaryDirectory(prefix="stator-bench-", dir=parent)
+        )
+        for server in servers:
+            stack.callback(server.stop)
+            server.start(Path(folder))
+        yield servers
 
 
 class Pair:
@@ -185,6 +196,36 @@ def catching_up(pair: Pair, backlog: float) -> list[str]:
         "",
         f"That is an hour's backlog at {written / 3_600:.0f} writes a second, written at full",
         "speed while the receiver was frozen. The seconds count from its waking, on idle servers.",
+    ]
+
+
+def strong(servers: list[Server], seconds: float) -> list[str]:
+    near, *others = servers
+    create_table(near.port, SIGNER, STRONG)
+    replicas = [{"Create": {"RegionName": each.name}} for each in others]
+    named = {"TableName": STRONG}
+    call(near, "UpdateTable", **named, ReplicaUpdates=replicas, MultiRegionConsistency="STRONG")
+    until(lambda: call(near, "DescribeTable", **named)["Table"], "TableStatus", "ACTIVE")
+    items = [{"id": {"S": str(n)}, "payload": {"S": os.urandom(500).hex()}} for n in range(500)]
+    bodies: dict[str, list[dict[str, object]]] = {
+        "PutItem": [{"Item": each} for each in items],
+        "GetItem": [{"Key": {"id": each["id"]}, "ConsistentRead": True} for each in items],
+    }
+    lines = head("A strong table", "request", "clients", "per second", "p50 ms", "p99 ms")
+    for operation, members in bodies.items():
+        requests = [SIGNER.request(operation, named | each) for each in members]
+        send(near, requests)
+        for clients in (1, CLIENTS):
+            outcome = send(near, requests, seconds, clients)
+            lines.append(
+                f"| {operation} | {clients} | {outcome.operations_per_second:,.0f} "
+                f"| {outcome.percentile_ms(50):.1f} | {outcome.percentile_ms(99):.1f} |"
+            )
+    return [
+        *lines,
+        "",
+        "Three replicas, items of 1 KB and consistent reads, in the Region that made the table.",
+        "Between real Regions, add one round trip if this Region leads the table, and else two.",
     ]
 
 

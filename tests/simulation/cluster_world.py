@@ -88,9 +88,9 @@ class ClusterWorld:
     def __init__(
         self, seed: int, shape: Shape, tables: tuple[Table, ...], beside: World | None = None
     ) -> None:
-        """A second cluster `beside` another has no console, and its names begin with x."""
+        """A cluster `beside` others has no console, and its names begin with x, or then y."""
         self.world = beside or World(seed, links=LinkSettings())
-        x = "x" if beside else ""
+        x = ("y" if "xn1" in beside.nodes else "x") if beside else ""
         self.shape = shape
         self.tables = tables
         self.observer = ClusterObserver()

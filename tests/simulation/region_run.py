@@ -39,11 +39,12 @@ SECONDS_MAX = 30.0
 class RegionRun:
     """`shape` has the number of zones of each Region, clusters first."""
 
-    def __init__(self, seed, shape):
+    def __init__(self, seed, shape, spare_nodes=0):
         times = {"election_timeout": 600, "heartbeat_interval": 200, "clock_drift_max": 60}
         settings = replace(cluster_run.shape_of(seed).settings, **times)
         zones = Shape(gateways=0, supervised=True, settings=settings, poll_seconds=(0.5,))
-        self.cluster = ClusterWorld(seed, zones if 3 in shape else Shape(0, 0), ())
+        first = replace(zones, nodes=zones.nodes + spare_nodes)
+        self.cluster = ClusterWorld(seed, first if 3 in shape else Shape(0, 0), ())
         self.world, self.pass_time = self.cluster.world, self.cluster.run
         self.commands = Commands(self.cluster, [1 << 62, 2 << 62, 3 << 62])
         self.commands.weights = {"nothing": 1}
@@ -55,12 +56,12 @@ class RegionRun:
             else:
                 cluster = ClusterWorld(seed, zones, (), self.world) if endpoints else self.cluster
                 region = ThreeZones(name, endpoints, cluster)
-            region.on_start = self._admit
+            region.on_start = self.admit
             self.regions.append(region)
         self.members = []
         self.stream = STREAM  # None: the first replica switches it on.
 
-    def _admit(self, region):
+    def admit(self, region):
         for _ in range(CLIENTS):
             region.start(self.clients.keep_writing(region))
 
@@ -160,7 +161,7 @@ class RegionRun:
             return items | self._scan(region, **body | {"ExclusiveStartKey": last})
         return items
 
-    def _stream(self, region):
+    def _stream(self, region, shown=value_of):
         """By item, as a consumer reads them: parents first."""
         table = self.ask(region, "DescribeTable", TableName=TABLE)["Table"]
         stream, found = {"StreamArn": table["LatestStreamArn"]}, defaultdict(list)
@@ -172,16 +173,20 @@ class RegionRun:
             iterator = self.ask(region, "GetShardIterator", **stream, **start)
             for record in self.ask(region, "GetRecords", **iterator)["Records"]:
                 change = record["dynamodb"]
-                values = value_of(change.get("OldImage")), value_of(change.get("NewImage"))
+                values = shown(change.get("OldImage")), shown(change.get("NewImage"))
                 found[change["Keys"]["pk"]["S"]].append(values)
         return found
 
 
 def run(seed: int, plot=None, shape=None) -> Report:
     """Run one seed, with its own plot and shape unless given. Whatever it raises tells the seed."""
-    turn, number = divmod(seed, len(PLOTS))
-    plot = plot or list(PLOTS)[number]
-    one, names = RegionRun(seed, shape or PLOTS[plot][turn % len(PLOTS[plot])]), random.Random(seed)
+    return play(RegionRun, PLOTS, seed, plot, shape)
+
+
+def play(kind, plots, seed, plot, shape) -> Report:
+    turn, number = divmod(seed, len(plots))
+    plot = plot or list(plots)[number]
+    one, names = kind(seed, shape or plots[plot][turn % len(plots[plot])]), random.Random(seed)
     with pytest.MonkeyPatch.context() as patch, cluster_run.ending(one.world):
         patch.setattr(uuid, "uuid4", lambda: uuid.UUID(int=names.getrandbits(128)))
         patch.setattr(reading, "WRITES_MAX", BATCH_WRITES)

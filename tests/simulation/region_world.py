@@ -85,11 +85,15 @@ class Region:
     def why_not_calm(self):
         return ""
 
+    def leaders(self, place):
+        """The machines that believe they lead the partition with this hash."""
+        return [node for node in self.stores if node.running]
+
     def _calls(self, node):
         return RegionCalls(self.name, node.clock, node.world.random.random, is_private=bool)
 
     def _control(self, catalog, work, items, calls):
-        self.catalog, clock = catalog, self.front.clock
+        self.catalog, self.journals, clock = catalog, items.journals, self.front.clock
         life = TableLife(catalog, work, clock, delay_seconds=0.0, account=ACCOUNT)
         tables = GlobalTables(self.name, self._endpoints, catalog, life, items, calls.ask, clock)
         self.start(RegionPort(self.name, items.arrivals.take, tables.hear).start("", PORT))
@@ -130,9 +134,22 @@ class ThreeZones(Region):
         cluster.on_storage = self._boot_storage
         cluster.on_supervisor = self._boot
 
+    def copies(self):
+        """With a spare node no disk has all, so its records fill the gaps of the first three."""
+        copies = super().copies()
+        for spare in self.stores[3:]:
+            for key, record in copies.pop(spare.name).items():
+                lacking = next((name for name in copies if key not in copies[name]), spare.name)
+                copies.setdefault(lacking, {})[key] = record
+        return copies
+
     def why_not_calm(self):
         is_locked = any(holds(node, LOCK) for node in self.stores)
         return "a lock is left" if is_locked else cluster_checks.why_not_calm(self._cluster)
+
+    def leaders(self, place):
+        leaders = ((node, each) for node, each in self._cluster.hosted() if each.may_write)
+        return [node for node, each in leaders if place in each.state.descriptor.range]
 
     def _boot_storage(self, node, product):
         product.replicate_by(self._calls(node).carry)

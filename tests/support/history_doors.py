@@ -181,6 +181,8 @@ def heard_error(error: str, status: int, answer: Any) -> Heard:
     """What an HTTP error says. One that no client should have fails the test."""
     if error == CONDITION_FALSE:
         return Heard("refused", error=error)
+    if error == "ReplicatedWriteConflictException":
+        return Heard("not_done", error=error)
     assert status >= http.HTTPStatus.INTERNAL_SERVER_ERROR, answer
     return Heard("not_done" if error == NOT_BEGUN else "unknown", error=error)
 
