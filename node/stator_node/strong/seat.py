@@ -57,8 +57,8 @@ class Seat:
         self._clock = clock
         self._tasks = Tasks()
         self._posts = {
-            number: Post(partial(self._carry, region), self._tasks)
-            for number, region in enumerate(table.strong.regions, 1)
+            region: Post(partial(self._carry, region), self._tasks)
+            for region in table.strong.regions
         }
         self._letters: list[tuple[Head, list[Note]]] = []
         self._asks: dict[int, asyncio.Future[Outcome | None]] = {}
@@ -112,13 +112,12 @@ class Seat:
 
     def state(self) -> JournalState:
         mark, member = self._log.mark if self._log else Mark(), self._member
-        posts = zip(self.strong.regions, self._posts.values(), strict=True)
         return JournalState(
             member.leader if member else None,
             mark.last - mark.dropped,
             member.region_of(member.applied.sealed_by) if member else None,
             mark.is_lost,
-            {region: post.trouble for region, post in posts if post.trouble},
+            {region: post.trouble for region, post in self._posts.items() if post.trouble},
         )
 
     async def _take_part(self, log: StoredLog) -> None:
@@ -140,7 +139,7 @@ class Seat:
         self._table()
         now, heard, self._letters = self._now(), self._letters, []
         self._news.clear()
-        for region, post in zip(self.strong.regions, self._posts.values(), strict=True):
+        for region, post in self._posts.items():
             if post.has_lost:
                 post.has_lost = False
                 member.unreachable(now, region)
@@ -183,7 +182,7 @@ class Seat:
 
     def _send(self, notes: Iterable[tuple[int, Note]]) -> None:
         for receiver, note in notes:
-            self._posts[receiver].send(note)
+            self._posts[self.strong.regions[receiver - 1]].send(note)
 
     async def _carry(self, region: str, notes: list[bytes]) -> None:
         replication, member = self._table().replication, self._present()

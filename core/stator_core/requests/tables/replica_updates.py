@@ -19,7 +19,7 @@ from stator_core.requests.members.shapes import BOOLEAN, LONG, STRING, List, Sha
 from stator_core.requests.tables.change_combinations import NO_CHANGE, wanted_changes
 from stator_core.requests.tables.members import INVALID, collect_index_name
 from stator_core.requests.tables.throughput import REMOVE_CAP
-from stator_core.tables.replication import STRONG_TABLES, Strong
+from stator_core.tables.replication import NO_TIME_TO_LIVE, STRONG_TABLES, Strong
 from stator_core.tables.status import check_changeable, check_replicas_rest, replicas_in_use
 from stator_core.tables.table import Table
 
@@ -157,7 +157,7 @@ def check_may_be_strong(table: Table) -> None:
     if table.local_indexes:
         raise ValidationException(f"Local secondary indexes are not supported for {STRONG_TABLES}.")
     if table.expires_by:
-        raise ValidationException(f"Time To Live is not supported for {STRONG_TABLES}.")
+        raise ValidationException(NO_TIME_TO_LIVE)
 
 
 def check_known(regions: Collection[str], known: Collection[str]) -> None:

@@ -15,7 +15,7 @@ from stator_core.limits import TIME_TO_LIVE_NAME_CHARACTERS_MAX
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
-from stator_core.tables.replication import STRONG_TABLES
+from stator_core.tables.replication import NO_TIME_TO_LIVE
 from stator_core.tables.status import IN_USE
 from stator_core.tables.table import Table, TimeToLive
 
@@ -45,7 +45,7 @@ class UpdateTimeToLive:
         """
         self._check_state(table)
         if table.strong:
-            raise ValidationException(f"Time To Live is not supported for {STRONG_TABLES}.")
+            raise ValidationException(NO_TIME_TO_LIVE)
         present = table.time_to_live
         in_force = present is not None and present.status == "ENABLED"
         if not in_force and not self.enabled:
