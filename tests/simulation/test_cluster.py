@@ -64,7 +64,10 @@ def test_runs_are_rich_enough_to_prove_something(clean_run) -> None:
     wanted += ("change", "describe", "destroy", "repair", "power cut", "kill", "freeze", "cut off")
     wanted += ("swept", "stayed", "merge", "merged", "TakeOver", "Thaw")
     totals: dict[str, int] = {}
-    for seed in range(6, 36):  # The first of the long ones, which are run anyway.
+    # The first of the long ones are run anyway, and mostly do. Any change to the product deals the
+    # seeds anew, so further ones follow: in ten merging runs a rare step is no matter of luck.
+    further = [seed for seed in range(36, 136) if cluster_run.kind_of(seed) == "merging"]
+    for seed in (*range(6, 36), *further):
         report = clean_run(cluster_run, seed)
         for part in (report.operations, report.faults, report.commands, report.observed):
             for name, count in part.items():
