@@ -63,6 +63,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/commands/regions/wiring.py": "wiring; tests/cluster/test_regions.py",
     "node/stator_node/borders/line.py": "test_calls, test_port",
     "node/stator_node/borders/words.py": "test_calls, test_port",
+    "node/stator_node/commands/oversight.py": "wiring; every black-box test starts it",
+    "node/stator_node/usage/carrying.py": "between processes: tests/cluster/test_capacity.py",
     "node/stator_node/commands/local.py": "wiring; every black-box test starts it",
     "node/stator_node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
     "node/stator_node/commands/cluster.py": "tests/cluster/test_cluster_command.py",

@@ -57,6 +57,7 @@ class OperationCode(IntEnum):
     ARCHIVE_PROGRESS = 53
     REPLICATION_PROGRESS = 54
     REPLICATION_CONFLICTS = 55
+    USAGE = 56  # `usage/carrying.py`
     CLUSTER_STATUS = 64
     CLUSTER_DRAIN = 65
     CLUSTER_REMOVE = 66

@@ -13,6 +13,7 @@ import logging
 import os
 import random
 from collections.abc import Callable
+from functools import partial
 
 from stator_node.clock import SystemClock
 from stator_node.cluster.errand import Errands
@@ -22,6 +23,7 @@ from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import GatewaySettings, Seed
+from stator_node.doors import Caller
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.operations.request_figures import CountedExecutor
 from stator_node.operations.streams import StreamOperations
@@ -35,6 +37,8 @@ from stator_node.transport.links import Address, Links
 from stator_node.transport.seeds import Seeds
 from stator_node.transport.tls_files import TlsRefused, for_connecting
 from stator_node.transport.tls_renewal import renewing
+from stator_node.usage import carrying
+from stator_node.usage.news import Sources
 
 logger = logging.getLogger(__name__)
 
@@ -69,6 +73,9 @@ async def _serve(settings: GatewaySettings) -> int:
     process.stop_on_signals(stopped)
     background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view)]
     background += renewing(settings.tls, links)
+    sources = Sources()
+    tell = partial(tables.answer, carrying.TELL, caller=Caller("", settings.account, ""))
+    background.append(asyncio.create_task(carrying.bring(sources, tables.has_supervisor, tell)))
     region, take = Region(settings.regions), ClusterReplication(errands).arrivals.take
     try:
         front = await region.listen(router, settings.account, take, tables)

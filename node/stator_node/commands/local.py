@@ -22,12 +22,13 @@ from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.front_doors import FrontDoors
+from stator_node.commands.oversight import Oversight
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import LocalSettings
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
-from stator_node.doors import Clock, Executor, StorageFailed
+from stator_node.doors import Caller, Clock, Executor, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
@@ -101,7 +102,9 @@ async def _serve_store(
     if region.calls is not None:
         items = LocalReplication(catalog, commit, replica, streams, region.calls.carry, lasting)
         region.control(catalog, tables, items, lasting)
-    others = backups.operations() | region.operations()
+    caller = Caller("stator", settings.account, settings.region)
+    oversight = Oversight(store, catalog, tables, None, lasting, caller)
+    others = backups.operations() | region.operations() | oversight.operations()
     router: Executor = Router(catalog, replica, tables, StreamOperations(streams, lasting), others)
     front = router
     if region.calls is not None:
@@ -115,11 +118,9 @@ async def _serve_store(
     process.stop_on_signals(stopped)
     tables.resume()
     background = [
+        *(loop.create_task(each.run()) for each in (expiries, streams, keeper, backups)),
+        *oversight.begin(tables.operations() | others),
         loop.create_task(counter.run(catalog.tables)),
-        loop.create_task(expiries.run()),
-        loop.create_task(streams.run()),
-        loop.create_task(keeper.run()),
-        loop.create_task(backups.run()),
         loop.create_task(memo_sweep.run_alone(commit, lasting)),
     ]
     process.settle()

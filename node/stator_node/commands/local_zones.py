@@ -33,11 +33,12 @@ from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, P
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.commands.options import store_flags
+from stator_node.commands.oversight import Oversight
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.flags import for_node
 from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import LocalSettings
-from stator_node.doors import Clock, StorageFailed
+from stator_node.doors import Caller, Clock, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
@@ -286,6 +287,9 @@ async def _serve_clients(
     region.check_name(catalog, "--region")
     region.control(catalog, tables, items, lasting)
     operations = tables.operations() | backups.operations() | region.operations()
+    caller = Caller("stator", settings.account, settings.region)
+    oversight = Oversight(store, catalog, tables, view, lasting, caller)
+    operations |= oversight.operations()
     requests = SupervisorRequests(hello.cluster_id, view, supervisor, lasting, operations)
     router = _router(view, errands, operations, catalog, lasting)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
@@ -296,7 +300,7 @@ async def _serve_clients(
     process.stop_on_signals(stopped)
     background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]
     background += renewing(settings.tls, view.links, server)
-    background += following(lasting, view)
+    background += following(lasting, view) + oversight.begin(operations)
     tables.resume()
     region.begin()
     process.settle()

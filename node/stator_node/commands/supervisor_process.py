@@ -29,6 +29,7 @@ from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, Place
+from stator_node.commands.oversight import Oversight
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import HEAR, Region
 from stator_node.commands.settings import SupervisorSettings
@@ -58,6 +59,7 @@ from stator_node.transport.seeds import Seeds
 from stator_node.transport.server import FrameServer
 from stator_node.transport.tls_files import TlsRefused, for_connecting, for_listening
 from stator_node.transport.tls_renewal import renewing
+from stator_node.usage.carrying import TELL
 
 logger = logging.getLogger(__name__)
 
@@ -154,6 +156,8 @@ async def _steer_on(
         if region.tables is not None:
             region.tables.change_by(asks.operations())
     operations |= {**region.operations(), HEAR: region.heard_by_gateway}
+    oversight = Oversight(store, catalog, tables, view, clock, caller)
+    operations |= {**oversight.operations(), TELL: oversight.told}
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     want = region.tables.want if region.tables else None
@@ -165,12 +169,12 @@ async def _steer_on(
     _say_where(settings, hello, server.port)
     listeners = (server,) if settings.operator_port is None else (server, door)
     background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]
-    background += renewing(settings.tls, view.links, *listeners)
+    background += renewing(settings.tls, view.links, *listeners) + oversight.begin(operations)
     tables.resume()
     region.begin()
     if kept is not None:
         background.append(asyncio.create_task(wanted.run()))
-    health.tells(lambda: (*keeper.families(), *region.families()))
+    health.tells(lambda: (*keeper.families(), *region.families(), *oversight.families()))
     health.has_caught_up()
     announce(f"Stator supervisor is ready on {host_and_port(settings.host, server.port)}")
     await stopped.wait()

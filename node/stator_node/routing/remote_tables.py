@@ -64,6 +64,9 @@ class RemoteTables:
         self._supervisor = hello.sender_id
         self._links.connect(hello.sender_id, address)
 
+    def has_supervisor(self) -> bool:
+        return self._supervisor is not None and self._links.is_up(self._supervisor)
+
     def operations(self) -> dict[str, StreamOperation]:
         """The operations by DynamoDB's names."""
 

@@ -12,6 +12,7 @@ import contextlib
 import logging
 import random
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from stator_core.raft.settings import Settings
@@ -19,6 +20,7 @@ from stator_node.archive.archivers import Archivers
 from stator_node.buckets.bucket import Objects
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.members import ClusterMembers
+from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
 from stator_node.doors import Clock, ItemStore, StorageFailed
 from stator_node.followers import tombstone_sweep
@@ -50,6 +52,8 @@ from stator_node.transport.links import Links
 from stator_node.transport.server import FrameServer
 from stator_node.transport.tls_files import TlsFiles, for_connecting, for_listening
 from stator_node.transport.tls_renewal import renewing
+from stator_node.usage import carrying
+from stator_node.usage.news import Sources
 
 logger = logging.getLogger(__name__)
 
@@ -121,6 +125,12 @@ class Node:
                     await asyncio.sleep(0.05)
 
 
+def _dock_usage(requests: NodeRequests) -> None:
+    sources = Sources()
+    requests.dock({OperationCode.USAGE: partial(carrying.answer, sources)})
+    requests.reported[carrying.COUNTS] = lambda: True
+
+
 def build(
     store: ItemStore,
     hello: Hello,
@@ -167,6 +177,7 @@ def build(
     requests.dock(replica_requests.handlers(host))
     requests.dock(member_requests.handlers(host))
     requests.dock(range_requests.handlers(host))
+    _dock_usage(requests)
     archiving = ArchiveRequests(host, archive, loads.free_bytes)
     links.own = requests.own
     if isinstance(clock, MovableClock):

@@ -24,6 +24,7 @@ NUMBERS = {
     "JOURNAL": 30,
     "REPLICATION_PROGRESS": 54,
     "REPLICATION_CONFLICTS": 55,
+    "USAGE": 56,
     "PUT_ITEM": 1,
     "GET_ITEM": 2,
     "UPDATE_ITEM": 3,

@@ -1,0 +1,1 @@
+"""What was measured, in CloudWatch's terms: the words that those who count and who read share."""

@@ -1,0 +1,70 @@
+"""What watches over the tables' use, in the process with the catalog: wiring.
+
+One process, three zones and a supervisor pod all make one `Oversight`. Each part that keeps
+figures or acts on them is put in here once.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine, Iterable, Mapping
+from typing import Any
+
+from stator_core.exposition import Family
+from stator_node.cluster.view import ClusterView
+from stator_node.doors import Caller, Clock, ItemStore
+from stator_node.operations.streams import StreamOperation
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import TableLife
+from stator_node.usage import carrying
+from stator_node.usage.news import ROUND_SECONDS, Sinks, Sources
+
+
+class Oversight:
+    """`sources` are this process's own. `view` is None where it holds all data itself."""
+
+    def __init__(
+        self,
+        store: ItemStore,
+        catalog: Catalog,
+        life: TableLife,
+        view: ClusterView | None,
+        clock: Clock,
+        caller: Caller,
+    ) -> None:
+        """`caller` is who the service acts as by itself."""
+        self.sources, self._sinks = Sources(), Sinks()
+        self._view = view
+        # Answered at the doors; `routing/remote_tables.py` names them too.
+        self._operations: dict[str, StreamOperation] = {}
+        self._runs: list[Callable[[], Coroutine[Any, Any, None]]] = [self._gather_forever]
+        self._families: list[Callable[[], Iterable[Family]]] = []
+        # The table operations as clients reach them: on Kubernetes they go through the object.
+        self._tables: Mapping[str, StreamOperation] = life.operations()
+
+    def operations(self) -> dict[str, StreamOperation]:
+        return dict(self._operations)
+
+    def told(self, news: dict[str, Any], _: Caller) -> bytes:
+        """The operation `carrying.TELL`."""
+        self._sinks.take(news)
+        return b"{}"
+
+    def begin(self, tables: Mapping[str, StreamOperation]) -> list[asyncio.Task[None]]:
+        """Start what runs in the background. `tables`: the operations that clients get."""
+        self._tables = tables
+        return [asyncio.create_task(run()) for run in self._runs]
+
+    def families(self) -> Iterable[Family]:
+        return (family for families in self._families for family in families())
+
+    async def gather(self) -> None:
+        """Take the news of this process and of the storage nodes now."""
+        self._sinks.take(self.sources.drain())
+        if self._view is not None:
+            await carrying.fetch(self._view, self._sinks)
+
+    async def _gather_forever(self) -> None:
+        while True:
+            await asyncio.sleep(ROUND_SECONDS)
+            await self.gather()

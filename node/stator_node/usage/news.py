@@ -1,0 +1,69 @@
+"""News: what a process has counted since it last told, as lists of JSON by topic.
+
+Each process has `Sources`; the one with the catalog has `Sinks` too. Invariant: news is told at
+most once. A lost message or process loses a few seconds of figures, and none is counted twice.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Iterable
+from typing import Any, Final, Protocol
+
+from stator_core.usage import samples
+from stator_core.usage.samples import Point, Sample, Series
+
+logger = logging.getLogger(__name__)
+
+News = dict[str, list[Any]]
+SAMPLES: Final = "samples"
+ROUND_SECONDS: Final = 5.0
+
+
+class Past(Protocol):
+    """The samples of all processes, by minute."""
+
+    def minutes(self, series: Series, start: float, end: float) -> list[tuple[int, Point]]:
+        """The minutes with a point that begin in [start, end), oldest first, in epoch seconds."""
+
+
+class Sources:
+    """Everything that counts in one process."""
+
+    def __init__(self) -> None:
+        self._drains: list[tuple[str, Callable[[], Iterable[Any]]]] = []
+
+    def add(self, topic: str, drain: Callable[[], Iterable[Any]]) -> None:
+        """`drain` gives what is new since it was last called."""
+        self._drains.append((topic, drain))
+
+    def add_samples(self, drain: Callable[[], Iterable[Sample]]) -> None:
+        self.add(SAMPLES, lambda: map(samples.to_json, drain()))
+
+    def drain(self) -> News:
+        news: News = {}
+        for topic, drain in self._drains:
+            if told := list(drain()):
+                news.setdefault(topic, []).extend(told)
+        return news
+
+
+class Sinks:
+    """Everything that keeps news. A topic that nobody keeps is of a later release."""
+
+    def __init__(self) -> None:
+        self._takers: list[tuple[str, Callable[[list[Any]], None]]] = []
+
+    def add(self, topic: str, take: Callable[[list[Any]], None]) -> None:
+        self._takers.append((topic, take))
+
+    def add_samples(self, take: Callable[[list[Sample]], None]) -> None:
+        self.add(SAMPLES, lambda told: take([samples.from_json(each) for each in told]))
+
+    def take(self, news: News) -> None:
+        for topic, take in self._takers:
+            if topic in news:
+                try:
+                    take(news[topic])
+                except Exception:  # Figures must not end the process that keeps the tables.
+                    logger.exception("news of %s was not taken", topic)

@@ -1,0 +1,31 @@
+"""News is told once, and one sink's trouble is no other's."""
+
+import orjson
+
+from stator_core.usage import samples
+from stator_node.usage.news import Sinks, Sources
+
+SAMPLE = samples.of_table("ConsumedReadCapacityUnits", "T"), samples.value(2.5)
+
+
+def test_what_a_source_has_counted_reaches_every_sink_once() -> None:
+    sources, sinks, counted, taken = Sources(), Sinks(), [[], [SAMPLE]], []
+    sources.add_samples(counted.pop)
+    sinks.add_samples(taken.extend)
+    sinks.add_samples(taken.extend)
+
+    sinks.take(orjson.loads(orjson.dumps(sources.drain())))
+
+    assert taken == [SAMPLE, SAMPLE]
+    assert sources.drain() == {}
+
+
+def test_news_that_cannot_be_read_or_is_unknown_spoils_no_other(caplog) -> None:
+    sinks, taken = Sinks(), []
+    sinks.add_samples(taken.extend)
+    sinks.add("keys", taken.extend)
+
+    sinks.take({"samples": [["rubbish"]], "of a later release": [1], "keys": [2]})
+
+    assert taken == [2]
+    assert "news of samples was not taken" in caplog.text
