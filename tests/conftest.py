@@ -38,6 +38,9 @@ if PROFILE == "repeatable":
 
 gc.set_threshold(50_000, 20, 100)  # as in a server: few of the product's objects are in cycles
 
+for name in [name for name in os.environ if name.startswith("OTEL_")]:
+    del os.environ[name]  # The tests' servers must not push to the machine's own collector.
+
 CreateTable = Callable[..., str]
 
 

@@ -30,6 +30,7 @@ NO_MEMBERS = (
     *("command", "tls_certificate", "tls_key", "tls_authority", "tls_peer_name"),
     *("https_certificate", "https_key"),
     *("archive", "archive_keys", "store_endpoint", "store_region", "store_credentials"),
+    *("otlp_endpoint", "trace_sample_ratio"),
     *region_flags.FLAGS,
 )
 
@@ -37,6 +38,10 @@ NO_MEMBERS = (
 def _members(parsed: argparse.Namespace) -> dict[str, Any]:
     """A flag is the member of its name in the settings."""
     return {name: value for name, value in vars(parsed).items() if name not in NO_MEMBERS}
+
+
+def _server_members(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> dict[str, Any]:
+    return _members(parsed) | {"telemetry": options.telemetry_of(parser, parsed)}
 
 
 def add_local(parser: argparse.ArgumentParser) -> None:
@@ -66,6 +71,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         help="for tests: let POST /_stator/clock move the clock forward",
     )
     options.add_memory(parser)
+    options.add_telemetry(parser)
     options.add_tls(parser, "with --zones 3: ")
     options.add_store(parser, "FOLDER/archive")
     region_flags.add(parser, own=False)
@@ -82,7 +88,9 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
         )
     store = options.store_of(parser, parsed, beside(parsed.folder))
     https, regions = options.https_of(parser, parsed), region_flags.of_local(parser, parsed)
-    return LocalSettings(**_members(parsed), store=store, tls=tls, https=https, regions=regions)
+    return LocalSettings(
+        **_server_members(parser, parsed), store=store, tls=tls, https=https, regions=regions
+    )
 
 
 def add_verify(parser: argparse.ArgumentParser) -> None:
@@ -115,6 +123,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         help="while this file says anything but `false`, the pod runs and serves nothing",
     )
     options.add_health_port(parser, required=False)
+    options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)
     region_flags.add(parser, others=False)
@@ -122,7 +131,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
 
 def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
     return NodeSettings(
-        **_members(parsed),
+        **_server_members(parser, parsed),
         store=options.store_of(parser, parsed),
         tls=options.tls_of(parser, parsed),
         regions=region_flags.of_pod(parser, parsed),
@@ -140,6 +149,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
         help="its own zone: eventual reads go there first (STATOR_ZONE of the environment)",
     )
     options.add_health_port(parser, required=False)
+    options.add_telemetry(parser)
     options.add_tls(parser, "")
     region_flags.add(parser)
     options.add_port(parser, "--region-port", f"port for other Regions ({region_flags.PORT})")
@@ -150,7 +160,7 @@ def gateway_settings(
 ) -> GatewaySettings:
     tls = options.tls_of(parser, parsed)
     https, regions = options.https_of(parser, parsed), region_flags.of_pod(parser, parsed)
-    return GatewaySettings(**_members(parsed), tls=tls, https=https, regions=regions)
+    return GatewaySettings(**_server_members(parser, parsed), tls=tls, https=https, regions=regions)
 
 
 def add_supervisor(parser: argparse.ArgumentParser) -> None:
@@ -176,6 +186,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_account(parser)
     options.add_table_delay_seconds(parser)
     options.add_health_port(parser, required=False)
+    options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)
     region_flags.add(parser)
@@ -188,7 +199,9 @@ def supervisor_settings(
     if parsed.tables_by_operator and parsed.operator_port is None:
         parser.error("--tables-by-operator needs --operator-port, where the operator asks")
     store, regions = options.store_of(parser, parsed), region_flags.of_pod(parser, parsed)
-    return SupervisorSettings(**_members(parsed), store=store, tls=tls, regions=regions)
+    return SupervisorSettings(
+        **_server_members(parser, parsed), store=store, tls=tls, regions=regions
+    )
 
 
 def add_drain(parser: argparse.ArgumentParser) -> None:

@@ -32,7 +32,7 @@ from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.node_processes import HOST, NodeProcesses, folder_of
-from stator_node.commands.options import store_flags
+from stator_node.commands.options import store_flags, telemetry_flags
 from stator_node.commands.oversight import Oversight
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.flags import for_node
@@ -159,6 +159,7 @@ def _node_options(settings: LocalSettings) -> tuple[str, ...]:
     """The words of a storage process' command line that are as in ours. Raises CannotStart."""
     memory = allowance(settings.memory, processes=settings.zones + 1)
     words = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
+    words += telemetry_flags(settings.telemetry)
     if settings.regions is not None:
         words += for_node(settings.regions)
     if settings.store is not None:

@@ -6,6 +6,7 @@ Called by `arguments.py`. A wrong value ends in argparse's usage and exit code 2
 from __future__ import annotations
 
 import argparse
+import os
 import re
 from dataclasses import replace
 from pathlib import Path
@@ -16,6 +17,12 @@ from stator_node.commands.settings import (
 )
 from stator_node.gateway.door_files import DoorFiles
 from stator_node.storage.memory_budget import DEFAULT_BYTES, MIB, PROCESS_BYTES
+from stator_node.telemetry.settings import (
+    TRACE_SAMPLE_RATIO,
+    TelemetrySettings,
+    attributes_of,
+    settings_of,
+)
 from stator_node.transport.tls_files import TlsFiles
 
 SIZE_UNITS = {"": 1, "M": 10**6, "G": 10**9, "Mi": 2**20, "Gi": 2**30}
@@ -151,6 +158,35 @@ def store_flags(store: StoreSettings) -> list[str]:
         "store-credentials": store.credentials,
     }
     return [f"--{flag}={value}" for flag, value in flags.items() if value is not None]
+
+
+def add_telemetry(parser: argparse.ArgumentParser) -> None:
+    telemetry = parser.add_argument_group("telemetry", "OpenTelemetry's OTEL_* variables count too")
+    telemetry.add_argument(
+        "--otlp-endpoint",
+        metavar="URL",
+        help="the collector that telemetry is pushed to, such as http://collector:4318 (none)",
+    )
+    telemetry.add_argument(
+        "--trace-sample-ratio",
+        metavar="RATIO",
+        help=f"the share of requests that are traced, from 0 to 1 ({TRACE_SAMPLE_RATIO})",
+    )
+
+
+def telemetry_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TelemetrySettings:
+    given = vars(parsed)
+    attributes = attributes_of(parsed.command, given.get("cluster_id", ""), given.get("zone", ""))
+    try:
+        return settings_of(parsed.otlp_endpoint, parsed.trace_sample_ratio, attributes, os.environ)
+    except ValueError as error:
+        parser.error(str(error))
+
+
+def telemetry_flags(telemetry: TelemetrySettings) -> list[str]:
+    """The flags that give a storage process these settings. It inherits the environment."""
+    flags = [f"--otlp-endpoint={telemetry.endpoint}"] if telemetry.endpoint else []
+    return [*flags, f"--trace-sample-ratio={telemetry.trace_sample_ratio}"]
 
 
 def add_account(parser: argparse.ArgumentParser) -> None:

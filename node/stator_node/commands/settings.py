@@ -5,11 +5,12 @@ Made from the command line by `arguments.py`; read by the module that does the c
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from stator_node.buckets.settings import StoreSettings
 from stator_node.gateway.door_files import DoorFiles
+from stator_node.telemetry.settings import TelemetrySettings
 from stator_node.transport.links import Address
 from stator_node.transport.tls_files import TlsFiles
 
@@ -48,6 +49,7 @@ class LocalSettings:
     deduplicate_retries: bool = False
     store: StoreSettings | None = None
     regions: RegionSettings | None = None
+    telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,6 +78,7 @@ class NodeSettings:
     memory: int | None = None  # bytes; None: by the container's limit
     store: StoreSettings | None = None  # None: there is no archive
     regions: RegionSettings | None = None
+    telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,6 +100,7 @@ class GatewaySettings:
     https: DoorFiles | None
     deduplicate_retries: bool
     regions: RegionSettings | None = None
+    telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +121,7 @@ class SupervisorSettings:
     tls: TlsFiles | None
     store: StoreSettings | None = None  # None: there is no archive
     regions: RegionSettings | None = None
+    telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
 
 
 @dataclass(frozen=True, slots=True)
