@@ -264,17 +264,19 @@ def sign(
     presigned: bool = False,
     region: str = REGION,
     timestamp: str = "20270115T080000Z",
+    service: str = "dynamodb",
+    target: str | None = None,
 ) -> Signed:
     """A request signed by botocore, in a header or in its query string."""
     data = b"" if presigned else body
     asked = AWSRequest("POST", f"http://127.0.0.1:8000/{query}", data=data)
     asked.headers["Host"] = "127.0.0.1:8000"
-    asked.headers["X-Amz-Target"] = f"DynamoDB_20120810.{operation}"
+    asked.headers["X-Amz-Target"] = target or f"DynamoDB_20120810.{operation}"
     asked.headers["Content-Type"] = JSON_TYPE
     for name, value in extra or []:
         asked.headers.add_header(name, value)
     kind = FrozenSigV4QueryAuth if presigned else FrozenSigV4Auth
-    signer = kind(credentials or Credentials(ACCESS_KEY, SECRET), "dynamodb", region)
+    signer = kind(credentials or Credentials(ACCESS_KEY, SECRET), service, region)
     signer.timestamp = timestamp
     signer.body = body
     signer.add_auth(asked)

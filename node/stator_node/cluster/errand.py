@@ -20,6 +20,7 @@ import orjson
 from stator_core import errors
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.partitions.descriptor import PartitionDescriptor
+from stator_core.services import ServiceError
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
 from stator_node.doors import Clock
@@ -265,12 +266,18 @@ def _holds_all(partition: PartitionDescriptor, places: Sequence[int]) -> bool:
 
 def refusal(error: DynamoDBError) -> bytes:
     """What a REFUSED carries: enough to raise the same error at the gateway."""
-    return orjson.dumps({"name": error.name(), "message": error.message, "members": error.members})
+    told: dict[str, object] = {"name": error.name(), "message": error.message}
+    told["members"] = error.members
+    if isinstance(error, ServiceError):
+        told |= {"code": error.code, "status": error.status}
+    return orjson.dumps(told)
 
 
 def refused_error(body: bytes) -> DynamoDBError:
     """The error that a partition answered with."""
     members = orjson.loads(body)
+    if "code" in members:
+        return ServiceError(members["name"], members["message"], members["code"], members["status"])
     kind = getattr(errors, members["name"], None)
     if not isinstance(kind, type) or not issubclass(kind, DynamoDBError):
         kind = InternalServerError

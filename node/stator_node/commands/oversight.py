@@ -35,7 +35,7 @@ class Oversight:
         """`caller` is who the service acts as by itself."""
         self.sources, self._sinks = Sources(), Sinks()
         self._view = view
-        # Answered at the doors; `routing/remote_tables.py` names them too.
+        # Answered at the doors; `usage/operation_names.py` names them too.
         self._operations: dict[str, StreamOperation] = {}
         self._runs: list[Callable[[], Coroutine[Any, Any, None]]] = [self._gather_forever]
         self._families: list[Callable[[], Iterable[Family]]] = []

@@ -170,8 +170,11 @@ class SignatureVerifier:
         *,
         account: str = "111122223333",
         region: str | None = None,
+        service: bytes = SERVICE,
     ) -> None:
         self._access_keys = access_keys
+        self._clock = clock
+        self._service = service
         self._now = clock.now
         self._account = account
         self._region = region.encode() if region is not None else None
@@ -179,6 +182,14 @@ class SignatureVerifier:
         self._signing_keys: dict[tuple[str, bytes, bytes], SigningKey] = {}
         self._generation = access_keys.generation
         self._reload_at = 0.0
+
+    def of_service(self, name: str) -> SignatureVerifier:
+        """One that takes the same keys, for signatures of that service alone."""
+        region = None if self._region is None else self._region.decode()
+        keys, account = self._access_keys, self._account
+        return SignatureVerifier(
+            keys, self._clock, account=account, region=region, service=name.encode()
+        )
 
     def verify(self, method: bytes, url: bytes, headers: Headers, body: Body) -> Caller:
         """Who signed this request. Raises DynamoDB's authentication errors."""
@@ -240,8 +251,8 @@ class SignatureVerifier:
         message = ""
         if not _is_region(credential.region) or self._region not in (None, credential.region):
             message += "Credential should be scoped to a valid region. "
-        if credential.service != SERVICE:
-            message += f"Credential should be scoped to correct service: '{text(SERVICE)}'. "
+        if credential.service != self._service:
+            message += f"Credential should be scoped to correct service: '{text(self._service)}'. "
         if credential.terminator != TERMINATOR:
             message += (
                 f"Credential should be scoped with a valid terminator: '{text(TERMINATOR)}', "

@@ -33,6 +33,7 @@ from stator_node.tables.life import OPERATIONS, SETTLING_SECONDS_AFTER
 from stator_node.tables.reading import READS, TableReading
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.links import Address, Answer, Links
+from stator_node.usage import operation_names
 
 REQUEST_SECONDS_MAX = 8.0
 READ_SECONDS_MAX = 2.0  # then the pods' own word is good enough
@@ -73,7 +74,8 @@ class RemoteTables:
         def operation(name: str) -> StreamOperation:
             return lambda body, caller: self._tasks.start(self.answer(name, body, caller))
 
-        return {name: operation(name) for name in (*OPERATIONS, *service.OPERATIONS)}
+        names = (*OPERATIONS, *service.OPERATIONS, *operation_names.OPERATIONS)
+        return {name: operation(name) for name in names}
 
     async def answer(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
         loop = asyncio.get_running_loop()

@@ -18,6 +18,7 @@ from stator_core.errors import (
     ServiceUnavailable,
 )
 from stator_core.keys.key_format import HASH_SPACE
+from stator_core.services import ServiceError
 from stator_node.cluster.errand import (
     HEDGE_LOOK_SECONDS,
     HEDGE_SECONDS,
@@ -322,6 +323,14 @@ def test_every_error_comes_through_the_wire_as_itself(kind: type[DynamoDBError])
         again = refused_error(refusal(error))
         assert type(again) is kind
         assert again.body() == error.body()
+
+
+def test_an_error_of_another_service_keeps_its_name_code_and_status() -> None:
+    again = refused_error(refusal(ServiceError("ValidationException", "text", "Code", 404)))
+
+    assert isinstance(again, ServiceError)
+    assert (again.name(), again.message) == ("ValidationException", "text")
+    assert (again.code, again.status) == ("Code", 404)
 
 
 @pytest.mark.parametrize("name", ["Any", "SERVICE_PREFIX", "NotKnownYet", "DynamoDBErrors"])

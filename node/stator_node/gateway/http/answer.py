@@ -38,6 +38,7 @@ class Answer:
     headers: bytes = b""
     send_body: bool = True  # False for HEAD: the length is told, the body is not sent
     close: bool = False
+    request_id: bytes | None = None  # where the body names it too
 
 
 class Answers:
@@ -77,7 +78,7 @@ class Answers:
             b"Content-Type: %b\r\n" % answer.content_type if answer.content_type else b"",
             len(body),
             b"close" if answer.close else b"keep-alive",
-            request_id or self._request_id(),
+            request_id or answer.request_id or self._request_id(),
             zlib.crc32(body),
             answer.headers,
         )

@@ -39,6 +39,7 @@ from stator_node.gateway.http.parser import Phase, Refused, RequestParser
 from stator_node.gateway.http.request import (
     STREAMS_TARGET_PREFIX,
     Body,
+    ForAnotherService,
     NotAnOperation,
     RequestReader,
 )
@@ -249,6 +250,9 @@ class HttpConnection(asyncio.Protocol):
                 result.listen(self._settle)
         except NotAnOperation as other:
             self._answer(other.answer)
+        except ForAnotherService as other:
+            self._busy = True
+            other.answer.listen(self._settle_other)
         except Exception as error:  # noqa: BLE001  # _fail logs it
             self._fail(error, operation)
 
@@ -262,6 +266,12 @@ class HttpConnection(asyncio.Protocol):
         except Exception as error:  # noqa: BLE001  # _fail logs it
             self._fail(error, self._operation)
         self._work_soon()
+
+    def _settle_other(self, pending: Pending[Answer]) -> None:
+        self._busy = False
+        if self._transport is not None:
+            self._answer(pending.result())
+            self._work_soon()
 
     def _succeed(self, body: bytes) -> None:
         transport = self._transport

@@ -18,6 +18,7 @@ from stator_node.gateway.http.answer import Answers
 from stator_node.gateway.http.connection import HttpConnection
 from stator_node.gateway.http.limits import HttpLimits
 from stator_node.gateway.http.request import RequestReader, SideDoor, noting_invocations
+from stator_node.gateway.http.services.door import ServiceDoor
 from stator_node.gateway.request_ids import RequestIds
 from stator_node.gateway.sigv4 import SignatureVerifier
 
@@ -43,7 +44,10 @@ class HttpDoor:
         self.executor = executor
         self.answers = Answers(RequestIds(random_bytes).next)
         verify = noting_invocations(verifier.verify) if deduplicate_retries else verifier.verify
-        self.reader = RequestReader(executor.operations, verify, region, self.limits, side_doors)
+        services = ServiceDoor(executor, verifier, self.answers.new_request_id)
+        self.reader = RequestReader(
+            executor.operations, verify, region, self.limits, side_doors, services.take
+        )
         self.held_bytes = 0
         self.tick = clock.monotonic()
         self.port = 0  # that is listened on, once started

@@ -32,10 +32,12 @@ from stator_node.gateway.http.codings import InflatedTooLarge, inflate
 from stator_node.gateway.http.limits import VERIFY_FIRST_BODY_BYTES, HttpLimits
 from stator_node.gateway.invocations import INVOCATION_ID, with_invocation
 from stator_node.gateway.sigv4_claim import Headers, split_target
+from stator_node.pending import Pending
 
 Body = bytes | bytearray
 Verify = Callable[[bytes, bytes, Headers, Body], Caller]  # method, url, headers, body
 SideDoor = Callable[[bytes, Body], Answer]  # method, body
+Services = Callable[[bytes, Headers, Body], Pending[Answer] | None]  # url, headers, body
 
 CONTENT_TYPES = frozenset({JSON_TYPE, PLAIN_JSON_TYPE})
 TARGET_PREFIX = "DynamoDB_20120810."
@@ -62,6 +64,14 @@ class NotAnOperation(Exception):
         self.answer = answer
 
 
+class ForAnotherService(Exception):
+    """The request has been taken by `services/door.py`."""
+
+    def __init__(self, answer: Pending[Answer]) -> None:
+        super().__init__()
+        self.answer = answer
+
+
 class RequestReader:
     """Does the checks. `region` is shown in the health text; `side_doors` answer other paths."""
 
@@ -72,7 +82,9 @@ class RequestReader:
         region: str,
         limits: HttpLimits,
         side_doors: Mapping[bytes, SideDoor] | None = None,
+        services: Services = lambda *_: None,
     ) -> None:
+        self._services = services
         self._side_doors = side_doors or {}
         self._verify = verify
         self._limits = limits
@@ -82,12 +94,17 @@ class RequestReader:
             (STREAMS_TARGET_PREFIX if name in STREAMS_OPERATIONS else TARGET_PREFIX).encode()
             + name.encode(): name
             for name in operations
+            if ":" not in name  # of another service
         }
 
     def read(
         self, method: bytes, url: bytes, headers: Headers, body: Body
     ) -> tuple[str, dict[str, Any], Caller]:
         """Operation, JSON body and caller of a request."""
+        operation = self._operation_of.get(headers.get(b"x-amz-target", b""))
+        if operation is None and method == b"POST":
+            if (answer := self._services(url, headers, body)) is not None:
+                raise ForAnotherService(answer)
         if method != b"POST" or (url != b"/" and split_target(url)[0] != b"/"):
             raise NotAnOperation(self._other(method, url, headers, body))
         if body and headers.get(b"content-type") not in CONTENT_TYPES:
@@ -105,7 +122,6 @@ class RequestReader:
                 document = orjson.loads(body)
             except orjson.JSONDecodeError:
                 raise SerializationException from None
-        operation = self._operation_of.get(headers.get(b"x-amz-target", b""))
         if operation is None:
             raise UnknownOperationException
         if caller is None:

@@ -1,0 +1,5 @@
+"""The door of AWS's other services, at DynamoDB's endpoint.
+
+In: an HTTP request that is none of DynamoDB's. Out: a call of the `Executor` with JSON, and its
+answer in the protocol of the request. A new service is an entry of `known.SERVICES`.
+"""

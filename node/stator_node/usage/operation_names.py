@@ -1,0 +1,16 @@
+"""The operations of `commands/oversight.py` by name, which gateways pass to their supervisor.
+
+Names alone, so that a gateway imports nothing of what answers them.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_core.services import MONITORING, named
+
+FIGURES: Final = named(MONITORING, "GetMetricData", "GetMetricStatistics", "ListMetrics")
+
+OPERATIONS: Final = (
+    *FIGURES,
+)  # fmt: skip
