@@ -132,6 +132,7 @@ async def _serve_store(
     for task in background:
         task.cancel()
     await tables.stop()
+    oversight.close()
     await replica.commit.drain()
     commit.close()
     try:

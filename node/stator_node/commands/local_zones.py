@@ -315,3 +315,4 @@ async def _serve_clients(
         task.cancel()
     await supervisor.stop()
     await tables.stop()
+    oversight.close()

@@ -17,7 +17,11 @@ from stator_node.operations.streams import StreamOperation
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 from stator_node.usage import carrying
-from stator_node.usage.news import ROUND_SECONDS, Sinks, Sources
+from stator_node.usage.history import History
+from stator_node.usage.news import ROUND_SECONDS, SAMPLES, Sinks, Sources
+
+# A round ends this long before the clock's next five seconds, so that every minute has twelve.
+EARLY_SECONDS = 0.5
 
 
 class Oversight:
@@ -34,7 +38,9 @@ class Oversight:
     ) -> None:
         """`caller` is who the service acts as by itself."""
         self.sources, self._sinks = Sources(), Sinks()
-        self._view = view
+        self._view, self._clock = view, clock
+        self.past = History(store, clock, life.storage_failed)  # `gather` brings it up to date
+        self._sinks.add(SAMPLES, self.past.take)
         # Answered at the doors; `usage/operation_names.py` names them too.
         self._operations: dict[str, StreamOperation] = {}
         self._runs: list[Callable[[], Coroutine[Any, Any, None]]] = [self._gather_forever]
@@ -63,8 +69,15 @@ class Oversight:
         self._sinks.take(self.sources.drain())
         if self._view is not None:
             await carrying.fetch(self._view, self._sinks)
+        await self.past.settle()
+
+    def close(self) -> None:
+        """Store the last figures, while the store is open."""
+        self._sinks.take(self.sources.drain())
+        self.past.close()
 
     async def _gather_forever(self) -> None:
         while True:
-            await asyncio.sleep(ROUND_SECONDS)
+            left = -(self._clock.now() + EARLY_SECONDS) % ROUND_SECONDS
+            await asyncio.sleep(max(left, EARLY_SECONDS))
             await self.gather()

@@ -186,6 +186,7 @@ async def _steer_on(
     await region.close()
     await supervisor.stop()
     await tables.stop()
+    oversight.close()
 
 
 def _region(

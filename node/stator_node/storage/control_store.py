@@ -25,3 +25,12 @@ class ControlStore(RocksItemStore):
         self._in_doubt = True
         super().write(operations, sync=sync)
         self._in_doubt = False
+
+    def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
+        """The same, unless the store is behind."""
+        if self._in_doubt:
+            self.reopen()
+        self._in_doubt = True
+        is_taken = super().offer(operations, sync=sync)
+        self._in_doubt = False
+        return is_taken

@@ -11,14 +11,15 @@ from stator_node.doors import StorageFailed
 from stator_node.storage.control_store import ControlStore
 
 
-def test_the_write_after_one_that_the_disk_refused_is_taken(tmp_path):
+@pytest.mark.parametrize("refused", [ControlStore.write, ControlStore.offer])
+def test_the_write_after_one_that_the_disk_refused_is_taken(tmp_path, refused):
     with closing(ControlStore(tmp_path / "rocksdb")) as store:
         store.write([("meta", b"before", b"1")], sync=True)
         limits = resource.getrlimit(resource.RLIMIT_FSIZE)
         resource.setrlimit(resource.RLIMIT_FSIZE, (1_000_000, limits[1]))
         try:
             with pytest.raises(StorageFailed, match="too large"):
-                store.write([("meta", b"refused", b"x" * 2_000_000)], sync=True)
+                refused(store, [("meta", b"refused", b"x" * 2_000_000)], sync=True)
         finally:
             resource.setrlimit(resource.RLIMIT_FSIZE, limits)
         store.write([("meta", b"after", b"2")], sync=True)
