@@ -68,6 +68,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/services.py": "likewise, and test_errand",
     "node/stator_node/usage/operation_names.py": "names alone; test_separate_processes",
     "node/stator_node/usage/carrying.py": "between processes: tests/cluster/test_capacity.py",
+    "node/stator_node/telemetry/outages.py": "with a real exporter: test_span_export",
+    "node/stator_node/telemetry/log_lines.py": "test_spans, gateway/test_trace_context",
     "node/stator_node/commands/local.py": "wiring; every black-box test starts it",
     "node/stator_node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
     "node/stator_node/commands/cluster.py": "tests/cluster/test_cluster_command.py",

@@ -7,7 +7,7 @@ import logging
 import sys
 
 from stator_node.commands import cli
-from stator_node.printing import escape_what_cannot_be_printed
+from stator_node.printing import LOG_FORMAT, escape_what_cannot_be_printed
 
 # Imports make many objects and no garbage. Collecting among them would be a tenth of a start.
 OBJECTS_BETWEEN_COLLECTIONS = 50_000
@@ -16,9 +16,7 @@ OBJECTS_BETWEEN_COLLECTIONS = 50_000
 def main() -> None:
     """Run the command that the command line names; exits with its code."""
     gc.set_threshold(OBJECTS_BETWEEN_COLLECTIONS)
-    logging.basicConfig(
-        level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s"
-    )
+    logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)
     escape_what_cannot_be_printed()
     sys.exit(cli.run(sys.argv[1:]))
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal, Protocol, get_args
+from typing import Any, Literal, NamedTuple, Protocol, get_args
 
 from stator_node.pending import Pending
 
@@ -28,13 +28,20 @@ class StorageDamaged(StorageFailed):
     """What the disk holds is not what was written there: a checksum of the database is wrong."""
 
 
+class TraceParent(NamedTuple):
+    """A span of a trace, by the numbers of W3C Trace Context."""
+
+    trace_id: int
+    span_id: int
+
+
 @dataclass(frozen=True, slots=True)
 class Caller:
     """Who signed a request: the access key, and the account and Region that it acts in.
 
     `endpoint` is the host and port by which the client reached this server; a door need tell it
     for DescribeEndpoints only. `invocation` is the SDK's id of the call, where its repeats are to
-    be answered once.
+    be answered once. `trace` is there if the request is traced.
     """
 
     access_key: str
@@ -42,6 +49,7 @@ class Caller:
     region: str
     endpoint: str = ""
     invocation: str = ""
+    trace: TraceParent | None = None
 
 
 class Executor(Protocol):

@@ -14,6 +14,8 @@ from collections.abc import Sequence
 
 log = logging.getLogger(__name__)
 
+LOG_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
+
 
 def escape_what_cannot_be_printed() -> None:
     """Have standard output write an escape for what its encoding lacks, as standard error does."""

@@ -20,6 +20,7 @@ from released.releases import RELEASES
 from support.blackbox import Connection
 from support.history_doors import HttpDoor
 from support.history_load import judged_load
+from support.traces import SpanCollector
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
 
@@ -33,17 +34,21 @@ READS = {"TransactItems": [{"Get": each} for each in PLACES]}
 @pytest.mark.parametrize("release", RELEASES)
 def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
     first, second, third = ZONES
-    with Pool(tmp_path, time.time()) as pool:
+    with SpanCollector() as collector, Pool(tmp_path, time.time()) as pool:
         pool.start(release)
         make_table(pool, TABLE)
         pool.pods.environment = pool.environment(None)
-        gateways = old, new = pool.server, pool.pods.start_gateway("", "--deduplicate-retries")
+        # The new gateway traces what it may, which no old node must notice.
+        traced = f"--otlp-endpoint={collector.url}", "--trace-sample-ratio=1"
+        new = pool.pods.start_gateway("", "--deduplicate-retries", *traced)
+        gateways = old, _ = pool.server, new
         doors = [HttpDoor(lambda each=each: f"127.0.0.1:{each.port}") for each in gateways]
 
         with judged_load(doors, tmp_path, 1, table=TABLE, pause_seconds=0.05) as load:
             pool.server = new
             story.make_tables(pool, "1")
             assert_both_serve(pool, gateways, "1", 40)
+            story.wait_until(lambda: any("try " in each.name for each in collector.spans), "tries")
 
             upgrade(pool, pool.pods.nodes[first])
             make_table(pool, "Mixed1")  # The old supervisor makes a partition on a new node.

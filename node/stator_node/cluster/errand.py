@@ -235,6 +235,7 @@ class Errands:
         self.chance = chance
         self.loop = asyncio.get_running_loop()
         self.hedges = Hedges(clock, self.loop)
+        self.make: Callable[..., Errand] = Errand  # or that of `traced_errand.py`
 
     def send(
         self,
@@ -255,7 +256,7 @@ class Errands:
         """
         now = self.clock.monotonic()
         deadline = now + seconds
-        errand = Errand(self, identifier, places, operation, body, eventual, is_write, deadline)
+        errand = self.make(self, identifier, places, operation, body, eventual, is_write, deadline)
         errand.attempt(now)
         return errand
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from stator_node.commands.process import CannotStart
+from stator_node.commands.tracing import Tracing
 from stator_node.doors import Clock, Executor
 from stator_node.gateway.access_keys import AccessKeys
 from stator_node.gateway.door_certificate import CertificateRefused, DoorCertificate
@@ -21,6 +22,7 @@ from stator_node.gateway.http.door import HttpDoor
 from stator_node.gateway.http.request import SideDoor
 from stator_node.gateway.sigv4 import SignatureVerifier
 from stator_node.printing import announce, host_and_port
+from stator_node.telemetry.settings import TelemetrySettings
 
 DRAIN_SECONDS = 10.0
 
@@ -42,6 +44,8 @@ class DoorSettings(Protocol):
     def https(self) -> DoorFiles | None: ...
     @property
     def deduplicate_retries(self) -> bool: ...
+    @property
+    def telemetry(self) -> TelemetrySettings: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +57,7 @@ class FrontDoors:
     grpc: GrpcDoor
     grpc_port: int
     accepts_any: bool
+    tracing: Tracing
     certificate: DoorCertificate | None = None  # that clients are shown
     renewal: asyncio.Task[None] | None = None  # of it
 
@@ -69,6 +74,8 @@ class FrontDoors:
         certificate = _certificate(settings.https)
         account, region = settings.account, settings.region
         verifier = SignatureVerifier(access_keys, clock, account=account)
+        tracing = Tracing(settings.telemetry)
+        executor = tracing.before(executor)
         http = HttpDoor(
             executor,
             verifier,
@@ -76,6 +83,7 @@ class FrontDoors:
             region=region,
             side_doors=side_doors,
             deduplicate_retries=settings.deduplicate_retries,
+            sample=tracing.sample,
         )
         credentials = None if certificate is None else certificate.credentials
         grpc = GrpcDoor(
@@ -86,6 +94,7 @@ class FrontDoors:
             region=region,
             credentials=credentials,
             deduplicate_retries=settings.deduplicate_retries,
+            sample=tracing.sample,
         )
         tls = None if certificate is None else certificate.context
         try:
@@ -99,7 +108,7 @@ class FrontDoors:
             raise _cannot_listen(settings.host, settings.grpc_port, "--grpc-port", error) from error
         renewal = None if certificate is None else asyncio.create_task(certificate.run())
         accepts_any = access_keys.accepts_any
-        return cls(settings, http, grpc, grpc_port, accepts_any, certificate, renewal)
+        return cls(settings, http, grpc, grpc_port, accepts_any, tracing, certificate, renewal)
 
     def say_ready(self, where: str) -> None:
         """Print the line that people read and scripts wait for. `where` the data is, in words."""
@@ -118,6 +127,7 @@ class FrontDoors:
         if self.renewal is not None:
             self.renewal.cancel()
         await asyncio.gather(self.http.stop(DRAIN_SECONDS), self.grpc.stop(DRAIN_SECONDS))
+        await self.tracing.close()
 
 
 def _certificate(files: DoorFiles | None) -> DoorCertificate | None:

@@ -23,6 +23,7 @@ from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import GatewaySettings, Seed
+from stator_node.commands.tracing import follow_errands
 from stator_node.doors import Caller
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.operations.request_figures import CountedExecutor
@@ -61,7 +62,7 @@ async def _serve(settings: GatewaySettings) -> int:
     view = ClusterView(links, clock, settings.zone)
     reading = TableReading(view.all_tables, view.statistics, clock, settings.account)
     tables = RemoteTables(links, view.poll, reading)
-    errands = Errands(view, clock, chance.random)
+    errands = follow_errands(settings.telemetry, Errands(view, clock, chance.random))
     streams = StreamOperations(ClusterStreams(view, errands, view), clock)
     router = ClusterRouter(view, errands, {**tables.operations(), **streams.operations()})
 

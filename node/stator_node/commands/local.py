@@ -26,6 +26,7 @@ from stator_node.commands.oversight import Oversight
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import LocalSettings
+from stator_node.commands.tracing import follow_commit
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
 from stator_node.doors import Caller, Clock, Executor, StorageFailed
@@ -152,6 +153,7 @@ def _begin(
     """What begins with what the store holds: tables, the time of the last writes, streams."""
     try:
         catalog, commit = Catalog(store), GroupCommit(store, loop, clock, sync=settings.sync)
+        follow_commit(settings.telemetry, commit)
         streams, archive = (
             LocalStreams(catalog, commit, clock),
             objects.archive if objects else None,

@@ -38,6 +38,7 @@ from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.flags import for_node
 from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import LocalSettings
+from stator_node.commands.tracing import follow_errands
 from stator_node.doors import Caller, Clock, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
@@ -280,7 +281,7 @@ async def _serve_clients(
         delay_seconds=settings.table_delay_seconds,
         account=settings.account,
     )
-    errands = Errands(view, clock, chance.random)
+    errands = follow_errands(settings.telemetry, Errands(view, clock, chance.random))
     sink, scratch = ClusterSink(errands), settings.folder / SCRATCH
     scan: StreamOperation = lambda body, caller: router.execute("Scan", body, caller)
     backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scan, scratch)

@@ -24,6 +24,7 @@ from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.process import CannotStart
 from stator_node.commands.settings import NodeSettings
+from stator_node.commands.tracing import Tracing
 from stator_node.doors import Clock, StorageDamaged, StorageFailed
 from stator_node.health import Health
 from stator_node.movable_clock import MovableClock
@@ -153,6 +154,8 @@ async def _serve_until(
     regions = settings.regions
     calls = RegionCalls(regions.own, SystemClock(), tls=regions.tls) if regions else None
     replicated = node.replicate_by(calls.carry).families if calls else lambda: iter(())
+    tracing = Tracing(settings.telemetry)
+    tracing.serve(node)
     await node.server.start(settings.host, settings.port)
     node.host.start()
     links = node.links
@@ -178,6 +181,7 @@ async def _serve_until(
     await _first(node.ended.wait(), stopped.wait(), fence.goes_up())
     health.ends()
     await node.stop()
+    await tracing.close()
     if calls is not None:
         calls.close()
 

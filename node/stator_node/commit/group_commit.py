@@ -18,7 +18,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterator, Sequence
-from typing import Protocol
+from typing import Protocol, TypeVar
 
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.keys.key_format import PREFIX_BYTES
@@ -30,6 +30,8 @@ from stator_node.doors import Clock, ItemStore, Operation, StorageFailed
 from stator_node.pending import Pending, wait
 
 logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
 
 # A group up to this many writes is synced in place: see `sync_pace.py`.
 INLINE_WRITES_MAX = 1
@@ -65,6 +67,16 @@ class Group:
                 self.records[key] = value
                 if value is not None:
                     known.add(key)
+
+
+class Watch(Protocol):
+    """Sees who waits for a group, where requests are traced: `traced_waits.py`."""
+
+    def waits(self, group: Group | None, answer: Pending[T]) -> Pending[T]:
+        """What to listen to instead of `answer`. No group: it waits for a quorum's word alone."""
+
+    def proposed(self, group: Group) -> None:
+        """The group is written to a leader's log in this turn."""
 
 
 class Commit(Protocol):
@@ -119,6 +131,7 @@ class GroupCommit:
         self.store = store
         self.open = OpenRecords()
         self.on_written: Callable[[Group], None] | None = None  # It may not be durable yet.
+        self.watch: Watch | None = None
         self.collecting = Group()
         self.syncing: Group | None = None
         self.failed: str | None = None  # the store's own words, while it refuses
@@ -201,7 +214,7 @@ class GroupCommit:
             self._loop.call_soon(self._commit)
         elif self.failed is not None and group is self.collecting:
             self._refuse_collected()
-        return pending
+        return pending if self.watch is None else self.watch.waits(group, pending)
 
     def read_after(self, group: Group, read: Callable[[], bytes]) -> Pending[bytes]:
         """Run `read` once `group`, which is syncing, is durable."""
@@ -218,7 +231,7 @@ class GroupCommit:
                 pending.resolve(found)
 
         group.after.append(run)
-        return pending
+        return pending if self.watch is None else self.watch.waits(group, pending)
 
     def storage_failed(self, error: BaseException, *, reads_too: bool = False) -> None:
         """The store refused a write, here or beside the groups: the way back begins.

@@ -23,7 +23,7 @@ from collections.abc import Callable, Sequence
 
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.formats.entry_format import StoredWrite
-from stator_node.commit.group_commit import Group
+from stator_node.commit.group_commit import Group, Watch
 from stator_node.commit.open_records import OpenRecords
 from stator_node.doors import ItemStore, Operation
 from stator_node.pending import Pending
@@ -57,6 +57,7 @@ class RaftCommit:
         """`propose_soon` has `take` called, soon and not within this turn."""
         self.store = store
         self.open = OpenRecords()
+        self.watch: Watch | None = None
         self._deletions: Counter[int] = Counter()
         self._propose_soon = propose_soon
         self._has_lease = has_lease
@@ -189,7 +190,7 @@ class RaftCommit:
         group.waiters.append((pending, answer))
         if group is self.collecting:
             self._propose_soon()
-        return pending
+        return pending if self.watch is None else self.watch.waits(group, pending)
 
     def answer_in_company(self, answer: bytes, seconds: float) -> Pending[bytes]:
         """The same for what is collected, which waits so long for others to share its entry."""
@@ -242,6 +243,8 @@ class RaftCommit:
         """The group stands in the log at this index."""
         assert not self._proposed or self._proposed[-1][0] < index
         self._proposed.append((index, term, group))
+        if self.watch is not None:
+            self.watch.proposed(group)
 
     def group_at(self, index: int, term: int) -> Group | None:
         """The own group that a committed entry carries; None for somebody else's entry."""

@@ -157,7 +157,7 @@ class HostedPartition:
         waiting = self._reading.ask(self.raft, self._around.now())
         if not waiting.done:
             self._around.process_soon(self)
-        return waiting
+        return waiting if self.commit.watch is None else self.commit.watch.waits(None, waiting)
 
     def _has_lease(self) -> bool:
         # While a split or a freeze is under way, peers may have applied it before this replica, and

@@ -75,6 +75,7 @@ class Node:
     requests: NodeRequests
     items: PartitionRequests
     members: ClusterMembers
+    errands_to_homes: Errands
     errands: Errands
     catching_up: CatchingUp
     background: list[asyncio.Task[None]]
@@ -197,5 +198,5 @@ def build(
     ended = asyncio.Event()
     parts = host, feeder, archiving.archivers, server, links, requests, items, members
     looking = Errands(view, clock, chance.random, homes.look)
-    node = Node(*parts, looking, catching_up, background, ended)
+    node = Node(*parts, errands, looking, catching_up, background, ended)
     return node

@@ -49,6 +49,7 @@ NUMBERS = {
     "SEND_STATE": 43,
     "SCRUB": 44,
     "REBUILD": 45,
+    "TRACE": 63,
     "CLUSTER_STATUS": 64,
     "CLUSTER_DRAIN": 65,
     "CLUSTER_REMOVE": 66,

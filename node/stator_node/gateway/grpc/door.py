@@ -46,6 +46,7 @@ from stator_node.gateway.grpc.contract import OPERATIONS, SERVICE, Operation
 from stator_node.gateway.grpc.convert import JSON
 from stator_node.gateway.grpc.values import TooManyValues
 from stator_node.gateway.invocations import INVOCATION_ID, with_invocation
+from stator_node.gateway.trace_context import TRACEPARENT, Sample, with_trace
 from stator_node.pending import Pending, wait
 from stator_node.printing import host_and_port
 
@@ -121,6 +122,7 @@ class GrpcDoor:
         limits: GrpcLimits | None = None,
         credentials: grpc.ServerCredentials | None = None,
         deduplicate_retries: bool = False,
+        sample: Sample | None = None,
     ) -> None:
         self.requests_under_way = 0
         self._executor = executor
@@ -132,6 +134,7 @@ class GrpcDoor:
         self._limits = limits or GrpcLimits()
         self._credentials = credentials
         self._deduplicate_retries = deduplicate_retries
+        self._sample = sample
         self._reload_at = 0.0  # monotonic seconds
         self._stopping = False
         self._idle = asyncio.Event()
@@ -244,6 +247,8 @@ class GrpcDoor:
         caller = self._authenticate(operation, request, metadata)
         if self._deduplicate_retries:
             caller = with_invocation(caller, metadata.get(INVOCATION_ID, ""))
+        if self._sample is not None:
+            caller = with_trace(caller, metadata.get(TRACEPARENT), self._sample)
         if operation.name not in self._executor.operations:
             raise UnknownOperationException(f"{operation.name} is not served here")
         try:
