@@ -1,32 +1,41 @@
-"""Figures as Prometheus reads them: counters, gauges and histograms, as text.
+"""How a part tells its figures: counters, gauges and histograms, under Prometheus' names.
 
-In: names and numbers, from the operator's figures and from those of pods. Out: the text of a page.
-Pure, and no library: half a page, against ten megabytes in a process that must stay small.
-
-Prometheus: "Exposition formats", the text format 0.0.4; names by "Metric and label naming".
+A part counts in plain numbers and makes families of them when asked. `sdk_metrics.py` takes them
+from there; this module imports nothing of the SDK, so telling figures costs no start-up time.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
-from typing import Final, Literal
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from itertools import islice
+from typing import Final, Literal, NamedTuple
 
-CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
+SERIES_MAX: Final = 5_000  # of one family of a pod
 
 Labels = Mapping[str, str]
-_ESCAPED = str.maketrans({"\\": "\\\\", '"': '\\"', "\n": "\\n"})
+
+
+class Buckets(NamedTuple):
+    """A histogram at one moment: how many fell to each bound, and above the last."""
+
+    bounds: tuple[float, ...]
+    counts: tuple[int, ...]
+    total: float
+
+
+Reading = tuple[str, Labels, float | Buckets]
 
 
 @dataclass(frozen=True, slots=True)
 class Family:
-    """One figure under one name, for each set of labels."""
+    """One figure under one name, for each set of labels. A counter's name ends in `_total`."""
 
     name: str
     type: Literal["counter", "gauge", "histogram"]
     help: str
-    samples: Iterable[tuple[str, Labels, float]]  # what is appended to the name, labels, value
+    samples: Iterable[Reading]
 
 
 @dataclass(slots=True)
@@ -45,13 +54,8 @@ class Histogram:
         self.counts[bisect_left(self.bounds, value)] += 1
         self.total += value
 
-    def samples(self, labels: Labels) -> Iterator[tuple[str, Labels, float]]:
-        count = 0
-        for bound, more in zip((*map(str, self.bounds), "+Inf"), self.counts, strict=True):
-            count += more
-            yield "_bucket", {**labels, "le": bound}, count
-        yield "_sum", labels, self.total
-        yield "_count", labels, count
+    def samples(self, labels: Labels) -> list[Reading]:
+        return [("", labels, Buckets(self.bounds, tuple(self.counts), self.total))]
 
 
 def one(value: float) -> list[tuple[str, Labels, float]]:
@@ -64,19 +68,15 @@ def by(label: str, values: Mapping[str, float]) -> list[tuple[str, Labels, float
     return [("", {label: name}, value) for name, value in sorted(values.items())]
 
 
-def text(families: Iterable[Family]) -> str:
-    """The page."""
-    return "".join(f"{line}\n" for family in families for line in _lines(family))
-
-
-def _lines(family: Family) -> Iterator[str]:
-    yield f"# HELP {family.name} {family.help}"
-    yield f"# TYPE {family.name} {family.type}"
-    for ending, labels, value in family.samples:
-        said = ",".join(f'{name}="{each.translate(_ESCAPED)}"' for name, each in labels.items())
-        yield f"{family.name}{ending}{f'{{{said}}}' if said else ''} {_number(value)}"
-
-
-def _number(value: float) -> str:
-    """Whole numbers in full: `1e+06` would lose the rest of a size in bytes."""
-    return str(int(value)) if float(value).is_integer() else repr(float(value))
+def taken(families: Iterable[Family], most: int | None = SERIES_MAX) -> list[Family]:
+    """The figures of this moment, for another thread to read: `most` series of each family."""
+    whole: dict[str, list[Reading]] = {}
+    heads: dict[str, Family] = {}
+    for family in families:
+        heads.setdefault(family.name, family)
+        whole.setdefault(family.name, []).extend(islice(family.samples, most and most + 1))
+    kept = [replace(heads[name], samples=samples[:most]) for name, samples in whole.items()]
+    if cut := {name: 1 for name, samples in whole.items() if most and len(samples) > most}:
+        said = f"1 while a family has more than {most} series, and the rest is left out"
+        kept.append(Family("stator_metrics_truncated", "gauge", said, by("family", cut)))
+    return kept

@@ -9,8 +9,8 @@ or 503, and a word that says why.
     GET  /metrics   its figures, as Prometheus reads them, once it serves
     POST /drain     from the pod itself only: 200 when everything has been handed over
 
-Wired by `node_process.py`. Invariants: what is asked here costs next to nothing and changes
-nothing, but for draining; a pod that drains serves again only after it was fenced, if it does not
+Wired by `node_process.py`. Invariants: a probe costs next to nothing, and nothing here changes
+anything, but for draining; a pod that drains serves again only after it was fenced, if it does not
 end; one that has caught up is ready until then, however far it falls behind meanwhile.
 """
 
@@ -19,18 +19,19 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine
 from enum import Enum
 from ipaddress import IPv6Address, ip_address
 from typing import Any
 
-from stator_core.exposition import CONTENT_TYPE, Family, text
+from stator_node.telemetry.metrics import Figures, Metrics
 
 logger = logging.getLogger(__name__)
 
 REQUEST_SECONDS_MAX = 2.0
 REQUEST_BYTES_MAX = 4_096
 CONNECTIONS_MAX = 32
+CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"  # Prometheus' text format
 
 
 class Phase(Enum):
@@ -46,16 +47,16 @@ class Phase(Enum):
 class Health:
     """The phase of a pod, and what draining it means."""
 
-    def __init__(self) -> None:
+    def __init__(self, metrics: Metrics | None = None) -> None:
+        self.metrics = metrics or Metrics()
         self.phase = Phase.STARTING
         self._hand_over: Callable[[], Coroutine[Any, Any, None]] | None = None
         self._draining: asyncio.Future[None] | None = None
-        self._figures: Callable[[], Iterable[Family]] | None = None
 
     def serves(
         self,
-        hand_over: Callable[[], Coroutine[Any, Any, None]],
-        figures: Callable[[], Iterable[Family]] | None = None,
+        hand_over: Callable[[], Coroutine[Any, Any, None]] | None,
+        figures: Figures | None = None,
     ) -> None:
         """The pod has begun to serve; `hand_over` gives away what it leads, and returns then.
 
@@ -66,18 +67,18 @@ class Health:
 
     def catches_up(
         self,
-        hand_over: Callable[[], Coroutine[Any, Any, None]],
-        figures: Callable[[], Iterable[Family]] | None = None,
+        hand_over: Callable[[], Coroutine[Any, Any, None]] | None,
+        figures: Figures | None = None,
     ) -> None:
         """The same, but that it may lack what others wrote before: it serves, and is not ready."""
         assert self.phase not in (Phase.CATCHING_UP, Phase.SERVING)
         self.phase = Phase.CATCHING_UP
         self._hand_over, self._draining = hand_over, None
-        self._figures = figures
+        self.metrics.tell(figures)
 
-    def tells(self, figures: Callable[[], Iterable[Family]]) -> None:
+    def tells(self, figures: Figures) -> None:
         """Figures that were not there yet when it began."""
-        self._figures = figures
+        self.metrics.tell(figures)
 
     def has_caught_up(self) -> None:
         """The pod lacks nothing any more; one that drains or ends by now goes on to do so."""
@@ -87,11 +88,13 @@ class Health:
     def ends(self) -> None:
         """The pod is ending: it is ready no more."""
         self.phase = Phase.DRAINING
+        self.metrics.end()
 
     def fences(self) -> None:
         """The pod is kept out: it has started, leads nothing, and serves nothing."""
         self.phase = Phase.FENCED
-        self._hand_over = self._figures = None
+        self._hand_over = None
+        self.metrics.tell(None)
 
     async def drain(self) -> None:
         """Be ready no more, and hand over. Who asks again waits for the same."""
@@ -105,9 +108,7 @@ class Health:
         await asyncio.shield(self._draining)
 
     def answer(self, path: str) -> tuple[int, str]:
-        """Status and text for a GET."""
-        if path == "/metrics" and self._figures is not None:
-            return 200, text(self._figures()).removesuffix("\n")
+        """Status and text for a probe."""
         is_so = {
             "/started": self.phase is not Phase.STARTING,
             "/alive": True,
@@ -132,15 +133,16 @@ class HealthDoor:
         port: int = self._server.sockets[0].getsockname()[1]
         return port
 
-    async def start(self, port: int) -> None:
-        """Listen on every address: a kubelet asks from outside. Raises OSError."""
+    async def start(self, port: int, host: str | None = None) -> None:
+        """By default on every address: a kubelet asks from outside. Raises OSError."""
         self._server = await asyncio.start_server(
-            self._serve, None, port, limit=REQUEST_BYTES_MAX, backlog=CONNECTIONS_MAX
+            self._serve, host, port, limit=REQUEST_BYTES_MAX, backlog=CONNECTIONS_MAX
         )
 
     async def stop(self) -> None:
         if self._server is not None:
             self._server.close()
+        await self._health.metrics.close()
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """One request, one answer."""
@@ -167,6 +169,9 @@ class HealthDoor:
         if len(words) != 3:
             return 400, "bad request"
         method, path, _ = words
+        metrics = self._health.metrics
+        if (method, path) == ("GET", "/metrics") and metrics.figures is not None:
+            return 200, (await metrics.page()).removesuffix("\n")
         if method == "GET":
             return self._health.answer(path)
         if (method, path) != ("POST", "/drain"):

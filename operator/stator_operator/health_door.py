@@ -9,12 +9,15 @@ Opened by `operator_process.py` before anything else.
 
 from __future__ import annotations
 
+import asyncio
 import socket
 
 from aiohttp import web
 
 from stator_operator.kubernetes.watch_freshness import WatchFreshness
-from stator_operator.metrics import CONTENT_TYPE, Metrics
+from stator_operator.metrics import Metrics, page
+
+CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"  # Prometheus' text format
 
 
 class HealthDoor:
@@ -55,9 +58,8 @@ class HealthDoor:
 
     async def _figures(self, _: web.Request) -> web.Response:
         self._freshness.measure()
-        return web.Response(
-            body=self._metrics.text().encode(), headers={"Content-Type": CONTENT_TYPE}
-        )
+        text = await asyncio.to_thread(page, self._metrics.taken())
+        return web.Response(body=text.encode(), headers={"Content-Type": CONTENT_TYPE})
 
 
 def _listening(port: int) -> socket.socket:

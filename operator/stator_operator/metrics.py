@@ -9,9 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any, Literal
 
-from stator_core.exposition import CONTENT_TYPE, Family, Histogram, Labels, by, one, text
-
-__all__ = ["CONTENT_TYPE", "Metrics"]
+from stator_core.exposition import Family, Histogram, Labels, Reading, by, one, taken
 
 # Upper bounds of what a reconcile takes, in seconds.
 BUCKETS = (0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0)
@@ -65,7 +63,11 @@ class Metrics:
 
     def text(self) -> str:
         """The page."""
-        return text(self._families())
+        return page(self.taken())
+
+    def taken(self) -> list[Family]:
+        """The figures of this moment, all of them: alerts go by every object's conditions."""
+        return taken(self._families(), None)
 
     def _families(self) -> Iterator[Family]:
         yield _gauge("lease_held", "1 while this operator holds the Lease", one(self.lease_held))
@@ -112,13 +114,18 @@ class Metrics:
                 yield "", {**whose, "type": type_}, value
 
 
-def _family(
-    type_: Type, name: str, said: str, samples: Iterable[tuple[str, Labels, float]]
-) -> Family:
+def page(families: list[Family]) -> str:
+    """An operator that nobody scrapes never loads the SDK."""
+    from stator_core import sdk_metrics
+
+    return sdk_metrics.page(families)
+
+
+def _family(type_: Type, name: str, said: str, samples: Iterable[Reading]) -> Family:
     return Family(f"stator_operator_{name}", type_, said, samples)
 
 
-def _gauge(name: str, said: str, samples: Iterable[tuple[str, Labels, float]]) -> Family:
+def _gauge(name: str, said: str, samples: Iterable[Reading]) -> Family:
     return _family("gauge", name, said, samples)
 
 

@@ -20,6 +20,7 @@ from stator_node.client import Client
 from support import frame_peers
 from support.blackbox import ROOT, STATOR, Connection, ServerFailed, free_port, wait_for
 from support.certificates import Authority, region_folder
+from support.figures import Figures
 from support.linked_regions import regions_flag, signed_for, wait_for_replicas
 
 EU, US = "eu-west-1", "us-east-1"
@@ -166,8 +167,8 @@ def test_pods_serve_without_certificates_and_link_with_right_ones(start_stator, 
 
     eu.wait_for_items({"a": "", "b": ""})
     us.wait_for_items({"a": "", "b": ""})
-    figure = 'stator_replication_pending{table="Notes"'
-    wait_for(lambda: any(figure in each.figures() for each in nodes) or None, figure)
+    pending = lambda node: Figures(node.figures()).values_of("table", "stator_replication_pending")
+    wait_for(lambda: {"Notes"} in map(pending, nodes) or None, "the figures of a link")
     assert f'"{EU}"' in pods.supervisor.figures()
 
 

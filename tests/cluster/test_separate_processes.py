@@ -14,6 +14,7 @@ import pytest
 
 from cluster.separate import ZONES, Pods, Process, client_of, create_music, has, put
 from support.blackbox import surely, wait_for
+from support.figures import Figures
 
 
 @pytest.fixture
@@ -61,13 +62,14 @@ def test_gateways_and_nodes_tell_their_figures(pods: Pods) -> None:
         client.get_item(TableName="Nothing", Key={"pk": {"S": "k"}})
     client.close()
 
-    told = gateway.figures()
-    assert 'stator_gateway_requests_total{operation="PutItem",error=""} 3\n' in told
-    assert 'requests_total{operation="GetItem",error="ResourceNotFoundException"} 1\n' in told
-    assert 'stator_gateway_request_seconds_count{operation="PutItem"} 3\n' in told
-    nodes = [pods.nodes[zone].figures() for zone in ZONES]
-    assert all("\nstator_storage_partitions 1\n" in each for each in nodes)
-    assert sum("\nstator_storage_leads 1\n" in each for each in nodes) == 1
+    told, requests = Figures(gateway.figures()), "stator_gateway_requests_total"
+    assert told.of(requests, operation="PutItem", error="") == 3
+    assert told.of(requests, operation="GetItem", error="ResourceNotFoundException") == 1
+    assert told.of("stator_gateway_request_seconds_count", operation="PutItem") == 3
+    assert told.values_of("table") == {"Music"}
+    nodes = [Figures(pods.nodes[zone].figures()) for zone in ZONES]
+    assert all(each.of("stator_storage_partitions") == 1 for each in nodes)
+    assert sum(each.of("stator_storage_leads") for each in nodes) == 1
 
 
 def test_items_are_served_while_nobody_steers_by_a_new_gateway_too(pods: Pods) -> None:

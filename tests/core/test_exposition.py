@@ -1,51 +1,39 @@
-"""Figures are text that Prometheus reads."""
+"""Figures are taken at one moment, and only so many of them."""
 
 from __future__ import annotations
 
+import itertools
+
 import pytest
 
-from stator_core.exposition import Family, Histogram, by, one, text
+from stator_core.exposition import SERIES_MAX, Buckets, Family, Histogram, by, one, taken
 
 
-def test_a_page_has_a_head_and_a_line_for_each_set_of_labels() -> None:
-    page = text(
-        [
-            Family("up_total", "counter", "how often", by("zone", {"b": 2, "a": 1.5})),
-            Family("size_bytes", "gauge", "how large", one(12_345_678_901)),
-        ]
-    )
-
-    assert page == (
-        "# HELP up_total how often\n"
-        "# TYPE up_total counter\n"
-        'up_total{zone="a"} 1.5\n'
-        'up_total{zone="b"} 2\n'
-        "# HELP size_bytes how large\n"
-        "# TYPE size_bytes gauge\n"
-        "size_bytes 12345678901\n"
-    )
-
-
-def test_what_a_label_says_cannot_end_it() -> None:
-    page = text([Family("f", "gauge", "h", by("name", {'a"b\\c\nd': 1}))])
-
-    assert page.endswith('f{name="a\\"b\\\\c\\nd"} 1\n')
-
-
-def test_a_histogram_counts_up_to_each_bound_and_all() -> None:
+def test_what_was_taken_does_not_move_with_what_is_counted_later():
     histogram = Histogram((0.1, 1.0))
     for value in (0.05, 0.1, 0.5, 9.0):
         histogram.add(value)
 
-    lines = text([Family("t", "histogram", "h", histogram.samples({"of": "x"}))]).splitlines()
+    (family,) = taken([Family("t", "histogram", "h", iter(histogram.samples({"of": "x"})))])
+    histogram.add(0.5)
 
-    assert lines[2:] == [
-        't_bucket{of="x",le="0.1"} 2',
-        't_bucket{of="x",le="1.0"} 3',
-        't_bucket{of="x",le="+Inf"} 4',
-        't_sum{of="x"} 9.65',
-        't_count{of="x"} 4',
-    ]
+    assert family.samples == [("", {"of": "x"}, Buckets((0.1, 1.0), (2, 1, 1), 9.65))]
+
+
+def test_families_of_one_name_become_one():
+    (family,) = taken(Family("f", "gauge", "h", by("zone", {zone: 1})) for zone in "ab")
+
+    assert family.samples == by("zone", {"a": 1, "b": 1})
+
+
+def test_an_endless_family_is_cut_and_named():
+    endless = (("", {"table": str(number)}, 1) for number in itertools.count())
+    full = Family("full", "gauge", "h", one(1) * SERIES_MAX)
+
+    cut, whole, said = taken([Family("endless", "gauge", "h", endless), full])
+
+    assert (len(cut.samples), whole) == (SERIES_MAX, full)
+    assert (said.name, said.samples) == ("stator_metrics_truncated", by("family", {"endless": 1}))
 
 
 @pytest.mark.parametrize("bounds", [(1.0, 0.5), (1.0, 1.0)])

@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from sample_pool import a_pool
-from stator_core.exposition import text
+from stator_core.sdk_metrics import page as page_of
 from stator_node.clock import SystemClock
 from stator_node.doors import Caller
 from stator_node.operations.request_figures import CountedExecutor
@@ -323,8 +323,8 @@ def pages() -> dict[str, str]:
     counted.execute("DescribeLimits", {}, Caller("key", "1", "r"))
     return {
         "operator": metrics.text(),
-        "gateway": text(counted.families()),
-        "storage": text(storage_families(REPORT)),
+        "gateway": page_of(counted.families()),
+        "storage": page_of(storage_families(REPORT)),
     }
 
 

@@ -241,7 +241,7 @@ def test_figures_are_told_once_there_are_any() -> None:
         status, page = await ask(port, "GET /metrics HTTP/1.1")
 
         assert status == 200
-        assert page.splitlines()[-1] == "up 1"
+        assert page.splitlines()[-1] == "up 1.0"
         health.ends()
         assert await get(port, "/metrics") == [200]
 

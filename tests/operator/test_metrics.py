@@ -12,11 +12,11 @@ def test_durations_are_counted_up_to_each_bound() -> None:
     lines = metrics.text().splitlines()
     name = "stator_operator_reconcile_seconds"
 
-    assert f'{name}_bucket{{kind="StoragePool",le="0.05"}} 1' in lines
-    assert f'{name}_bucket{{kind="StoragePool",le="0.25"}} 2' in lines
-    assert f'{name}_bucket{{kind="StoragePool",le="30.0"}} 2' in lines
-    assert f'{name}_bucket{{kind="StoragePool",le="+Inf"}} 3' in lines
-    assert f'{name}_count{{kind="StoragePool"}} 3' in lines
+    assert f'{name}_bucket{{kind="StoragePool",le="0.05"}} 1.0' in lines
+    assert f'{name}_bucket{{kind="StoragePool",le="0.25"}} 2.0' in lines
+    assert f'{name}_bucket{{kind="StoragePool",le="30.0"}} 2.0' in lines
+    assert f'{name}_bucket{{kind="StoragePool",le="+Inf"}} 3.0' in lines
+    assert f'{name}_count{{kind="StoragePool"}} 3.0' in lines
     assert f'{name}_sum{{kind="StoragePool"}} 99.21' in lines
 
 
@@ -33,7 +33,7 @@ def test_every_figure_says_what_it_is() -> None:
             for ending in ("_bucket", "_sum", "_count"):
                 name = name.removesuffix(ending)
             assert name in named
-    assert 'stator_operator_api_writes_total{kind="Service"} 1' in lines
+    assert 'stator_operator_api_writes_total{kind="Service"} 1.0' in lines
 
 
 def test_a_certificates_end_is_a_figure_until_its_pool_is_gone() -> None:
@@ -41,7 +41,7 @@ def test_a_certificates_end_is_a_figure_until_its_pool_is_gone() -> None:
     metrics.certificate_ends("music", "default", 1_795_000_000.0)
     name = "stator_operator_certificate_end_timestamp_seconds"
 
-    assert f'{name}{{namespace="music",name="default"}} 1795000000\n' in metrics.text()
+    assert f'{name}{{name="default",namespace="music"}} 1.795e+09\n' in metrics.text()
     metrics.certificate_ends("music", "default", None)
     assert f"{name}{{" not in metrics.text()
 
@@ -51,10 +51,10 @@ def test_conditions_are_figures_and_go_with_their_object() -> None:
     conditions = [{"type": "Ready", "status": "False"}, {"type": "Accepted", "status": "True"}]
     metrics.said("StoragePool", "music", "default", conditions)
     metrics.said("StoragePool", "music", "other", [{"type": "Ready", "status": "Unknown"}])
-    name = 'stator_operator_condition{kind="StoragePool",namespace="music"'
+    name = 'stator_operator_condition{kind="StoragePool"'
 
-    assert f'{name},name="default",type="Ready"}} 0' in metrics.text()
-    assert f'{name},name="default",type="Accepted"}} 1' in metrics.text()
-    assert f'{name},name="other",type="Ready"}} -1' in metrics.text()
+    assert f'{name},name="default",namespace="music",type="Ready"}} 0' in metrics.text()
+    assert f'{name},name="default",namespace="music",type="Accepted"}} 1' in metrics.text()
+    assert f'{name},name="other",namespace="music",type="Ready"}} -1' in metrics.text()
     metrics.said("StoragePool", "music", "default", [])
     assert 'name="default"' not in metrics.text()

@@ -59,6 +59,7 @@ class OperationCode(IntEnum):
     REPLICATION_CONFLICTS = 55
     USAGE = 56  # `usage/carrying.py`
     TRACE = 63  # its body: `traced_errand.py`
+    FIGURES = 62  # `figures.py`
     CLUSTER_STATUS = 64
     CLUSTER_DRAIN = 65
     CLUSTER_REMOVE = 66

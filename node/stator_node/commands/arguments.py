@@ -71,6 +71,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         help="for tests: let POST /_stator/clock move the clock forward",
     )
     options.add_memory(parser)
+    options.add_port(parser, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)")
     options.add_telemetry(parser)
     options.add_tls(parser, "with --zones 3: ")
     options.add_store(parser, "FOLDER/archive")

@@ -55,7 +55,7 @@ async def _serve(settings: GatewaySettings) -> int:
         tls = for_connecting(settings.tls)
     except (AccessKeysRefused, TlsRefused) as error:
         raise CannotStart(str(error)) from error
-    health, health_door = await process.open_health(settings.health_port)
+    health, health_door = await process.open_health(settings.health_port, settings.telemetry)
     clock, chance = SystemClock(), random.Random()
     hello = Hello(settings.cluster_id, process.process_name("gateway"), "gateway", settings.zone)
     links = Links(hello, clock, chance.random, tls=tls)
@@ -74,14 +74,14 @@ async def _serve(settings: GatewaySettings) -> int:
     process.stop_on_signals(stopped)
     background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view)]
     background += renewing(settings.tls, links)
-    sources = Sources()
+    sources, counted = Sources(), CountedExecutor(router, clock, lambda: view.tables)
+    sources.add_samples(counted.samples)
     tell = partial(tables.answer, carrying.TELL, caller=Caller("", settings.account, ""))
     background.append(asyncio.create_task(carrying.bring(sources, tables.has_supervisor, tell)))
     region, take = Region(settings.regions), ClusterReplication(errands).arrivals.take
     try:
-        front = await region.listen(router, settings.account, take, tables)
-        counted = CountedExecutor(front, clock)
-        doors = await FrontDoors.open(settings, counted, access_keys, clock)
+        front = await region.listen(counted, settings.account, take, tables)
+        doors = await FrontDoors.open(settings, front, access_keys, clock)
         await pods.look()  # Who has not been met may know of tables that nobody else does.
         await view.first_news(lambda: not stopped.is_set())
         health.serves(process.nothing_to_hand_over, counted.families)

@@ -22,6 +22,7 @@ from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.front_doors import FrontDoors
+from stator_node.commands.local_figures import LocalFigures
 from stator_node.commands.oversight import Oversight
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import Region
@@ -107,13 +108,16 @@ async def _serve_store(
     oversight = Oversight(store, catalog, tables, None, lasting, caller)
     others = backups.operations() | region.operations() | oversight.operations()
     router: Executor = Router(catalog, replica, tables, StreamOperations(streams, lasting), others)
-    front = router
+    figures = LocalFigures(settings, router, catalog, oversight)
+    front: Executor = figures.counted
     if region.calls is not None:
-        front = await region.listen(router, settings.account, items.arrivals.take)
+        front = await region.listen(front, settings.account, items.arrivals.take)
         region.begin(items.run)
+        figures.parts.append(items.families)
     expiries = LocalExpiries(catalog, replica, lasting, round_seconds=settings.ttl_round_seconds)
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake
+    await figures.open(keeper.families, region.families)
     doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
@@ -129,6 +133,7 @@ async def _serve_store(
     await stopped.wait()
     logger.info("stopping: no new requests are taken")
     await doors.close()
+    await figures.close()
     await region.close()
     for task in background:
         task.cancel()

@@ -31,6 +31,7 @@ from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
 from stator_node.commands.front_doors import FrontDoors
+from stator_node.commands.local_figures import LocalFigures
 from stator_node.commands.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.commands.options import store_flags, telemetry_flags
 from stator_node.commands.oversight import Oversight
@@ -296,7 +297,9 @@ async def _serve_clients(
     router = _router(view, errands, operations, catalog, lasting)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     await record.serve(server)
-    front = await region.listen(router, settings.account, items.arrivals.take)
+    figures = LocalFigures(settings, router, catalog, oversight)
+    await figures.open(keeper.families, region.families, view=view)
+    front = await region.listen(figures.counted, settings.account, items.arrivals.take)
     doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
@@ -311,6 +314,7 @@ async def _serve_clients(
     logger.info("stopping: no new requests are taken")
     await record.close()
     await doors.close()
+    await figures.close()
     await region.close()
     for task in background:
         task.cancel()

@@ -14,6 +14,7 @@ import asyncio
 import logging
 import random
 from collections.abc import Coroutine
+from functools import partial
 from typing import Any
 
 from stator_core.formats.log_format import LogDamaged
@@ -21,6 +22,8 @@ from stator_core.raft.settings import Settings
 from stator_node.borders.calls import RegionCalls
 from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
+from stator_node.cluster import figures
+from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commands import process
 from stator_node.commands.process import CannotStart
 from stator_node.commands.settings import NodeSettings
@@ -54,7 +57,7 @@ def run(settings: NodeSettings) -> int:
 
 
 async def _serve(settings: NodeSettings) -> int:
-    health, door = await process.open_health(settings.health_port)
+    health, door = await process.open_health(settings.health_port, settings.telemetry)
     stopped, fence = asyncio.Event(), Fence(settings.fence_file)
     process.stop_on_signals(stopped)
     if settings.with_parent:
@@ -173,6 +176,8 @@ async def _serve_until(
             *replicated(),
         ),
     )
+    told = health.metrics.figures or tuple
+    node.requests.dock({OperationCode.FIGURES: partial(figures.answer, told)})
     node.background.append(loop.create_task(_become_ready(node, health)))
     announce(
         f"Stator node {links.hello.sender_id} is ready "

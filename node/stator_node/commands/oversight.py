@@ -11,6 +11,7 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import Any
 
 from stator_core.exposition import Family
+from stator_core.usage.totals import Totals
 from stator_node.cluster.view import ClusterView
 from stator_node.doors import Caller, Clock, ItemStore
 from stator_node.operations.streams import StreamOperation
@@ -45,8 +46,15 @@ class Oversight:
         self._operations: dict[str, StreamOperation] = {}
         self._runs: list[Callable[[], Coroutine[Any, Any, None]]] = [self._gather_forever]
         self._families: list[Callable[[], Iterable[Family]]] = []
+        self._add_totals(catalog, clock)
         # The table operations as clients reach them: on Kubernetes they go through the object.
         self._tables: Mapping[str, StreamOperation] = life.operations()
+
+    def _add_totals(self, catalog: Catalog, clock: Clock) -> None:
+        """All processes' samples, under CloudWatch's names for Prometheus and OTLP."""
+        totals = Totals()
+        self._sinks.add_samples(lambda told: totals.take(told, catalog.tables, clock.monotonic()))
+        self._families.append(lambda: totals.families(catalog.tables, clock.monotonic()))
 
     def operations(self) -> dict[str, StreamOperation]:
         return dict(self._operations)

@@ -21,6 +21,8 @@ import uvloop
 
 from stator_node import open_files
 from stator_node.health import Health, HealthDoor
+from stator_node.telemetry.metrics import Metrics
+from stator_node.telemetry.settings import TelemetrySettings
 
 # A sync runs in a thread that gives the interpreter back when it ends; the default of 5 ms would
 # let that thread wait for its turn longer than the disk took.
@@ -75,9 +77,11 @@ def process_name(role: str) -> str:
     return f"{role}-{socket.gethostname()}-{os.getpid()}"
 
 
-async def open_health(port: int | None) -> tuple[Health, HealthDoor]:
+async def open_health(
+    port: int | None, telemetry: TelemetrySettings | None = None
+) -> tuple[Health, HealthDoor]:
     """The health port, where one is wanted. Raises CannotStart."""
-    health = Health()
+    health = Health(Metrics(telemetry))
     door = HealthDoor(health)
     if port is not None:
         try:

@@ -47,6 +47,7 @@ class LocalSettings:
     https: DoorFiles | None = None
     memory: int | None = None  # bytes; None: by the container's limit
     deduplicate_retries: bool = False
+    metrics_port: int | None = None  # None: nobody scrapes
     store: StoreSettings | None = None
     regions: RegionSettings | None = None
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)

@@ -70,7 +70,7 @@ def run(settings: SupervisorSettings) -> int:
 
 
 async def _serve(settings: SupervisorSettings) -> int:
-    health, health_door = await process.open_health(settings.health_port)
+    health, health_door = await process.open_health(settings.health_port, settings.telemetry)
     try:
         # As in a folder of `stator local --zones 3`, so that `stator cluster` finds its way.
         control = settings.folder / "control"

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 import orjson
 
 from stator_core.errors import ServiceUnavailable
+from stator_core.exposition import Family
 from stator_core.keys.key_format import HASH_SPACE, identifier_of
 from stator_core.partitions.state import Follower
 from stator_core.regions.batches import Head, Write
@@ -62,6 +65,9 @@ class LocalReplication:
             self._commit.on_written = streams.on_described = None
             self._senders.tasks.cancel()
             self._seats.tasks.cancel()
+
+    def families(self) -> Iterable[Family]:
+        return *self._senders.families(), *self._seats.families(), self._taking.family()
 
     def check_able(self) -> None:
         """There is no other process."""

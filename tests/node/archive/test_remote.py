@@ -9,10 +9,10 @@ import pytest
 from stator_core.archive import objects
 from stator_core.archive.lines import Moment, NotRestorable
 from stator_core.errors import ServiceUnavailable
-from stator_core.exposition import text
 from stator_core.formats.entry_format import EntryKind
 from stator_core.formats.transaction_format import Attempt, Effect, Lock, lock_write
 from stator_core.partitions.changes import split_body
+from stator_core.sdk_metrics import page
 from stator_node.archive.hosted import HostedFeed
 from stator_node.archive.remote import ARCHIVE
 from stator_node.cluster.operation_codes import OperationCode
@@ -82,7 +82,7 @@ async def test_while_the_store_is_away_writes_go_on_and_nothing_is_frozen(cluste
     await it.put(KEYS, "late")
     assert not await freeze(cluster)
     assert it.keeper.status()["tables"]["Music"]["lag_seconds"] > 10
-    figures = text(cluster.leader().node.archivers.families())
+    figures = page(cluster.leader().node.archivers.families())
     assert "stator_archive_lag_seconds 11." in figures
     it.store_is_away(False)
     await it.check_history()
@@ -160,7 +160,7 @@ async def test_a_store_that_refuses_shows_before_any_backup(cluster, it):
     it.store_is_away()
     await cluster.begin_supervisor_anew()
     await cluster.until(lambda: it.keeper.status()["trouble"])
-    assert 'stator_archive_failures_total{reason="StoreAway"} 1' in text(it.keeper.families())
+    assert 'stator_archive_failures_total{reason="StoreAway"} 1' in page(it.keeper.families())
     it.store_is_away(False)
     await cluster.until(lambda: not it.keeper.status()["trouble"])
     assert it.archive.objects == {}

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from stator_core.exposition import text
+from stator_core.sdk_metrics import page
 from stator_node.archive.removal import CLAIM_SECONDS
 from support.archived_node import copy_of, hours_pass, music, restart
 from support.virtual_time import run
@@ -40,7 +40,7 @@ def test_one_that_needs_nothing_removes_nothing_until_the_other_is_gone(order):
             await hours_pass(13)
         for each in (it, other):
             assert "give it another archive" in each.keeper.status()["trouble"]["message"]
-            assert 'reason="ArchiveShared"' in text(each.keeper.families())
+            assert 'reason="ArchiveShared"' in page(each.keeper.families())
         assert (it.window.line, len(it.names("pins/"))) == (line, 2)
         assert await it.restored(it.keeper.pins["both"].moment) == dict.fromkeys("abc", "first")
 

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from stator_core.exposition import text
 from stator_core.regions.agreement import Agreement
+from stator_core.sdk_metrics import page
 from support.slow_disk import SlowDisk
 from support.virtual_regions import in_regions, linked, refusal, together
 
@@ -28,7 +28,7 @@ async def test_a_silent_peer_holds_up_no_other(west, east, south):
     await asyncio.sleep(0.2)
     assert south.table.sse
     assert await west.troubles() == {"east": "Unreachable"}
-    assert 'stator_replication_link_up{region="east"} 0' in text(west.tables.families())
+    assert 'stator_replication_link_up{region="east"} 0' in page(west.tables.families())
 
 
 @in_regions
@@ -58,7 +58,7 @@ async def test_skew_is_said_and_stops_nothing(west, east, caplog):
     await asyncio.sleep(3)
     assert (await west.troubles(), await west.held()) == ({"east": "ClockSkew"}, "ab")
     assert caplog.text.count("Region east differs from this one by 3.0 s") == 1
-    assert float(text(west.tables.families()).split()[-1]) == pytest.approx(3, abs=0.01)
+    assert float(page(west.tables.families()).split()[-1]) == pytest.approx(3, abs=0.01)
 
 
 @in_regions

@@ -6,11 +6,11 @@ from dataclasses import replace
 import pytest
 
 from stator_core.errors import ServiceUnavailable, ValidationException
-from stator_core.exposition import text
 from stator_core.formats import item_format
 from stator_core.formats.transaction_format import TOMBSTONE, bounds
 from stator_core.keys import keys
 from stator_core.regions import batches
+from stator_core.sdk_metrics import page
 from stator_core.tables.replication import Peer, Replication
 from stator_node.replication import forgetting
 from stator_node.replication.arrivals import UNPACKED_BYTES_MAX, packed
@@ -143,7 +143,7 @@ async def test_the_last_writer_wins_even_if_it_changed_nothing_at_home(west, eas
     assert await settled(west, east) == {"same": "old", "other": "won"}
     lost = await east.plane.conflicts(east.table)
     assert [each.key for each in lost] == [key("other"), key("absent"), key("same")]
-    assert 'winning_region="west"} 3' in text([east.plane._taking.family()])
+    assert 'winning_region="west"} 3' in page([east.plane._taking.family()])
     east.skew = 3_601
     assert await east.plane.conflicts(east.table) == await west.plane.conflicts(west.table) == []
 
@@ -171,8 +171,8 @@ async def test_a_backlog_is_told_and_outlives_a_crash_and_the_streams_day(west, 
 
     state = await west.state()
     assert (state.pending, state.trouble) == (600, "it is away") and state.lag_seconds > west.skew
-    figure = 'stator_replication_pending{table="Music",receiving_region="east"} 600'
-    assert figure in text(west.plane._senders.families())
+    figure = 'stator_replication_pending{receiving_region="east",table="Music"} 600'
+    assert figure in page(west.plane._senders.families())
     assert len(await settled(west, east)) == 600
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from stator_core.exposition import text
+from stator_core.sdk_metrics import page
 from stator_node.storage_node.figures import storage_families
 
 
@@ -19,21 +19,21 @@ def report(count: int) -> dict[str, Any]:
 
 
 def test_figures_are_sums() -> None:
-    lines = text(storage_families(report(3))).splitlines()
+    lines = page(storage_families(report(3))).splitlines()
 
     assert [each for each in lines if not each.startswith("#")] == [
-        "stator_storage_partitions 3",
-        "stator_storage_leads 2",
-        "stator_storage_rebuilding 1",
-        "stator_storage_items 21",
-        "stator_storage_size_bytes 300",
-        "stator_storage_free_bytes 4096",
+        "stator_storage_partitions 3.0",
+        "stator_storage_leads 2.0",
+        "stator_storage_rebuilding 1.0",
+        "stator_storage_items 21.0",
+        "stator_storage_size_bytes 300.0",
+        "stator_storage_free_bytes 4096.0",
         "stator_storage_operations_per_second 4.5",
-        "stator_storage_ending 0",
+        "stator_storage_ending 0.0",
     ]
 
 
 def test_there_are_no_more_figures_for_more_partitions() -> None:
-    few, many = (text(storage_families(report(count))).splitlines() for count in (1, 1_000))
+    few, many = (page(storage_families(report(count))).splitlines() for count in (1, 1_000))
 
     assert len(few) == len(many)

@@ -1,0 +1,49 @@
+"""Running totals for each table, of which only so many have their own.
+
+Ten thousand tables' histograms would be half a million lines in every scrape. Invariants: nothing
+that is counted is left out; a table in use keeps its place, so its counters do not jump.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Callable, Container, Iterator
+from typing import Final, Generic, TypeVar
+
+TABLES_MAX: Final = 250
+IDLE_SECONDS: Final = 900.0  # after which a table's place may go to another
+OTHER: Final = "(other)"  # no table can have this name
+
+T = TypeVar("T")
+
+
+class ByTable(Generic[T]):
+    """`make` gives empty totals."""
+
+    def __init__(self, make: Callable[[], T]) -> None:
+        self._make = make
+        self._own: OrderedDict[str, tuple[float, T]] = OrderedDict()  # the longest idle first
+        self.other = make()
+
+    def of(self, table: str, now: float) -> T:
+        """The totals that a table counts in now: its own, or those of all that have no place."""
+        own = self._own
+        found = own.pop(table, None)
+        if found is None and len(own) >= TABLES_MAX:
+            used, _ = next(iter(own.values()))
+            if now - used < IDLE_SECONDS:
+                return self.other
+            own.popitem(last=False)
+        totals = self._make() if found is None else found[1]
+        own[table] = now, totals
+        return totals
+
+    def keep(self, tables: Container[str]) -> None:
+        """Forget all but these."""
+        for table in [table for table in self._own if table not in tables]:
+            del self._own[table]
+
+    def items(self) -> Iterator[tuple[str, T]]:
+        for table in sorted(self._own):
+            yield table, self._own[table][1]
+        yield OTHER, self.other

@@ -1,0 +1,125 @@
+"""A process' figures on their way out: scraped as a page, and pushed to a collector.
+
+The loop only takes the numbers. Importing the SDK, writing the page and waiting for a collector
+are the work of other threads, so none of them holds up a request, or an end for over a second.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Coroutine, Iterable
+from typing import TYPE_CHECKING, Any, Final
+
+from stator_core.exposition import Family, taken
+from stator_node.telemetry.settings import Collector, TelemetrySettings
+
+if TYPE_CHECKING:
+    from opentelemetry.sdk.metrics import MeterProvider
+    from opentelemetry.sdk.metrics.export import MetricExporter
+
+logger = logging.getLogger(__name__)
+
+LAST_PUSH_SECONDS: Final = 1.0
+POINTS_A_PUSH_MAX: Final = 4_000  # well within the 4 MiB that collectors take by gRPC
+
+Figures = Callable[[], Iterable[Family]]
+Fetch = Callable[[], Coroutine[Any, Any, Iterable[Family]]]
+
+
+class Metrics:
+    """`figures` is None while there are none. `of_others` are on the page too, and not pushed."""
+
+    def __init__(self, settings: TelemetrySettings | None = None) -> None:
+        self.figures: Figures | None = None
+        self.of_others: Fetch | None = None
+        self._settings = settings or TelemetrySettings()
+        self._writing: asyncio.Task[str] | None = None
+        self._pushing: asyncio.Task[None] | None = None
+        self._ended = asyncio.Event()
+        self._last: list[Family] = []
+
+    def tell(self, figures: Figures | None) -> None:
+        """From now on these are the figures."""
+        self.figures = figures
+        collector = self._settings.metrics
+        if figures is not None and collector is not None and self._pushing is None:
+            self._pushing = asyncio.create_task(self._push(collector))
+
+    async def page(self) -> str:
+        """Scrapes that overlap share one page."""
+        if self._writing is None or self._writing.done():
+            self._writing = asyncio.create_task(self._write())
+        return await asyncio.shield(self._writing)
+
+    def end(self) -> None:
+        """Push a last time. Call it while the parts that count are still whole."""
+        if self._pushing is not None and not self._ended.is_set():
+            self._last = self._take()
+        self._ended.set()
+
+    async def close(self) -> None:
+        """Wait for the last push, a second at most."""
+        self._ended.set()
+        if self._pushing is not None:
+            await self._pushing
+
+    def _take(self, others: Iterable[Family] = ()) -> list[Family]:
+        return taken((*(self.figures() if self.figures else ()), *others))
+
+    async def _write(self) -> str:
+        others = await self.of_others() if self.of_others else ()
+        return await asyncio.to_thread(_page, self._take(others))
+
+    async def _push(self, collector: Collector) -> None:
+        loop = asyncio.get_running_loop()
+
+        async def take() -> list[Family]:
+            return self._last if self._ended.is_set() else self._take()
+
+        def from_the_loop() -> list[Family]:
+            if self._ended.is_set():  # The loop may be gone by now.
+                families = self._last
+            else:
+                families = asyncio.run_coroutine_threadsafe(take(), loop).result()
+            return [family for family in families if family.samples]
+
+        try:
+            provider = await asyncio.to_thread(_provider, self._settings, collector, from_the_loop)
+        except (OSError, RuntimeError, ValueError) as error:
+            logger.error("metrics are not pushed: see the OTEL_EXPORTER_* variables: %s", error)
+            return
+        await self._ended.wait()
+        await asyncio.to_thread(provider.shutdown, LAST_PUSH_SECONDS * 1_000)
+
+
+def _page(families: list[Family]) -> str:
+    from stator_core.sdk_metrics import page
+
+    return page(families)
+
+
+def _provider(settings: TelemetrySettings, collector: Collector, figures: Figures) -> MeterProvider:
+    """Its reader pushes from a thread of its own, which does not keep the process from ending."""
+    from opentelemetry.sdk.metrics import MeterProvider
+    from opentelemetry.sdk.metrics.export import PeriodicExportingMetricReader
+
+    from stator_core.sdk_metrics import Producer
+
+    reader = PeriodicExportingMetricReader(
+        _exporter(collector),
+        settings.push_seconds * 1_000,
+        metric_producers=[Producer(figures, time.time_ns)],
+    )
+    return MeterProvider([reader], settings.resource(), shutdown_on_exit=False)
+
+
+def _exporter(collector: Collector) -> MetricExporter:
+    if collector.is_grpc:
+        from opentelemetry.exporter.otlp.proto.grpc import metric_exporter as by_grpc
+
+        return by_grpc.OTLPMetricExporter(collector.url, max_export_batch_size=POINTS_A_PUSH_MAX)
+    from opentelemetry.exporter.otlp.proto.http import metric_exporter as by_http
+
+    return by_http.OTLPMetricExporter(collector.url, max_export_batch_size=POINTS_A_PUSH_MAX)
