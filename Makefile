@@ -7,6 +7,7 @@ FOLDER ?= data
 PORT ?= 8000
 ZONES ?= 1
 REGIONS ?= 1
+SWITCHES := $(if $(filter-out 0,$(STRICT)),--strict) $(if $(filter-out 0,$(ENFORCE)),--enforce-capacity)
 GRPC_PORT ?= 8001
 # Peers that tests and benchmarks compare with are built once, outside the tree.
 export STATOR_CACHE ?= $(HOME)/.cache/stator
@@ -37,12 +38,12 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1)
+run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0)
 ifeq ($(REGIONS),1)
-	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES)
+	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES)
 else ifneq ($(filter 2 3,$(REGIONS)),)
 	@region() { \
-		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) \
+		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) \
 			--port $$(($(PORT) + $$2)) --grpc-port $$(($(GRPC_PORT) + $$2)) \
 			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12))$$more; }; \
 	third=; more=; [ $(REGIONS) = 2 ] || more=,us-west-2=127.0.0.1:$$(($(PORT) + 22)); \

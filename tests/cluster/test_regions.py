@@ -240,7 +240,7 @@ def test_make_run_starts_two_linked_regions_and_ctrl_c_ends_both(tmp_path):
     rows = ([free_port() for _ in range(13)] for _ in itertools.count())
     port, log = next(row[0] for row in rows if row[-1] == row[0] + 12), tmp_path / "log"
     words = f"make -o .venv/installed run REGIONS=2 PORT={port} GRPC_PORT={port + 1}".split()
-    words += f"BIN={STATOR.parent}", f"FOLDER={tmp_path}/data"
+    words += f"BIN={STATOR.parent}", f"FOLDER={tmp_path}/data", "STRICT=1"
     with log.open("wb") as out:
         make = subprocess.Popen(
             words,
@@ -255,6 +255,7 @@ def test_make_run_starts_two_linked_regions_and_ctrl_c_ends_both(tmp_path):
         wait_for(lambda: log.read_text().count("Stator is ready") == 2 or None, "both Regions")
         with contextlib.closing(Connection(f"http://127.0.0.1:{port + 10}")) as us:
             made = us.call("CreateTable", table("Notes", "pk"), **signed_for(EU))
+            assert us.call("ListTables", {}, **signed_for("ap-south-1")).status == 400  # strict
         assert f":{EU}:" in made.body["TableDescription"]["TableArn"]
         os.killpg(make.pid, signal.SIGINT)
         make.wait(30)

@@ -142,6 +142,7 @@ def test_every_row_of_behaviour_names_a_test_of_this_file() -> None:
     written = re.findall(r"^(?:async )?def (test_\w+)", below, re.MULTILINE)
 
     assert sorted(named) == sorted(written)
+    assert all(re.match(r"yes|no", row[3]) for row in table_rows(PAGE, BEHAVIOUR)), "--strict"
 
 
 def test_a_table_of_one_write_unit_takes_any_number_of_writes(
@@ -442,13 +443,20 @@ def test_class_encryption_and_billing_change_again_and_again(
         {"BillingMode": "PROVISIONED", "ProvisionedThroughput": units},
         {"BillingMode": "PAY_PER_REQUEST"},
     ]
+    protection = [{"DeletionProtectionEnabled": each} for each in (True, False)]
 
     def is_done() -> bool | None:
         return "UPDATING" not in str(client.describe_table(TableName=table)) or None
 
-    for change in (*classes * 2, *encryption * 3, *billing * 5):
+    for change in (*classes * 2, *encryption * 3, *billing * 5, *protection):
         client.update_table(TableName=table, **change)
         blackbox.wait_for(is_done, "the change done")
+
+
+def test_a_table_gets_more_units_than_the_quotas(create_table: Any) -> None:
+    units = {"ReadCapacityUnits": 80_001, "WriteCapacityUnits": 1}
+
+    create_table(BillingMode="PROVISIONED", ProvisionedThroughput=units)
 
 
 @pytest.mark.long

@@ -86,10 +86,18 @@ def table_arn(region: str, account: str, table_name: str) -> str:
 
     `region` is a credential's, which may be any text where signatures are not verified.
     """
-    if _REGION.fullmatch(region) is None:
-        region = DEFAULT_REGION
+    region = region_in_arns(region)
     partition = next((name for head, name in PARTITIONS.items() if region.startswith(head)), "aws")
     return f"arn:{partition}:dynamodb:{region}:{account}:table/{table_name}"
+
+
+def region_in_arns(region: str) -> str:
+    """What ARNs say for a credential's Region."""
+    return region if _REGION.fullmatch(region) else DEFAULT_REGION
+
+
+def region_of(arn: str) -> str:
+    return region_in_arns(arn.split(":", 4)[3])
 
 
 def index_arn(table: str, index_name: str) -> str:

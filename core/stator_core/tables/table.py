@@ -26,6 +26,7 @@ ARCHIVE_TAG = "aws:archive"  # likewise: "DAYS LINE", where the table feeds a li
 FILL_TAG = "aws:fill"  # likewise
 REPLICATION_TAG = "aws:replication"  # likewise
 PARTED_TAG = "aws:parted"  # likewise
+HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,6 +166,7 @@ class Table:
     recovery_days: int = 0  # 0: no point-in-time recovery; a line is then fed only for a backup
     replication: Replication | None = None  # None: no global table. One has a stream.
     parted: str | None = None  # None: it never had another replica; else why it has none now
+    history: tuple[tuple[str, float], ...] = ()  # the changes that `strict/paces.py` still counts
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
@@ -256,6 +258,8 @@ def to_json(table: Table) -> dict[str, Any]:
         stored["tags"].append([REPLICATION_TAG, orjson.dumps(replication).decode()])
     if (parted := stored.pop("parted")) is not None:
         stored["tags"].append([PARTED_TAG, parted])
+    if history := stored.pop("history"):
+        stored["tags"].append([HISTORY_TAG, orjson.dumps(history).decode()])
     line, days = stored.pop("archive_line"), stored.pop("recovery_days")
     if line is not None:
         stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
@@ -297,6 +301,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if parted := dict(tags).get(PARTED_TAG):
         members["parted"] = parted
         tags = [each for each in tags if each[0] != PARTED_TAG]
+    if history := dict(tags).get(HISTORY_TAG):
+        members["history"] = tuple((kind, time) for kind, time in orjson.loads(history))
+        tags = [each for each in tags if each[0] != HISTORY_TAG]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

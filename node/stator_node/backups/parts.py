@@ -6,6 +6,8 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any
 
+from stator_core.archive.lines import Window
+from stator_core.tables.table import Table
 from stator_node.archive.keeping import Keeping
 from stator_node.archive.reader import Reader
 from stator_node.backups.filling import Filling
@@ -30,3 +32,7 @@ class Parts:
     jobs: Jobs
     filling: Filling
     clock: Clock
+
+    def window(self, table: Table) -> Window | None:
+        """What clients may restore of a table; None: it has no recovery."""
+        return self.life.rules.restorable(self.keeper.window(table), self.clock.now())

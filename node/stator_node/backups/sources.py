@@ -66,7 +66,7 @@ class Sources:
 
     def _in_own_window(self, name: str, seconds: float | None) -> Source:
         table = source_table(self._parts.catalog.tables, name)
-        return in_window(table, self._parts.keeper.window(table), seconds)
+        return in_window(table, self._parts.window(table), seconds)
 
     def _own_backup(self, arn: str) -> Source:
         if pin := self._parts.keeper.pins.get(backup.pin_name(arn)):

@@ -138,7 +138,7 @@ class TableBackups:
 
     async def _describe_recovery(self, body: Members, _: Caller) -> Members:
         table = source_table(self._tables, recovery.parse_describe(body))
-        return recovery.answer(self._keeper.window(table))
+        return recovery.answer(self._parts.window(table))
 
     async def _update_recovery(self, body: Members, _: Caller) -> Members:
         name, days = recovery.parse_update(body)
@@ -151,4 +151,4 @@ class TableBackups:
             # This also frees a deletion that waits for a store which is away.
             if (last := self._last_backup(table)) and not self.is_in_use(last.arn):
                 self._keeper.unpin(last.pin.name)
-        return recovery.answer(self._keeper.window(table))
+        return recovery.answer(self._parts.window(table))

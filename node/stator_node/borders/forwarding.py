@@ -12,7 +12,12 @@ from dataclasses import replace
 
 import orjson
 
-from stator_core.errors import AccessDeniedException, InternalServerError, ValidationException
+from stator_core.errors import (
+    AccessDeniedException,
+    InternalServerError,
+    InvalidSignatureException,
+    ValidationException,
+)
 from stator_node.borders.calls import RegionCalls, RegionUnreachable
 from stator_node.borders.words import Call, Members, members_of
 from stator_node.doors import Caller, Executor
@@ -29,7 +34,11 @@ class Forwarding:
         account: str,
         endpoints: Mapping[str, str],
         calls: RegionCalls,
+        *,
+        is_strict: bool = False,
     ) -> None:
+        """`is_strict`: a Region that nobody is gets a refusal, not this one's tables."""
+        self._is_strict = is_strict
         self.operations = executor.operations
         self._execute = executor.execute
         self._region = region
@@ -43,6 +52,8 @@ class Forwarding:
             return self._execute(operation, body, caller)
         if caller.region in self._endpoints:
             return self._tasks.start(self._forward(operation, body, caller))
+        if self._is_strict and not operation.startswith("Stator"):
+            raise InvalidSignatureException("Credential should be scoped to a valid region. ")
         return self._execute(operation, body, replace(caller, region=self._region))
 
     async def serve(self, sender: str, request: bytes) -> bytes:

@@ -11,6 +11,7 @@ import os
 from pathlib import Path
 from typing import Any
 
+from stator_core.strict.rules import EASY, STRICT
 from stator_node.buckets.settings import beside
 from stator_node.commands import options
 from stator_node.commands.regions import flags as region_flags
@@ -63,6 +64,12 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         default=1,
         help="3 runs three storage processes and replicates every table over them (1)",
     )
+    parser.add_argument(
+        "--strict",
+        action="store_true",
+        help="keep DynamoDB's rules where this server is otherwise easier: capacity, quotas, "
+        "delays, Regions apart",
+    )
     options.add_table_delay_seconds(parser)
     options.add_ttl_round_seconds(parser)
     parser.add_argument(
@@ -87,6 +94,9 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
             "--no-sync is for one process: with --zones 3 a write is answered when two of three "
             "have it on their disks, and elections lean on that"
         )
+    # By identity: a number from the command line is another object, even if it is equal.
+    if parsed.strict and parsed.table_delay_seconds is EASY.table_delay_seconds:
+        parsed.table_delay_seconds = STRICT.table_delay_seconds
     store = options.store_of(parser, parsed, beside(parsed.folder))
     https, regions = options.https_of(parser, parsed), region_flags.of_local(parser, parsed)
     return LocalSettings(

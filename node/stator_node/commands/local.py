@@ -23,6 +23,7 @@ from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.local_figures import LocalFigures
+from stator_node.commands.local_rules import guarded, table_life
 from stator_node.commands.oversight import Oversight
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import Region
@@ -44,7 +45,6 @@ from stator_node.storage.folder import DataFolder, FolderRefused
 from stator_node.storage.memory_budget import MemoryBudget, allowance
 from stator_node.storage.rocksdb import RocksItemStore
 from stator_node.tables.catalog import Catalog
-from stator_node.tables.life import TableLife
 from stator_node.tables.statistics import TableCounter
 from stator_node.transactions import memo_sweep
 
@@ -88,18 +88,12 @@ async def _serve_store(
     catalog, commit, streams, keeper = _begin(settings, store, objects, loop, lasting)
     counter = TableCounter(store, clock)
     replica = Replica(commit, loop, lasting, commit.stamps, counter.writes)
-    tables = TableLife(
-        catalog,
-        LocalTableWork(catalog, replica, counter),
-        lasting,
-        delay_seconds=settings.table_delay_seconds,
-        account=settings.account,
-    )
+    tables = table_life(settings, catalog, LocalTableWork(catalog, replica, counter), lasting)
     sink = LocalSink(replica, lambda: shutil.disk_usage(settings.folder).free)
     scratch = settings.folder / SCRATCH
     scan: StreamOperation = lambda body, caller: router.execute("Scan", body, caller)
     backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scan, scratch)
-    region = Region(settings.regions)
+    region = Region(settings.regions, is_strict=settings.strict)
     region.check_name(catalog, "--region")
     if region.calls is not None:
         items = LocalReplication(catalog, commit, replica, streams, region.calls.carry, lasting)
@@ -108,7 +102,8 @@ async def _serve_store(
     oversight = Oversight(store, catalog, tables, None, lasting, caller)
     others = backups.operations() | region.operations() | oversight.operations()
     router: Executor = Router(catalog, replica, tables, StreamOperations(streams, lasting), others)
-    figures = LocalFigures(settings, router, catalog, oversight)
+    ruled = guarded(settings, router, catalog, lasting)
+    figures = LocalFigures(settings, ruled, catalog, oversight)
     front: Executor = figures.counted
     if region.calls is not None:
         front = await region.listen(front, settings.account, items.arrivals.take)

@@ -32,6 +32,7 @@ from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.local_figures import LocalFigures
+from stator_node.commands.local_rules import guarded, table_life
 from stator_node.commands.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.commands.options import store_flags, telemetry_flags
 from stator_node.commands.oversight import Oversight
@@ -57,7 +58,6 @@ from stator_node.supervisor.requests import SupervisorRequests
 from stator_node.supervisor.supervisor import Supervisor
 from stator_node.supervisor.table_work import ClusterTableWork
 from stator_node.tables.catalog import Catalog
-from stator_node.tables.life import TableLife
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Links
 from stator_node.transport.server import FrameServer
@@ -275,18 +275,12 @@ async def _serve_clients(
     objects, describe = open_store(settings.store), supervisor.descriptions.describe
     archive = objects.archive if objects else None
     keeper = cluster_keeper(store, catalog, view, describe, archive, lasting, probes=False)
-    tables = TableLife(
-        catalog,
-        ClusterTableWork(catalog, view, supervisor),
-        lasting,
-        delay_seconds=settings.table_delay_seconds,
-        account=settings.account,
-    )
+    tables = table_life(settings, catalog, ClusterTableWork(catalog, view, supervisor), lasting)
     errands = follow_errands(settings.telemetry, Errands(view, clock, chance.random))
     sink, scratch = ClusterSink(errands), settings.folder / SCRATCH
     scan: StreamOperation = lambda body, caller: router.execute("Scan", body, caller)
     backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scan, scratch)
-    region, items = Region(settings.regions), ClusterReplication(errands)
+    region, items = Region(settings.regions, is_strict=settings.strict), ClusterReplication(errands)
     region.check_name(catalog, "--region")
     region.control(catalog, tables, items, lasting)
     operations = tables.operations() | backups.operations() | region.operations()
@@ -297,7 +291,8 @@ async def _serve_clients(
     router = _router(view, errands, operations, catalog, lasting)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     await record.serve(server)
-    figures = LocalFigures(settings, router, catalog, oversight)
+    ruled = guarded(settings, router, catalog, lasting)
+    figures = LocalFigures(settings, ruled, catalog, oversight)
     await figures.open(keeper.families, region.families, view=view)
     front = await region.listen(figures.counted, settings.account, items.arrivals.take)
     doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))

@@ -11,6 +11,7 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
+from stator_core.strict.rules import EASY
 from stator_node.buckets.settings import StoreSettings, beside, place_of
 from stator_node.commands.settings import (
     Seed,
@@ -216,7 +217,7 @@ def add_table_delay_seconds(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--table-delay-seconds",
         type=float,
-        default=0.02,
+        default=EASY.table_delay_seconds,
         help="how long a table stays CREATING, UPDATING or DELETING at least (0.02)",
     )
 

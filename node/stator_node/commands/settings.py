@@ -48,6 +48,7 @@ class LocalSettings:
     memory: int | None = None  # bytes; None: by the container's limit
     deduplicate_retries: bool = False
     metrics_port: int | None = None  # None: nobody scrapes
+    strict: bool = False
     store: StoreSettings | None = None
     regions: RegionSettings | None = None
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)

@@ -57,7 +57,7 @@ class GlobalTables:
         own = OwnOperations(parts, self._wishes, self._strong, self._controller)
         self._operations = own.operations() | LegacyOperations(parts, self._changes).operations()
         self.want = own.want
-        life.amend = self._changes.amended
+        life.amend, life.follower = self._changes.amended, parts.caller
 
     def change_by(self, operations: Mapping[str, StreamOperation]) -> None:
         """Tables are changed through these, in place of those of `life`."""

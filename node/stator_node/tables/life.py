@@ -17,7 +17,7 @@ import itertools
 import logging
 import uuid
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Protocol
 
@@ -33,6 +33,8 @@ from stator_core.requests.tables import (
     time_to_live,
     update_table,
 )
+from stator_core.strict import paces, quotas
+from stator_core.strict.rules import EASY, Rules
 from stator_core.tables import status as table_status
 from stator_core.tables.description import TableStatistics
 from stator_core.tables.table import Index, Table
@@ -41,6 +43,7 @@ from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending
 from stator_node.tables import no_regions
 from stator_node.tables.catalog import FIRST_IDENTIFIER, Catalog
+from stator_node.tables.old_counts import OldCounts
 from stator_node.tables.reading import READS, TableReading
 
 logger = logging.getLogger(__name__)
@@ -107,6 +110,7 @@ class TableLife:
         *,
         delay_seconds: float,
         account: str,
+        rules: Rules = EASY,
     ) -> None:
         """`delay_seconds`: how long a table is seen in a passing state at least."""
         self._catalog = catalog
@@ -114,7 +118,14 @@ class TableLife:
         self._clock = clock
         self._delay_seconds = delay_seconds
         self.account = account
-        self._reading = TableReading(lambda: catalog.tables, work.statistics, clock, account)
+        self.rules = rules
+        # Who repeats here what another Region has allowed: `rules` refuse it nothing.
+        self.follower: Caller | None = None
+        self._shown_counts = work.statistics
+        if rules.count_seconds:
+            old = OldCounts(catalog.tables, work.statistics, clock, rules.count_seconds)
+            self._shown_counts = old.of
+        self._reading = TableReading(lambda: catalog.tables, self._shown_counts, clock, account)
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._due: dict[str, float] = {}  # when the delay of a table's change ends: loop time
         # Awaited before the items of a table in DELETING go; again after a crash.
@@ -177,7 +188,23 @@ class TableLife:
             "UntagResource": self._untagging,
             "UpdateTimeToLive": self._time_to_live,
         }
-        return lambda body, caller, ids: self.amend(preparing[operation](body, caller, ids), caller)
+
+        def prepared(body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
+            change = preparing[operation](body, caller, identifiers)
+            return self.amend(self._within_quotas(change, caller), caller)
+
+        return prepared
+
+    def _rules_for(self, caller: Caller) -> Rules:
+        return EASY if caller is self.follower else self.rules
+
+    def _within_quotas(self, change: Change, caller: Caller) -> Change:
+        if not self._rules_for(caller).has_quotas:
+            return change
+        quotas.check(change.before, change.after, self._catalog.tables.values())
+        if change.before is None:
+            return change
+        return replace(change, after=paces.noted(change.before, change.after, self._clock.now()))
 
     def _describe(self, body: dict[str, Any], caller: Caller) -> bytes | Pending[bytes]:
         table = self._reading.table(describe_table.parse(body).table_name)
@@ -233,7 +260,7 @@ class TableLife:
             raise no_regions.refusal("A change of replicas")
         self._check_operations()
         updated = request.apply(before, now, identifiers)
-        answer = request.answer(before, updated, self._work.statistics(updated))
+        answer = request.answer(before, updated, self._shown_counts(updated))
         return Change(before, updated, orjson.dumps(answer))
 
     def _deletion(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
@@ -241,7 +268,7 @@ class TableLife:
         table = self._reading.table(request.table_name)
         self._check_operations()
         deleting = request.apply(table)
-        answer = request.answer(deleting, self._work.statistics(table))
+        answer = request.answer(deleting, self._shown_counts(table))
         return Change(table, deleting, orjson.dumps(answer))
 
     def _tagging(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
@@ -254,10 +281,11 @@ class TableLife:
         before = self._reading.tagged(request.resource)
         return Change(before, request.apply(before), b"")
 
-    def _time_to_live(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
+    def _time_to_live(self, body: dict[str, Any], caller: Caller, _ids: Iterator[int]) -> Change:
         request = time_to_live.parse_update_time_to_live(body)
         before = self._reading.table(request.table_name)
-        after = request.apply(before, self._clock.now(), cooldown_seconds=0.0)
+        pause = self._rules_for(caller).time_to_live_pause_seconds
+        after = request.apply(before, self._clock.now(), cooldown_seconds=pause)
         return Change(before, after, orjson.dumps(request.answer()))
 
     def _check_operations(self) -> None:

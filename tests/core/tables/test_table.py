@@ -84,6 +84,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         fill=Fill({"RestoreInProgress": True}),
         replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),
         parted="Alone",
+        history=(("class", 1.5),),
     )
     plain = active(create_body(AttributeDefinitions=attributes(pk="S")))
     same = {

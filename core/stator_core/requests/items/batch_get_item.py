@@ -80,6 +80,8 @@ MIXED = (
 NAMES_WITHOUT_EXPRESSION = "ExpressionAttributeNames can only be specified when using expressions"
 REQUIRED = "The requestItems parameter is required for BatchGetItem"
 DUPLICATES = "Provided list of item keys contains duplicates"
+# A member that `--strict` adds to a request: one partition key gives a megabyte at most.
+BY_PARTITION = "StatorByPartition"
 TOO_MANY = "Too many items requested for the BatchGetItem call"
 
 

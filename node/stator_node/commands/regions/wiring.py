@@ -40,7 +40,8 @@ HEAR = "HearRegion"  # from gateways to their supervisor; no door knows this ope
 class Region:
     """`control` is for the process with the catalog, and `listen` for those with doors."""
 
-    def __init__(self, settings: RegionSettings | None) -> None:
+    def __init__(self, settings: RegionSettings | None, *, is_strict: bool = False) -> None:
+        self._is_strict = is_strict
         self.calls = (
             RegionCalls(settings.own, SystemClock(), tls=settings.tls) if settings else None
         )
@@ -88,7 +89,9 @@ class Region:
         settings = self._settings
         if settings is None or self.calls is None:
             return router
-        forwarding = Forwarding(router, settings.own, account, settings.endpoints, self.calls)
+        forwarding = Forwarding(
+            router, settings.own, account, settings.endpoints, self.calls, is_strict=self._is_strict
+        )
         hear = self._hear if remote is None else _through(remote)
         self._port = RegionPort(settings.own, take, hear, forwarding.serve)
         try:
