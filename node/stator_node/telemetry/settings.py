@@ -35,7 +35,6 @@ class TelemetrySettings:
 
     metrics: Collector | None = None
     traces: Collector | None = None
-    logs: Collector | None = None
     trace_sample_ratio: float = TRACE_SAMPLE_RATIO
     push_seconds: float = PUSH_SECONDS  # between two pushes of metrics
     endpoint: str | None = None  # of the flag, for the processes that this one starts
@@ -68,13 +67,10 @@ def settings_of(
     """From the two flags and the environment. Raises ValueError, which names what to change."""
     if endpoint is not None:
         _check_url("--otlp-endpoint", endpoint)
-    metrics, traces, logs = (
-        _collector(signal, endpoint, environment) for signal in ("METRICS", "TRACES", "LOGS")
-    )
+    metrics, traces = (_collector(each, endpoint, environment) for each in ("METRICS", "TRACES"))
     return TelemetrySettings(
         metrics,
         traces,
-        logs,
         _ratio(ratio, environment if traces else {}),
         _push_seconds(environment if metrics else {}),
         endpoint,

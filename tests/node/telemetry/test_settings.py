@@ -21,7 +21,7 @@ def test_no_collector_is_named_by_default():
     unused = {"OTEL_METRICS_EXPORTER": "otlp", "OTEL_EXPORTER_OTLP_PROTOCOL": "http/json"}
     settings = settings_of(None, None, {}, unused | {"OTEL_TRACES_SAMPLER_ARG": "of another"})
 
-    assert (settings.metrics, settings.traces, settings.logs) == (None, None, None)
+    assert (settings.metrics, settings.traces) == (None, None)
 
 
 @pytest.mark.parametrize(
@@ -57,7 +57,7 @@ def test_the_share_of_traced_requests(flag, environment, ratio):
     "name, text",
     [
         ("OTEL_EXPORTER_OTLP_ENDPOINT", "collector:4318"),
-        ("OTEL_EXPORTER_OTLP_LOGS_ENDPOINT", "http://collector:port"),
+        ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "http://collector:port"),
         ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json"),
         ("OTEL_TRACES_SAMPLER_ARG", "nan"),
         ("OTEL_METRIC_EXPORT_INTERVAL", "0"),
