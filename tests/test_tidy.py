@@ -54,6 +54,8 @@ ENTRANCES: dict[str, str] = {
 # Modules that need no test file of their own name, and why; a folder stands for all in it.
 TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
+    "core/stator_core/throttling/meter.py": "by what clients get: node/throttling/test_meters",
+    "core/stator_core/throttling/bill.py": "likewise",
     "core/stator_core/journal/": "one machine: tests/node/strong, and the simulator",
     "node/stator_node/strong/": "three Regions together: test_items, and the simulator",
     "node/stator_node/replication/journals.py": "tests/node/strong",
@@ -82,6 +84,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/partitions/lives.py": "on running pods: test_host, test_merges",
     "node/stator_node/partitions/snapshots.py": "on running pods: test_host",
     "node/stator_node/partitions/scrubbing.py": "on running pods: test_scrub",
+    "node/stator_node/storage_node/usage_requests.py": "wiring; usage/test_sharing",
     "node/stator_node/storage_node/steering.py": "asked over the wire: test_node_requests",
     "node/stator_node/storage_node/member_requests.py": "likewise: test_node_requests",
     "node/stator_node/storage_node/replica_requests.py": "likewise: test_node_requests",

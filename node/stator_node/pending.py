@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable, Coroutine
+from functools import partial
 from typing import Any, Generic, TypeVar
 
 T = TypeVar("T")
@@ -67,6 +68,18 @@ def as_pending(answer: T | Pending[T]) -> Pending[T]:
     return done
 
 
+def failed(error: BaseException) -> Pending[Any]:
+    """A Pending that has failed already."""
+    done: Pending[Any] = Pending()
+    done.fail(error)
+    return done
+
+
+def pass_on(to: Pending[T], done: Pending[T]) -> None:
+    """Have one end as the other has."""
+    to.fail(done.error) if done.error else to.resolve(done.result())
+
+
 def then(pending: Pending[T], make: Callable[[T], U]) -> Pending[U]:
     """What `make` makes of the value. Fails as either of them does."""
     made: Pending[U] = Pending()
@@ -87,8 +100,7 @@ def after(pending: Pending[T], go_on: Callable[[], U | Pending[U]]) -> Pending[U
     """The answer of `go_on`, which is called once `pending` is resolved. Fails as either does."""
     made: Pending[U] = Pending()
 
-    def end(done: Pending[U]) -> None:
-        made.fail(done.error) if done.error else made.resolve(done.result())
+    end = partial(pass_on, made)
 
     def begin(done: Pending[U | Pending[U]]) -> None:
         made.fail(done.error) if done.error else as_pending(done.result()).listen(end)

@@ -65,6 +65,7 @@ class Pod:
     settings: Settings = FAST
     archive: Objects | None = None
     carrier: Any = None
+    enforces: bool = False
 
     async def start(self) -> None:
         hello = Hello(CLUSTER, self.node_id, "node", self.zone)
@@ -76,6 +77,7 @@ class Pod:
             random.Random(self.node_id),
             ttl_round_seconds=TTL_ROUND_SECONDS,
             archive=self.archive,
+            enforce_capacity=self.enforces,
         )
         if self.carrier is not None:
             self.node.replicate_by(self.carrier)

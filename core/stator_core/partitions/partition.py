@@ -9,7 +9,7 @@ item and its index entries leave in one Evaluation, so they are stored together 
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -66,13 +66,16 @@ class View:
 class Evaluation:
     """What one write does: `value` under item key `key` (None deletes it, `unchanged` leaves it),
     what is written `beside` it (index entries, the change, the expiry), and the JSON `answer` once
-    all that is durable."""
+    all that is durable. It is charged by its `index_changes` and by `size`: the greater of the item
+    before and after, as far as the one before was read."""
 
     key: bytes
     value: bytes | None
     beside: list[StoredWrite]
     answer: bytes
     unchanged: bool = False
+    size: int = 0
+    index_changes: Sequence[IndexChange] = ()
 
 
 def evaluate_write(
@@ -107,11 +110,12 @@ def evaluate_write(
     else:
         after_payload, unchanged = orjson.dumps(after), False
         value = item_format.encode(key, after_payload, evaluated.size, stamp, region)
+    size = before_size if before_size > evaluated.size else evaluated.size
     if table.is_plain and not report and evaluated.attributes is None:
-        return Evaluation(key, value, [], NOTHING, unchanged)
+        return Evaluation(key, value, [], NOTHING, unchanged, size)
     changes: list[IndexChange] = []
     beside: list[StoredWrite] = []
-    if report or table.local_indexes or (table.indexes and not view.feeds_indexes):
+    if table.indexes:
         changes = index_changes(table, before, after)
         at_once = [each for each in changes if not (view.feeds_indexes and each.index.is_global)]
         beside = index_writes(at_once, timestamp)
@@ -140,7 +144,7 @@ def evaluate_write(
         metrics = _grow_collection(table, request, view, changes, sizes, beside)
         if metrics is not None:
             answer["ItemCollectionMetrics"] = metrics
-    return Evaluation(key, value, beside, orjson.dumps(answer), unchanged)
+    return Evaluation(key, value, beside, orjson.dumps(answer), unchanged, size, changes)
 
 
 def _version(table: Table, view: View, replaced: Version, stamp: int, by_service: bool) -> Version:

@@ -92,6 +92,10 @@ def read_finishes(body: bytes) -> list[Finish]:
     ]
 
 
+# Before a `keys_body`: these items were read, and paid for, a moment ago.
+AGAIN: Final = b"+"
+
+
 def keys_body(keys: Sequence[bytes]) -> bytes:
     return orjson.dumps([key.hex() for key in keys])
 

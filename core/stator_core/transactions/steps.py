@@ -172,7 +172,8 @@ def write_and_remember(
     table: Table, request: WriteRequest, key: bytes, ground: Ground
 ) -> tuple[list[StoredWrite], bytes]:
     """A single write whose answer is kept under `key`, as one write. Raises DynamoDBError."""
-    evaluation = evaluate_write(table, request, ground.view, ground.stamp())
+    evaluate = evaluate_write if ground.meter_of is None else ground.meter_of(table).evaluate
+    evaluation = evaluate(table, request, ground.view, ground.stamp())
     memo = Memo(ground.now + TOKEN_SPAN, answer=evaluation.answer)
     return [*_writes_of(evaluation), records.memo_write(key, memo)], evaluation.answer
 

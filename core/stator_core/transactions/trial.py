@@ -15,6 +15,9 @@ from stator_core.errors import DynamoDBError, TransactionConflictException
 from stator_core.formats.transaction_format import LOCK, NO_DIGEST, Attempt, Lock, read_lock
 from stator_core.partitions.partition import NOTHING, Evaluation, View, evaluate_write
 from stator_core.requests.transactions.actions import Action, ConditionCheck, Reason, reason_of
+from stator_core.tables.table import Table
+from stator_core.throttling.bill import Bill
+from stator_core.throttling.meter import Meter
 
 ONGOING: Final = "Transaction is ongoing for the item"
 
@@ -25,6 +28,7 @@ class Ground:
 
     `record` reads the family `transactions`. No item outside `locked` has a lock. `stamp` gives the
     next timestamp, and `now` is the wall clock as one. `throttled`: why no action is taken now.
+    `meter_of` gives a table's meter.
     """
 
     view: View
@@ -33,6 +37,7 @@ class Ground:
     stamp: Callable[[], int]
     now: int
     throttled: DynamoDBError | None = None
+    meter_of: Callable[[Table], Meter] | None = None
 
     def lock(self, item_key: bytes) -> Lock | None:
         stored = self.record(LOCK + item_key) if item_key in self.locked else None
@@ -56,8 +61,8 @@ class Trial:
 def try_actions(
     attempt: Attempt, actions: Sequence[Action], ground: Ground, commit_time: int = 0
 ) -> Trial:
-    """Evaluate the actions, and change nothing."""
-    trial, below = Trial(), ground.view
+    """Evaluate the actions, and charge for them. No item changes."""
+    trial, below, bill = Trial(), ground.view, Bill(ground.meter_of, attempt.id)
     written: dict[bytes, bytes | None] = {}  # Items of one collection share its counter.
 
     def index(key: bytes) -> bytes | None:
@@ -74,7 +79,7 @@ def try_actions(
                 raise TransactionConflictException(ONGOING)
             if ground.throttled is not None:
                 raise ground.throttled
-            evaluation = evaluate_write(action.table, action.request, view, ground.stamp())
+            evaluation = _evaluated(action, view, ground.stamp(), bill)
         except DynamoDBError as error:
             trial.reasons.append(reason_of(error))
             continue
@@ -84,4 +89,16 @@ def try_actions(
             written.update({key: value for of, key, value in evaluation.beside if of == "indexes"})
         trial.evaluations.append(evaluation)
         trial.reasons.append(None)
+    if not trial.twins:  # Else they are tried again.
+        bill.settle()
     return trial
+
+
+def _evaluated(action: Action, view: View, stamp: int, bill: Bill) -> Evaluation:
+    try:
+        evaluation = evaluate_write(action.table, action.request, view, stamp)
+    except DynamoDBError:
+        bill.failure(action.table, action.key, view)
+        raise
+    bill.write(action.table, evaluation, view)
+    return evaluation

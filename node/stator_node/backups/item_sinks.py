@@ -84,7 +84,8 @@ def check_room(free_bytes: int) -> None:
 
 def put_all(replica: Replica, table: Table, items: list[Item]) -> Pending[list[bytes]]:
     """Unchecked: an item that is older than an index may have a key of the wrong type for it."""
-    return replica.write_all([(table, PutItem(table.name, i, item_size(i))) for i in items])
+    puts = [(table, PutItem(table.name, each, item_size(each))) for each in items]
+    return replica.write_all(puts, is_free=True)
 
 
 def _listed(entries: Sequence[Entry]) -> bytes:

@@ -26,6 +26,7 @@ from stator_node.backups.own_operations import OTHER_REQUEST, token_of
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.backups.restores import Restores
 from stator_node.doors import Caller
+from stator_node.operations.items import OwnScan
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import as_pending, wait
 
@@ -171,7 +172,7 @@ class Rehearsals:
 
     async def _items(self, job: Job, table: Table) -> Items:
         body = {"TableName": table.name, "ConsistentRead": True, "Limit": PAGE_ITEMS}
-        ask = lambda: wait(as_pending(self._scan(dict(body), _caller(job))))
+        ask = lambda: wait(as_pending(self._scan(OwnScan(body), _caller(job))))
         while True:
             page = orjson.loads(await patiently(job, ask))
             for item in page["Items"]:

@@ -58,8 +58,10 @@ class OperationCode(IntEnum):
     REPLICATION_PROGRESS = 54
     REPLICATION_CONFLICTS = 55
     USAGE = 56  # `usage/carrying.py`
-    TRACE = 63  # its body: `traced_errand.py`
+    CLAIM_UNITS = 57  # these two: `usage/sharing.py`
+    SHARE_UNITS = 58
     FIGURES = 62  # `figures.py`
+    TRACE = 63  # its body: `traced_errand.py`
     CLUSTER_STATUS = 64
     CLUSTER_DRAIN = 65
     CLUSTER_REMOVE = 66

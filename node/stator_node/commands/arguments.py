@@ -79,6 +79,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     )
     options.add_memory(parser)
     options.add_port(parser, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)")
+    options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "with --zones 3: ")
     options.add_store(parser, "FOLDER/archive")
@@ -134,6 +135,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         help="while this file says anything but `false`, the pod runs and serves nothing",
     )
     options.add_health_port(parser, required=False)
+    options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)
@@ -160,6 +162,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
         help="its own zone: eventual reads go there first (STATOR_ZONE of the environment)",
     )
     options.add_health_port(parser, required=False)
+    options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     region_flags.add(parser)
@@ -197,6 +200,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_account(parser)
     options.add_table_delay_seconds(parser)
     options.add_health_port(parser, required=False)
+    options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)

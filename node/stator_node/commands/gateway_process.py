@@ -33,6 +33,7 @@ from stator_node.routing.remote_tables import RemoteTables
 from stator_node.routing.router import ClusterRouter
 from stator_node.routing.streams import ClusterStreams
 from stator_node.tables.reading import TableReading
+from stator_node.throttling.fairness import in_turns
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Links
 from stator_node.transport.seeds import Seeds
@@ -74,7 +75,8 @@ async def _serve(settings: GatewaySettings) -> int:
     process.stop_on_signals(stopped)
     background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view)]
     background += renewing(settings.tls, links)
-    sources, counted = Sources(), CountedExecutor(router, clock, lambda: view.tables)
+    fair, turns = in_turns(router, clock, is_on=settings.enforce_capacity)
+    sources, counted = Sources(), CountedExecutor(fair, clock, lambda: view.tables)
     sources.add_samples(counted.samples)
     tell = partial(tables.answer, carrying.TELL, caller=Caller("", settings.account, ""))
     background.append(asyncio.create_task(carrying.bring(sources, tables.has_supervisor, tell)))
@@ -84,7 +86,7 @@ async def _serve(settings: GatewaySettings) -> int:
         doors = await FrontDoors.open(settings, front, access_keys, clock)
         await pods.look()  # Who has not been met may know of tables that nobody else does.
         await view.first_news(lambda: not stopped.is_set())
-        health.serves(process.nothing_to_hand_over, counted.families)
+        health.serves(process.nothing_to_hand_over, lambda: (*counted.families(), *turns()))
         doors.say_ready(f"cluster {settings.cluster_id}")
         await stopped.wait()
         health.ends()

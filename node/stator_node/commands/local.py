@@ -46,6 +46,7 @@ from stator_node.storage.memory_budget import MemoryBudget, allowance
 from stator_node.storage.rocksdb import RocksItemStore
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.statistics import TableCounter
+from stator_node.throttling.meters import Meters
 from stator_node.transactions import memo_sweep
 
 logger = logging.getLogger(__name__)
@@ -87,7 +88,8 @@ async def _serve_store(
     objects = open_store(settings.store)
     catalog, commit, streams, keeper = _begin(settings, store, objects, loop, lasting)
     counter = TableCounter(store, clock)
-    replica = Replica(commit, loop, lasting, commit.stamps, counter.writes)
+    meters = Meters(clock, enforces=settings.enforce_capacity)
+    replica = Replica(commit, loop, lasting, commit.stamps, counter.writes, meters=meters)
     tables = table_life(settings, catalog, LocalTableWork(catalog, replica, counter), lasting)
     sink = LocalSink(replica, lambda: shutil.disk_usage(settings.folder).free)
     scratch = settings.folder / SCRATCH
@@ -102,6 +104,7 @@ async def _serve_store(
     oversight = Oversight(store, catalog, tables, None, lasting, caller)
     others = backups.operations() | region.operations() | oversight.operations()
     router: Executor = Router(catalog, replica, tables, StreamOperations(streams, lasting), others)
+    oversight.watches(meters)
     ruled = guarded(settings, router, catalog, lasting)
     figures = LocalFigures(settings, ruled, catalog, oversight)
     front: Executor = figures.counted
@@ -136,11 +139,15 @@ async def _serve_store(
     oversight.close()
     await replica.commit.drain()
     commit.close()
+    _flush(store)
+    return 0
+
+
+def _flush(store: RocksItemStore) -> None:
     try:
         store.flush()
     except StorageFailed as error:
         logger.error("stopped without flushing, the next start reads the log instead: %s", error)
-    return 0
 
 
 def _begin(

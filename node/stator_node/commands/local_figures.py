@@ -20,6 +20,7 @@ from stator_node.operations.request_figures import CountedExecutor
 from stator_node.printing import host_and_port
 from stator_node.tables.catalog import Catalog
 from stator_node.telemetry.metrics import Figures, Metrics
+from stator_node.throttling.fairness import in_turns
 
 logger = logging.getLogger(__name__)
 
@@ -30,10 +31,11 @@ class LocalFigures:
     def __init__(
         self, settings: LocalSettings, router: Executor, catalog: Catalog, oversight: Oversight
     ) -> None:
-        self.counted = CountedExecutor(router, SystemClock(), lambda: catalog.tables)
+        fair, turns = in_turns(router, SystemClock(), is_on=settings.enforce_capacity)
+        self.counted = CountedExecutor(fair, SystemClock(), lambda: catalog.tables)
         oversight.sources.add_samples(self.counted.samples)
         self._settings = settings
-        self.parts: list[Figures] = [self.counted.families, oversight.families]
+        self.parts: list[Figures] = [self.counted.families, turns, oversight.families]
         self._health = Health(Metrics(settings.telemetry))
         self._door = HealthDoor(self._health)
 

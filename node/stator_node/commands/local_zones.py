@@ -161,6 +161,7 @@ def _node_options(settings: LocalSettings) -> tuple[str, ...]:
     """The words of a storage process' command line that are as in ours. Raises CannotStart."""
     memory = allowance(settings.memory, processes=settings.zones + 1)
     words = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
+    words += ["--enforce-capacity"] if settings.enforce_capacity else []
     words += telemetry_flags(settings.telemetry)
     if settings.regions is not None:
         words += for_node(settings.regions)

@@ -102,6 +102,7 @@ async def _serve_folder(
             settings.tls,
             ttl_round_seconds=settings.ttl_round_seconds,
             archive=objects.archive if objects else None,
+            enforce_capacity=settings.enforce_capacity,
         )
         node.background.append(asyncio.create_task(_sync_leftovers(store, node)))
         await _serve_until(settings, node, health, stopped, fence)
@@ -173,6 +174,7 @@ async def _serve_until(
         lambda: (
             *storage_families(node.requests.report()),
             *node.archivers.families(),
+            *node.host.meters.families(),
             *replicated(),
         ),
     )

@@ -204,6 +204,14 @@ def add_memory(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--enforce-capacity",
+        action="store_true",
+        help="throttle what exceeds a table's units; without it that is only counted",
+    )
+
+
 def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--ttl-round-seconds",

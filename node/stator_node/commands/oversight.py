@@ -12,14 +12,18 @@ from typing import Any
 
 from stator_core.exposition import Family
 from stator_core.usage.totals import Totals
+from stator_node.clock import SystemClock
 from stator_node.cluster.view import ClusterView
 from stator_node.doors import Caller, Clock, ItemStore
 from stator_node.operations.streams import StreamOperation
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
+from stator_node.throttling.meters import Meters
 from stator_node.usage import carrying
 from stator_node.usage.history import History
 from stator_node.usage.news import ROUND_SECONDS, SAMPLES, Sinks, Sources
+from stator_node.usage.sharing import Sharing
+from stator_node.usage.warming import Warming
 
 # A round ends this long before the clock's next five seconds, so that every minute has twelve.
 EARLY_SECONDS = 0.5
@@ -39,6 +43,7 @@ class Oversight:
     ) -> None:
         """`caller` is who the service acts as by itself."""
         self.sources, self._sinks = Sources(), Sinks()
+        self._catalog = catalog
         self._view, self._clock = view, clock
         self.past = History(store, clock, life.storage_failed)  # `gather` brings it up to date
         self._sinks.add(SAMPLES, self.past.take)
@@ -49,6 +54,18 @@ class Oversight:
         self._add_totals(catalog, clock)
         # The table operations as clients reach them: on Kubernetes they go through the object.
         self._tables: Mapping[str, StreamOperation] = life.operations()
+        warming = Warming(catalog.tables, life.save)
+        self._sinks.add_samples(warming.take)
+        self._runs.append(warming.run)
+        self._families.append(warming.families)
+        if view is not None:
+            self._runs.append(Sharing(view, SystemClock()).run)
+
+    def watches(self, meters: Meters) -> None:
+        """The meters of a process that holds all data itself."""
+        tables = self._catalog.tables.values()
+        self.sources.add_samples(lambda: meters.samples({each.identifier for each in tables}))
+        self._families.append(meters.families)
 
     def _add_totals(self, catalog: Catalog, clock: Clock) -> None:
         """All processes' samples, under CloudWatch's names for Prometheus and OTLP."""

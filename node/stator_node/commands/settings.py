@@ -51,6 +51,7 @@ class LocalSettings:
     strict: bool = False
     store: StoreSettings | None = None
     regions: RegionSettings | None = None
+    enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
 
 
@@ -80,6 +81,7 @@ class NodeSettings:
     memory: int | None = None  # bytes; None: by the container's limit
     store: StoreSettings | None = None  # None: there is no archive
     regions: RegionSettings | None = None
+    enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
 
 
@@ -102,6 +104,7 @@ class GatewaySettings:
     https: DoorFiles | None
     deduplicate_retries: bool
     regions: RegionSettings | None = None
+    enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
 
 
@@ -123,6 +126,7 @@ class SupervisorSettings:
     tls: TlsFiles | None
     store: StoreSettings | None = None  # None: there is no archive
     regions: RegionSettings | None = None
+    enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
 
 

@@ -4,6 +4,7 @@ In: checked requests from `router.py`. It evaluates writes with `stator_core.par
 against what is applied plus what is in flight, hands the bytes to `group_commit.py`, and answers
 when they are durable; reads are answered at once, or after the sync that is under way if they touch
 its keys. Invariant: an answer never tells of something that a crash could still take back.
+Clients' requests pass the table's meter, which charges them or throttles them.
 """
 
 from __future__ import annotations
@@ -14,21 +15,25 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Protocol
 
+from stator_core.capacity import read_units
 from stator_core.clock import HybridClock, stamp_at
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
-from stator_core.formats.item_format import contents_of, payload_and_size
+from stator_core.formats.item_format import contents_of, payload_and_size, size_of
 from stator_core.keys import keys
 from stator_core.keys.key_format import PREFIX_BYTES, identifier_of
+from stator_core.limits import READ_UNIT_BYTES
 from stator_core.partitions.partition import NOTHING, View, WriteRequest, answer_get, evaluate_write
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.ranges.page import PageReader, whole_page
 from stator_core.requests.ranges.read import RangeRead
 from stator_core.tables.table import Table
+from stator_core.throttling.refusals import THROTTLED
 from stator_core.transactions.trial import Ground
 from stator_node.commit.group_commit import STORAGE_FAILED, Commit, Group
 from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.doors import Clock, Cursor, ItemStore, Operation
-from stator_node.pending import Pending, as_pending
+from stator_node.pending import Pending, as_pending, failed
+from stator_node.throttling.meters import Meters
 
 # A page is read in slices of this many entries; the loop serves others between two slices.
 SLICE_ENTRIES = 200
@@ -36,6 +41,9 @@ SLICE_ENTRIES = 200
 
 WRITTEN_IN_PART = "The request may have taken effect in part."
 NO_REGIONS = "This table is strongly consistent over Regions, and this server was told of none."
+
+
+Charge = Callable[[float, int], None]  # is told a page's units, and how many items it answers
 
 
 class Journaled(Protocol):
@@ -65,12 +73,14 @@ class Replica:
         stamps: HybridClock,
         writes: dict[int, int],
         partition_id: int | None = None,
+        meters: Meters | None = None,
     ) -> None:
         """`commit` makes writes durable; `writes` counts them by table identifier.
 
-        `partition_id` is None where one replica holds all tables.
+        `partition_id` is None where one replica holds all tables. `meters` are the process'.
         """
         self._writes = writes
+        self.meters = meters or Meters(clock)
         self.commit = commit
         self.store = commit.store
         self.loop = loop
@@ -83,11 +93,17 @@ class Replica:
         )
 
     def write(
-        self, table: Table, request: WriteRequest, *, by_service: bool = False
+        self,
+        table: Table,
+        request: WriteRequest,
+        *,
+        by_service: bool = False,
+        is_free: bool = False,
     ) -> Pending[bytes]:
         """Evaluate one write and make it durable. Raises, or fails with, DynamoDBError.
 
-        `by_service`: no client asked for it (`partition.evaluate_write`).
+        `by_service`: time to live deletes it (`partition.evaluate_write`). That costs no units, nor
+        does a write that `is_free`.
         """
         commit = self.commit
         if commit.failed is not None:
@@ -95,10 +111,15 @@ class Replica:
         if table.strong is not None:
             return self.journaled.write(table, request)
         timestamp = self._stamps.next(int(self._clock.now() * 1000))
+        meter, view = self.meters.of(table), self._view
         try:
-            evaluation = evaluate_write(
-                table, request, self._view, timestamp, by_service=by_service
-            )
+            if by_service or is_free:
+                evaluation = evaluate_write(table, request, view, timestamp, by_service=by_service)
+                meter.expired_items += by_service
+            else:
+                evaluation = meter.evaluate(table, request, view, timestamp)
+        except THROTTLED:
+            raise
         except DynamoDBError as error:
             # The refusal tells what the item is; it may leave no sooner than that is durable.
             group = commit.witness(keys.item_key(table, request.key_item()))
@@ -118,15 +139,19 @@ class Replica:
         group = commit.stage(evaluation.key, evaluation.value, evaluation.beside)
         return commit.answer_after(group, evaluation.answer)
 
-    def write_all(self, writes: Sequence[tuple[Table, WriteRequest]]) -> Pending[list[bytes]]:
+    def write_all(
+        self, writes: Sequence[tuple[Table, WriteRequest]], *, is_free: bool = False
+    ) -> Pending[list[bytes]]:
         """Write several items; resolved with their answers when all are durable.
 
+        A write that is throttled has the empty answer, unless all are: then that is the failure.
         Fails, when all have ended, as one of them did; with InternalServerError where some of the
         others are written, so that nobody takes it for not begun.
         """
         every: Pending[list[bytes]] = Pending()
-        answers = [NOTHING] * len(writes)
+        answers = [b""] * len(writes)
         errors: list[BaseException] = []
+        throttled: list[BaseException] = []
         remaining = len(writes)
 
         def done(number: int) -> Callable[[Pending[bytes]], None]:
@@ -136,12 +161,15 @@ class Replica:
                 if pending.error is None:
                     answers[number] = pending.result()
                 else:
-                    errors.append(pending.error)
+                    kind = throttled if isinstance(pending.error, THROTTLED) else errors
+                    kind.append(pending.error)
                 if remaining:
                     return
-                if not errors:
+                if len(throttled) == len(writes):
+                    every.fail(throttled[0])
+                elif not errors:
                     every.resolve(answers)
-                elif len(errors) == len(writes) and len({type(each) for each in errors}) == 1:
+                elif not any(answers) and len({type(each) for each in errors}) == 1:
                     every.fail(errors[0])
                 else:
                     every.fail(InternalServerError(WRITTEN_IN_PART))
@@ -149,7 +177,11 @@ class Replica:
             return listener
 
         for number, (table, request) in enumerate(writes):
-            self.write(table, request).listen(done(number))
+            try:
+                written = self.write(table, request, is_free=is_free)
+            except THROTTLED as error:
+                written = failed(error)
+            written.listen(done(number))
         if not writes:
             every.resolve(answers)
         return every
@@ -161,7 +193,8 @@ class Replica:
             raise InternalServerError(STORAGE_FAILED)
         now = int(self._clock.now() * 1000)
         stamp = partial(self._stamps.next, now)
-        return Ground(self._view, commit.record, commit.open.locks, stamp, stamp_at(now))
+        locks, meter_of = commit.open.locks, self.meters.of
+        return Ground(self._view, commit.record, locks, stamp, stamp_at(now), None, meter_of)
 
     def stage(self, operations: Sequence[Operation]) -> None:
         """Have what a step has decided written, all or nothing."""
@@ -180,15 +213,13 @@ class Replica:
             return commit.read_after(syncing, lambda: self._get(table, request, key))
         if commit.reads_failed:
             raise InternalServerError(STORAGE_FAILED)
-        try:
-            return answer_get(request, key, self.store.get(key))
-        except STORAGE_ERRORS as error:
-            raise for_client(error, (table,)) from None
+        return self._get(table, request, key)
 
     def _get(self, table: Table, request: GetItem, key: bytes) -> bytes:
-        """The same of an item that has just become durable."""
         try:
-            return answer_get(request, key, self.store.get(key))
+            stored = self.store.get(key)
+            self.meters.of(table).read(key, stored, request.consistent_read)
+            return answer_get(request, key, stored)
         except STORAGE_ERRORS as error:
             raise for_client(error, (table,)) from None
 
@@ -210,7 +241,7 @@ class Replica:
             return syncing
         return None
 
-    def read_page(self, read: RangeRead) -> bytes | Pending[bytes]:
+    def read_page(self, read: RangeRead, charge: Charge) -> bytes | Pending[bytes]:
         """Answer a bound Query or Scan with one page: at once if one slice of it is enough."""
         if self.commit.reads_failed:
             raise InternalServerError(STORAGE_FAILED)
@@ -218,10 +249,10 @@ class Replica:
         if self.commit.syncing is not None:
             syncing = self.syncing_group(_prefixes(read))
         if syncing is not None:
-            return PageInSlices(self, read).begin_later(syncing)
+            return PageInSlices(self, read, charge).begin_later(syncing)
         try:
             if not read.whole or len(read.ranges) != 1:
-                page = PageInSlices(self, read)
+                page = PageInSlices(self, read, charge)
                 complete = page.read_slice()
             else:
                 ((start, end),) = read.ranges
@@ -230,8 +261,9 @@ class Replica:
                 if len(found) < SLICE_ENTRIES:
                     answer = whole_page(found, read.page_bytes_max)
                     if answer is not None:
+                        charge(_units_of_whole(read, found, answer), len(found))
                         return answer
-                page = PageInSlices(self, read, walk)
+                page = PageInSlices(self, read, charge, walk)
                 complete = page.feed(found, SLICE_ENTRIES)
             if complete:
                 return page.response()
@@ -248,11 +280,14 @@ class PageInSlices:
     for their sync like any read.
     """
 
-    __slots__ = ("_reader", "_replica", "_walk", "answer", "read")
+    __slots__ = ("_charge", "_reader", "_replica", "_walk", "answer", "read")
 
-    def __init__(self, replica: Replica, read: RangeRead, walk: Cursor | None = None) -> None:
+    def __init__(
+        self, replica: Replica, read: RangeRead, charge: Charge, walk: Cursor | None = None
+    ) -> None:
         """`walk` is the read's, where it has begun."""
         self.read = read
+        self._charge = charge
         self._reader = PageReader(read)
         self._replica = replica
         self._walk = walk
@@ -265,6 +300,7 @@ class PageInSlices:
 
     def response(self) -> bytes:
         """The answer, once `read_slice` has said that it is complete."""
+        self._charge(self._reader.units(), self._reader.count)
         return self._reader.response(self._reader.consumed_capacity())
 
     def begin_later(self, syncing: Group | None) -> Pending[bytes]:
@@ -338,6 +374,12 @@ class PageInSlices:
             if reader.feed_fetched(key, size, base_payload, base_size):
                 return True
         return False
+
+
+def _units_of_whole(read: RangeRead, found: list[tuple[bytes, bytes]], answer: bytes) -> float:
+    """Items are smaller than their JSON, so those of a short answer need no look."""
+    size = 0 if len(answer) <= READ_UNIT_BYTES else sum([size_of(each) for _, each in found])
+    return read_units(size, read.consistent_read)
 
 
 def _walk(store: ItemStore, read: RangeRead) -> Cursor:

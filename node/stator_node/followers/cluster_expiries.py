@@ -100,7 +100,13 @@ class ClusterPlace:
         self.hosted = hosted
         self.partition_id = hosted.partition_id
         self.replica = Replica(
-            hosted.commit, host.loop, host.clock, host.stamps, writes, hosted.partition_id
+            hosted.commit,
+            host.loop,
+            host.clock,
+            host.stamps,
+            writes,
+            hosted.partition_id,
+            host.meters,
         )
         self._host = host
         self._feeder = feeder

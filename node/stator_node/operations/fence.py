@@ -21,6 +21,7 @@ class Fence:
     """The hashes [start, end) that a partition holds. Checks raise OutsideRange, ItemsLocked.
 
     `guard` is set for the time of a request that must mind locks, while there are any.
+    `is_eventual` says of the present request whether any replica may answer it.
     """
 
     def __init__(self, held: Callable[[], tuple[int, int]], note: Callable[[int], None]) -> None:
@@ -28,6 +29,7 @@ class Fence:
         self._held = held
         self._note = note
         self.guard: LockGuard | None = None
+        self.is_eventual = False
 
     def check(self, key: bytes) -> None:
         """The stored key of one item."""

@@ -15,12 +15,14 @@ from typing import Any
 import orjson
 
 from stator_core.capacity import merge_consumed
+from stator_core.errors import DynamoDBError
 from stator_core.expressions.translated import PAGE_BYTES, Translated
 from stator_core.formats import item_format
 from stator_core.keys import keys
-from stator_core.keys.key_format import PREFIX_BYTES
+from stator_core.keys.key_format import PREFIX_BYTES, identifier_of
 from stator_core.limits import PAGE_BYTES_MAX
 from stator_core.partitions.partition import WriteRequest
+from stator_core.partitions.state import place_key
 from stator_core.requests.items import (
     batch_get_item,
     batch_write_item,
@@ -32,8 +34,10 @@ from stator_core.requests.items import (
 from stator_core.requests.items.batch_get_item import BatchGetAnswer, BatchGetItem
 from stator_core.requests.items.batch_write_item import BatchWriteAnswer, BatchWriteItem
 from stator_core.requests.ranges import query, scan
+from stator_core.requests.ranges.read import RangeRead
 from stator_core.tables.table import Table
-from stator_node.commit.replica import Replica
+from stator_core.throttling.refusals import THROTTLED
+from stator_node.commit.replica import Charge, Replica
 from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.operations.batch_totals import merge_metrics
 from stator_node.operations.fence import Fence
@@ -48,6 +52,13 @@ ItemOperation = Callable[[dict[str, Any]], Answer]
 # more, on either side.
 START_PLACE = "StatorStartPlace"
 END_PLACE = "StatorEndPlace"
+IS_OWN = "StatorIsOwn"  # whether the body was an `OwnScan`
+
+
+class OwnScan(dict[str, Any]):
+    """The body of a Scan that no client has sent: it costs no units."""
+
+    __slots__ = ()
 
 
 class ItemOperations:
@@ -117,19 +128,42 @@ class ItemOperations:
             self._fence.check_query(read)
         if type(body) is Translated and type(left := body.get(PAGE_BYTES)) is int:
             read.page_bytes_max = min(read.page_bytes_max, left)
-        if read.table.strong and request.consistent_read:
-            return self._caught_up([read.table], partial(self._replica.read_page, read))
-        return self._replica.read_page(read)
+        prefix = read.ranges[0][0][:PREFIX_BYTES] if read.ranges else b""
+        return self._page(read, self._admitted(read, "Query", prefix))
 
     def _scan(self, body: dict[str, Any]) -> Answer:
         request = scan.parse(body)
         read = request.bind(self._serving(request.table_name))
+        is_own, goes_on = type(body) is OwnScan, False
         if self._fence is not None:
-            read = self._fence.clip(read, int(body[START_PLACE], 16), int(body[END_PLACE], 16))
+            is_own, start = body.get(IS_OWN, False), int(body[START_PLACE], 16)
+            goes_on = any(low < place_key(identifier_of(low), start) for low, _ in read.ranges)
+            read = self._fence.clip(read, start, int(body[END_PLACE], 16))
             read.page_bytes_max = min(read.page_bytes_max, body.get(PAGE_BYTES, PAGE_BYTES_MAX))
-        if read.table.strong and request.consistent_read:
-            return self._caught_up([read.table], partial(self._replica.read_page, read))
-        return self._replica.read_page(read)
+        if is_own:
+            return self._page(read, lambda _units, _items: None)
+        return self._page(read, self._admitted(read, "Scan", b"", goes_on=goes_on))
+
+    def _admitted(
+        self, read: RangeRead, operation: str, prefix: bytes, *, goes_on: bool = False
+    ) -> Charge:
+        """A page that `goes_on` from another partition was admitted there: it must end somehow."""
+        meters = self._replica.meters
+        meter = meters.of(read.table)
+        budget = meter.reads_of(read.index)
+        if not goes_on:
+            meter.admit(budget, prefix)
+
+        def charge(units: float, items: int) -> None:
+            meter.charge(budget, prefix, units)
+            meters.returned(read.table, operation, items)
+
+        return charge
+
+    def _page(self, read: RangeRead, charge: Charge) -> Answer:
+        if read.table.strong and read.consistent_read:
+            return self._caught_up([read.table], partial(self._replica.read_page, read, charge))
+        return self._replica.read_page(read, charge)
 
     def _batch_get_item(self, body: dict[str, Any]) -> Answer:
         request = batch_get_item.parse(body)
@@ -152,21 +186,35 @@ class ItemOperations:
         self, request: BatchGetItem, tables: list[Table], stored_keys: list[list[bytes]]
     ) -> bytes:
         try:
-            return self._batch_get(request, stored_keys)
+            return self._batch_get(request, tables, stored_keys)
         except STORAGE_ERRORS as error:
             raise for_client(error, tables) from None
 
-    def _batch_get(self, request: BatchGetItem, stored_keys: list[list[bytes]]) -> bytes:
+    def _batch_get(
+        self, request: BatchGetItem, tables: list[Table], stored_keys: list[list[bytes]]
+    ) -> bytes:
+        """Throttled keys are handed back, unless all are."""
         answer = BatchGetAnswer(request)
+        throttled: list[DynamoDBError] = []
         read = item_format.payload_and_size
         for table_number, wanted in enumerate(stored_keys):
+            meter = self._replica.meters.of(tables[table_number])
+            is_consistent = request.tables[table_number].consistent_read
             for key_number, key in enumerate(wanted):
                 if answer.full:
                     answer.leave(table_number, key_number)
                     continue
                 stored = self._replica.store.get(key)
+                try:
+                    meter.read(key, stored, is_consistent)
+                except THROTTLED as error:
+                    throttled.append(error)
+                    answer.leave(table_number, key_number)
+                    continue
                 payload, size = (None, 0) if stored is None else read(key, stored)
                 answer.feed(table_number, key_number, payload, size)
+        if len(throttled) == sum(map(len, stored_keys)):
+            raise throttled[0]
         return answer.response()
 
     def _batch_write_item(self, body: dict[str, Any]) -> Answer:
@@ -196,8 +244,20 @@ class ItemOperations:
 def _batch_write_answer(
     request: BatchWriteItem, tables: list[Table], answers: list[bytes]
 ) -> bytes:
-    """One answer from those of the single writes, which come in the order of the request."""
+    """One answer from those of the single writes, which come in the order of the request.
+
+    An empty one is of a write that was throttled.
+    """
     answer = BatchWriteAnswer(request)
+    if not all(answers):
+        places = (
+            (number, write)
+            for number, wanted in enumerate(request.tables)
+            for write in range(len(wanted.writes))
+        )
+        for place, told in zip(places, answers, strict=True):
+            if not told:
+                answer.leave(*place)
     if (
         request.return_consumed_capacity == "NONE"
         and request.return_item_collection_metrics == "NONE"
@@ -208,8 +268,10 @@ def _batch_write_answer(
     position = 0
     for wanted, table in zip(request.tables, tables, strict=True):
         count = len(wanted.writes)
-        parts = [orjson.loads(part) for part in answers[position : position + count]]
+        parts = [orjson.loads(part) for part in answers[position : position + count] if part]
         position += count
+        if not parts:
+            continue
         if request.return_consumed_capacity != "NONE":
             consumed.append(merge_consumed(part["ConsumedCapacity"] for part in parts))
         if request.return_item_collection_metrics == "SIZE" and table.local_indexes:

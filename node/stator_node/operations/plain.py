@@ -31,6 +31,7 @@ from stator_node.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, fo
 from stator_node.doors import Clock
 from stator_node.operations.fence import Fence
 from stator_node.operations.items import Answer, ItemOperation
+from stator_node.throttling.meters import Meters
 
 # Bytes of the key, DynamoDB's size of the item; the key and the item's JSON follow.
 PUT_HEADER = Struct(">HI")
@@ -69,6 +70,7 @@ class PlainOperations:
         clock: Clock,
         writes: dict[int, int],
         usual_put: ItemOperation,
+        meters: Meters,
     ) -> None:
         """`table` raises ResourceNotFoundException where the table serves nobody now.
 
@@ -81,6 +83,7 @@ class PlainOperations:
         self._clock = clock
         self._writes = writes
         self._usual_put = usual_put
+        self._meter_of = meters.of
 
     def put(self, body: bytes) -> Answer:
         """Store the item. Raises DynamoDBError, OutsideRange; struct.error for no such body."""
@@ -95,6 +98,10 @@ class PlainOperations:
         commit = self._commit
         if commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
+        try:
+            self._meter_of(table).write(key, size, commit.item)
+        except STORAGE_ERRORS as error:
+            raise for_client(error, (table,)) from None
         timestamp = self._stamps.next(int(self._clock.now() * 1000))
         identifier = table.identifier
         self._writes[identifier] = self._writes.get(identifier, 0) + 1
@@ -110,6 +117,7 @@ class PlainOperations:
             raise InternalServerError(STORAGE_FAILED)
         try:
             stored = commit.store.get(key)
+            self._meter_of(table).read(key, stored, not self._fence.is_eventual)
             if stored is None:
                 return NOTHING
             return b'{"Item":' + item_format.payload_of(key, stored) + b"}"

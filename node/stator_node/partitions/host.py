@@ -41,6 +41,7 @@ from stator_node.storage.log_store import (
     ReplicaRecord,
     read_replica,
 )
+from stator_node.throttling.meters import Meters
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Links
 
@@ -74,6 +75,7 @@ class PartitionHost:
         self.settings = settings
         self.random_below = random_below
         self.stamps = HybridClock()
+        self.meters = Meters(clock)
         self.node_id = links.hello.sender_id
         self.partitions: dict[int, HostedPartition] = {}
         self.on_changed: Callable[[HostedPartition], None] = lambda _: None

@@ -56,6 +56,9 @@ class Taking:
                 view.arrived = write.version
                 done = evaluate_write(table, request_of(table, write), view, ground.stamp())
                 replica.stage([("items", key, done.value), *done.beside])
+                if table.strong is None:  # Counted, never throttled: it is written elsewhere.
+                    for budget, _, units in replica.meters.of(table).costs(done, view):
+                        budget.count(units)
                 if beaten.is_lost and beaten.version[1] == own:
                     shown = keys.stored_key_attributes(table, None, key)
                     lost, won = (

@@ -16,7 +16,7 @@ import orjson
 from stator_core.capacity import merge_consumed
 from stator_core.expressions.translated import PAGE_BYTES
 from stator_core.limits import PAGE_BYTES_MAX
-from stator_node.operations.items import END_PLACE, START_PLACE
+from stator_node.operations.items import END_PLACE, IS_OWN, START_PLACE, OwnScan
 
 
 class ScanOverPartitions:
@@ -43,6 +43,7 @@ class ScanOverPartitions:
             PAGE_BYTES: max(1, PAGE_BYTES_MAX - self._bytes),
             START_PLACE: f"{start_place:017x}",
             END_PLACE: f"{end_place:017x}",
+            IS_OWN: type(self._body) is OwnScan,
         }
         if self._limit is not None:
             rest["Limit"] = self._limit - self._scanned_count

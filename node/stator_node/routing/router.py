@@ -17,9 +17,7 @@ import orjson
 
 from stator_core.capacity import merge_consumed
 from stator_core.errors import (
-    ProvisionedThroughputExceededException,
     ServiceUnavailable,
-    ThrottlingException,
     TransactionConflictException,
     UnknownOperationException,
 )
@@ -38,6 +36,7 @@ from stator_core.requests.items import (
 from stator_core.requests.ranges import query, scan
 from stator_core.requests.ranges.read import RangeRead
 from stator_core.tables.table import Table
+from stator_core.throttling.refusals import THROTTLED
 from stator_node.cluster.errand import NO_LEADER, Errands, Scattered
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
@@ -52,7 +51,6 @@ from stator_node.transactions.coordinator import Coordinator
 from stator_node.transactions.repeats import SINGLE_WRITES, Repeatable, call_of
 
 Body = dict[str, Any]
-THROTTLED = (ProvisionedThroughputExceededException, ThrottlingException)
 PARTITION_TRIES_MAX = 40
 PARTITION_RETRY_SECONDS = 0.2
 # By themselves: an enumeration's members cost a lookup by name each time.
@@ -215,18 +213,23 @@ class ClusterRouter:
             ]
         eventual = {wanted.sent_name: not wanted.consistent_read for wanted in request.tables}
 
-        def send(part: list[BatchEntry]) -> Pending[bytes]:
+        def of(part: list[BatchEntry]) -> Body:
             name = part[0].name
-            wanted = {**body["RequestItems"][name], "Keys": [entry.sent for entry in part]}
+            return {name: {**body["RequestItems"][name], "Keys": [entry.sent for entry in part]}}
+
+        def left(part: list[BatchEntry]) -> Body:
+            return {"Responses": {part[0].name: []}, "UnprocessedKeys": of(part)}
+
+        def send(part: list[BatchEntry]) -> Pending[bytes]:
             return self._errands.send(
                 part[0].table.identifier,
                 [entry.place for entry in part],
                 OperationCode.BATCH_GET_ITEM,
-                orjson.dumps({**body, "RequestItems": {name: wanted}}),
-                eventual=eventual[name],
+                orjson.dumps({**body, "RequestItems": of(part)}),
+                eventual=eventual[part[0].name],
             )
 
-        return self._tasks.start(self._in_parts(entries, send))
+        return self._tasks.start(self._in_parts(entries, send, left))
 
     def _batch_write_item(self, body: Body) -> Pending[bytes]:
         request = batch_write_item.parse(body)
@@ -239,27 +242,30 @@ class ClusterRouter:
                 for write, sent in zip(wanted.writes, wanted.sent, strict=True)
             ]
 
+        def of(part: list[BatchEntry]) -> Body:
+            return {part[0].name: [entry.sent for entry in part]}
+
         def send(part: list[BatchEntry]) -> Pending[bytes]:
-            wanted = {part[0].name: [entry.sent for entry in part]}
             return self._errands.send(
                 part[0].table.identifier,
                 [entry.place for entry in part],
                 OperationCode.BATCH_WRITE_ITEM,
-                orjson.dumps({**body, "RequestItems": wanted}),
+                orjson.dumps({**body, "RequestItems": of(part)}),
                 is_write=True,
             )
 
-        return self._tasks.start(self._in_parts(entries, send, "UnprocessedItems"))
+        left = lambda part: {"UnprocessedItems": of(part)}
+        return self._tasks.start(self._in_parts(entries, send, left))
 
     async def _in_parts(
         self,
         entries: list[BatchEntry],
         send: Callable[[list[BatchEntry]], Pending[bytes]],
-        unprocessed: str = "",
+        left: Callable[[list[BatchEntry]], Body],
     ) -> bytes:
         """One answer of the partitions that hold the entries of a batch.
 
-        What a partition is throttled for goes back as the member `unprocessed`, unless it is all.
+        What a partition throttles goes back in the answer that `left` makes, unless it is all.
         Source: AWS API Reference, BatchWriteItem: "If none of the items can be processed ...".
         So does an item that a transaction holds.
         """
@@ -274,10 +280,10 @@ class ClusterRouter:
             try:
                 return await wait(send(part))
             except Scattered:
-                return await self._in_parts(part, send, unprocessed)
+                return await self._in_parts(part, send, left)
             except TransactionConflictException:
                 if len(part) == 1:
-                    return orjson.dumps({unprocessed: {part[0].name: [part[0].sent]}})
+                    return orjson.dumps(left(part))
                 return await joined([[entry] for entry in part])
 
         async def joined(several: list[list[BatchEntry]]) -> bytes:
@@ -287,9 +293,9 @@ class ClusterRouter:
             for part, answer in zip(several, found, strict=True):
                 if isinstance(answer, bytes):
                     answers.append(orjson.loads(answer))
-                elif isinstance(answer, THROTTLED) and unprocessed:
+                elif isinstance(answer, THROTTLED):
                     throttled.append(answer)
-                    answers.append({unprocessed: {part[0].name: [entry.sent for entry in part]}})
+                    answers.append(left(part))
                 else:
                     raise answer
             if len(throttled) == len(answers):

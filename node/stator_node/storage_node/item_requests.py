@@ -83,6 +83,7 @@ class ItemRequests:
             host.clock,
             self._writes,
             usual["PutItem"],
+            host.meters,
         )
         operations[OperationCode.PLAIN_PUT] = plain.put
         operations[OperationCode.PLAIN_GET] = plain.get

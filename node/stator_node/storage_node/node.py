@@ -12,7 +12,6 @@ import contextlib
 import logging
 import random
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 
 from stator_core.raft.settings import Settings
@@ -20,7 +19,6 @@ from stator_node.archive.archivers import Archivers
 from stator_node.buckets.bucket import Objects
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.members import ClusterMembers
-from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
 from stator_node.doors import Clock, ItemStore, StorageFailed
 from stator_node.followers import tombstone_sweep
@@ -38,6 +36,7 @@ from stator_node.storage_node import (
     range_requests,
     replica_requests,
     transaction_requests,
+    usage_requests,
 )
 from stator_node.storage_node.archive_requests import ArchiveRequests
 from stator_node.storage_node.catching_up import CatchingUp
@@ -46,17 +45,18 @@ from stator_node.storage_node.node_requests import NodeRequests
 from stator_node.storage_node.partition_load import PartitionLoads
 from stator_node.storage_node.partition_requests import PartitionRequests
 from stator_node.storage_node.replication_requests import ReplicationRequests
+from stator_node.throttling.meters import Meters
 from stator_node.transactions.homes import Homes
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Links
 from stator_node.transport.server import FrameServer
 from stator_node.transport.tls_files import TlsFiles, for_connecting, for_listening
 from stator_node.transport.tls_renewal import renewing
-from stator_node.usage import carrying
 from stator_node.usage.news import Sources
 
 logger = logging.getLogger(__name__)
 
+ZONES = 3
 LEADERS_GONE_SECONDS = 2.0  # what a stopping pod waits for its leaders to move away
 LEADERSHIP_SECONDS = 0.2  # how often a draining pod looks whether it leads again
 REDIRECT_SECONDS = 1.0  # and then for gateways to hear of it, which ask for reports four times
@@ -80,6 +80,7 @@ class Node:
     catching_up: CatchingUp
     background: list[asyncio.Task[None]]
     ended: asyncio.Event  # the pod must end: its disk refuses
+    sources: Sources
     failed: bool = False
 
     def replicate_by(self, carrier: Carrier) -> ReplicationRequests:
@@ -126,12 +127,6 @@ class Node:
                     await asyncio.sleep(0.05)
 
 
-def _dock_usage(requests: NodeRequests) -> None:
-    sources = Sources()
-    requests.dock({OperationCode.USAGE: partial(carrying.answer, sources)})
-    requests.reported[carrying.COUNTS] = lambda: True
-
-
 def build(
     store: ItemStore,
     hello: Hello,
@@ -143,6 +138,7 @@ def build(
     *,
     ttl_round_seconds: float = ROUND_SECONDS,
     archive: Objects | None = None,
+    enforce_capacity: bool = False,
 ) -> Node:
     """Put the parts of a pod together; `server.start` and `host.start` are the caller's.
 
@@ -178,7 +174,8 @@ def build(
     requests.dock(replica_requests.handlers(host))
     requests.dock(member_requests.handlers(host))
     requests.dock(range_requests.handlers(host))
-    _dock_usage(requests)
+    host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
+    sources = usage_requests.dock(host, requests)
     archiving = ArchiveRequests(host, archive, loads.free_bytes)
     links.own = requests.own
     if isinstance(clock, MovableClock):
@@ -198,5 +195,5 @@ def build(
     ended = asyncio.Event()
     parts = host, feeder, archiving.archivers, server, links, requests, items, members
     looking = Errands(view, clock, chance.random, homes.look)
-    node = Node(*parts, errands, looking, catching_up, background, ended)
+    node = Node(*parts, errands, looking, catching_up, background, ended, sources)
     return node

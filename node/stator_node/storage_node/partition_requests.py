@@ -24,15 +24,15 @@ import orjson
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
-    ProvisionedThroughputExceededException,
     ServiceUnavailable,
-    ThrottlingException,
     TransactionConflictException,
 )
 from stator_core.followers.index_entries import BatchRefused
 from stator_core.formats.item_format import Damaged
 from stator_core.partitions import descriptor as partition_descriptor
-from stator_core.tables.table import Index, Table
+from stator_core.tables.table import Table
+from stator_core.throttling import refusals
+from stator_core.throttling.allowance import Limit
 from stator_core.transactions.trial import ONGOING
 from stator_node.cluster.errand import refusal
 from stator_node.commit.open_records import ItemsLocked, LockGuard
@@ -149,10 +149,11 @@ class PartitionRequests:
         self._execute(hosted, request, asked)
 
     def throttled(self, hosted: HostedPartition) -> DynamoDBError | None:
-        """Why a partition takes no write of a client now."""
+        """Why a partition takes no write of a client now: an index is too far behind."""
         assert hosted.state is not None
-        late = self._feeder.late(hosted.partition_id, hosted.state.table)
-        return None if late is None else throttled(hosted.state.table, late)
+        table = hosted.state.table
+        late = self._feeder.late(hosted.partition_id, table)
+        return None if late is None else refusals.refusal(table, late.name, True, Limit.KEY_RANGE)
 
     def _catch_up(self, hosted: HostedPartition, table: Table, request: Request) -> None:
         def go_on(done: Pending[bool]) -> None:
@@ -180,6 +181,7 @@ class PartitionRequests:
         try:
             _, operations, fence, _ = self._of(hosted)
             fence.guard = self._guard(hosted, request, asked) if hosted.commit.open.locks else None
+            fence.is_eventual = request.flags & EVENTUAL != 0
             answer: Answer = operations[request.operation](request.body)
         except ItemsLocked as met:
             if asked:
@@ -251,7 +253,13 @@ class PartitionRequests:
     def _put_together(self, hosted: HostedPartition) -> Served:
         host = self._host
         replica = Replica(
-            hosted.commit, host.loop, host.clock, host.stamps, self.writes, hosted.partition_id
+            hosted.commit,
+            host.loop,
+            host.clock,
+            host.stamps,
+            self.writes,
+            hosted.partition_id,
+            host.meters,
         )
         fence = Fence(_range_of(hosted), self._noter(hosted.partition_id))
         operations: dict[int, OfBytes] = {}
@@ -272,32 +280,6 @@ def _range_of(hosted: HostedPartition) -> Callable[[], tuple[int, int]]:
         return hashes.start, hashes.end
 
     return held
-
-
-def throttled(table: Table, index: Index) -> DynamoDBError:
-    """The refusal of a write that an index is too far behind to follow.
-
-    Source: AWS: Understanding throttling, "key range throughput exceeded"; the wordings are those
-    of back-pressure from an index.
-    """
-    reasons = [
-        {
-            "reason": "IndexWriteKeyRangeThroughputExceeded",
-            "resource": f"{table.arn}/index/{index.name}",
-        }
-    ]
-    if table.billing_mode == "PROVISIONED":
-        return ProvisionedThroughputExceededException(
-            "The level of configured provisioned throughput for one or more global secondary "
-            "indexes of the table was exceeded. Consider increasing your provisioning level for "
-            "the under-provisioned global secondary indexes with the UpdateTable API",
-            ThrottlingReasons=reasons,
-        )
-    return ThrottlingException(
-        "Throughput exceeds the current capacity of one or more global secondary indexes. DynamoDB "
-        "is automatically scaling your index so please try again shortly.",
-        throttlingReasons=reasons,
-    )
 
 
 def redirect(hosted: HostedPartition) -> bytes:

@@ -17,7 +17,7 @@ from stator_core.formats import item_format
 from stator_core.journal.letters import Ask, Kind
 from stator_core.keys import keys
 from stator_core.keys.key_format import IDENTIFIER_BYTES, hash_of
-from stator_core.partitions.partition import WriteRequest, evaluate_write
+from stator_core.partitions.partition import Evaluation, WriteRequest, evaluate_write
 from stator_core.tables.table import Table
 from stator_node.commit.raft_commit import NotLeading
 from stator_node.commit.replica import Replica
@@ -72,16 +72,20 @@ class StrongItems:
                 start, end = source.held()
                 if not start <= hash_of(key) < end:
                     raise NotLeading
+                meter, view = self._replica.meters.of(table), self._replica.ground().view
                 try:
-                    ask, answer = _evaluated(self._replica, table, request, based_on)
-                except DynamoDBError:
+                    ask, done = _evaluated(self._replica, table, request, based_on)
+                except DynamoDBError as error:
                     if is_caught_up:
+                        meter.failed(key, view, error)
                         raise
                     await self._ask(table, Ask(Kind.READ))
                     is_caught_up = True
                     continue
+                if not tries:
+                    meter.take_all(meter.costs(done, view))
                 if await self._ask(table, ask):
-                    return answer
+                    return done.answer
                 tries += 1
                 # A blind write goes on: it may be one of a batch, which cannot fail in part.
                 if tries >= TRIES_MAX and request.needs_previous:
@@ -101,8 +105,8 @@ class StrongItems:
 
 def _evaluated(
     replica: Replica, table: Table, request: WriteRequest, based_on: int
-) -> tuple[Ask, bytes]:
-    """With the client's answer. Nothing is written."""
+) -> tuple[Ask, Evaluation]:
+    """Nothing is written."""
     ground = replica.ground()
     stamp = ground.stamp()
     try:
@@ -110,4 +114,4 @@ def _evaluated(
     except STORAGE_ERRORS as error:
         raise for_client(error, (table,)) from None
     item = item_format.payload_of(done.key, done.value) if done.value else b""
-    return Ask(Kind.WRITE, based_on, stamp, key=done.key[IDENTIFIER_BYTES:], item=item), done.answer
+    return Ask(Kind.WRITE, based_on, stamp, key=done.key[IDENTIFIER_BYTES:], item=item), done

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from stator_core.formats.transaction_format import ANCHOR_BYTES, NO_DIGEST, Attempt
-from stator_core.requests.transactions.actions import Action, Token, Written, cancelled
+from stator_core.requests.transactions.actions import Action, Token, Written, cancelled, reason_of
 from stator_core.tables.table import Table
 from stator_core.transactions import steps
 from stator_core.transactions.messages import NO_VOTES, Outcome
@@ -17,7 +17,7 @@ from stator_core.transactions.trial import Ground
 from stator_node.commit.replica import Replica
 from stator_node.operations.engine import Found
 from stator_node.pending import Pending, as_pending, then
-from stator_node.transactions.staging import read_items, run_step
+from stator_node.transactions.staging import charge_reads, read_items, run_step
 
 HOME = bytes(ANCHOR_BYTES)  # of all tokens; no table has the identifier 0
 
@@ -47,6 +47,8 @@ class OneProcess:
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
         def read(_: bytes) -> list[Found]:
             found = read_items(self._replica.store, items)
+            if any(refusals := charge_reads(self._replica, items, found)):
+                raise cancelled([None if each is None else reason_of(each) for each in refusals])
             return [None if each is None else (each.payload, each.size) for each in found]
 
         durable = self._replica.read_durable([key[:ANCHOR_BYTES] for _, key in items], bytes)

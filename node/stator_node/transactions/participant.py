@@ -29,7 +29,7 @@ from stator_node.operations.fence import Fence
 from stator_node.partitions.hosted import HostedPartition
 from stator_node.pending import Pending
 from stator_node.transactions.repeats import Repeatable
-from stator_node.transactions.staging import read_items, run_step
+from stator_node.transactions.staging import charge_reads, read_items, run_step
 
 # A hundred small updates of large items write 40 MB, and a frame carries 18.
 DECISION_BYTES_MAX = 2 * 1024 * 1024
@@ -131,9 +131,14 @@ class Participant:
 
     def read(self, body: bytes) -> bytes:
         """A `reading.Seen` for each key."""
-        table, asked, commit = self._serving(), messages.read_keys(body), self._commit
+        table, commit = self._serving(), self._commit
+        asked = messages.read_keys(body.removeprefix(messages.AGAIN))
         self._fence.check_all(asked)
-        found = read_items(commit.store, [(table, key) for key in asked])
+        items = [(table, key) for key in asked]
+        found = read_items(commit.store, items)
+        if not body.startswith(messages.AGAIN):
+            for refusal in filter(None, charge_reads(self._replica, items, found)):
+                raise refusal
         seen: list[tuple[object, object, int]] = []
         for key, item in zip(asked, found, strict=True):
             if key in commit.open.locks and commit.applied_record(LOCK + key) is not None:

@@ -13,13 +13,15 @@ import orjson
 
 from stator_core.errors import TransactionConflictException
 from stator_core.requests.transactions.actions import cancelled, reason_of
-from stator_core.transactions.messages import keys_body
+from stator_core.throttling.refusals import THROTTLED
+from stator_core.transactions.messages import AGAIN, keys_body
 from stator_core.transactions.trial import ONGOING
 from stator_node.cluster.errand import TOTAL_SECONDS_MAX, Errands
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.operations.engine import Found
 from stator_node.transactions import parts
 from stator_node.transactions.staging import check_read_size
+from stator_node.usage.carrying import COUNTS
 
 ROUNDS_MAX = 4
 
@@ -33,10 +35,10 @@ class Seen(NamedTuple):
 
 
 async def read_together(errands: Errands, keys: Sequence[bytes]) -> list[Found]:
-    """Raises DynamoDBError: a cancellation where items are held, or keep changing."""
+    """Raises DynamoDBError: a cancellation where items are held, throttled or keep changing."""
     before: dict[bytes, Seen] = {}
     for _ in range(ROUNDS_MAX):
-        now, is_one_moment = await _round(errands, keys)
+        now, is_one_moment = await _round(errands, keys, is_again=bool(before))
         troubled = {key for key in keys if now[key].version is None}
         if troubled:
             break
@@ -53,10 +55,20 @@ def has_moved(before: Seen | None, now: Seen) -> bool:
     return before is None or before.version != now.version
 
 
-async def _round(errands: Errands, keys: Sequence[bytes]) -> tuple[dict[bytes, Seen], bool]:
-    answers = await parts.send_parts(
-        errands, OperationCode.READ_TOGETHER, keys, bytes, keys_body, TOTAL_SECONDS_MAX
-    )
+async def _round(
+    errands: Errands, keys: Sequence[bytes], *, is_again: bool
+) -> tuple[dict[bytes, Seen], bool]:
+    mark = AGAIN if is_again and errands.view.all_know(COUNTS) else b""
+    code, body_of = OperationCode.READ_TOGETHER, lambda part: mark + keys_body(part)
+    answers = await parts.send_parts(errands, code, keys, bytes, body_of, TOTAL_SECONDS_MAX)
+    throttled = {
+        key: reason_of(answer)
+        for part, answer in answers
+        if isinstance(answer, THROTTLED)
+        for key in part
+    }
+    if throttled:
+        raise cancelled([throttled.get(key) for key in keys])
     seen: dict[bytes, Seen] = {}
     for part, answer in answers:
         if not isinstance(answer, bytes):

@@ -14,6 +14,8 @@ from stator_core.formats.item_format import StoredItem
 from stator_core.limits import TRANSACTION_BYTES_MAX
 from stator_core.requests.transactions.actions import RESPONSE_TOO_LARGE
 from stator_core.tables.table import Table
+from stator_core.throttling.bill import Bill
+from stator_core.throttling.refusals import THROTTLED
 from stator_core.transactions.trial import Ground
 from stator_node.commit.replica import Replica
 from stator_node.commit.storage_errors import STORAGE_ERRORS, for_client
@@ -50,6 +52,21 @@ def read_items(store: ItemStore, items: Sequence[tuple[Table, bytes]]) -> list[S
         check_read_size(size)
         found.append(item)
     return found
+
+
+def charge_reads(
+    replica: Replica, items: Sequence[tuple[Table, bytes]], found: Sequence[StoredItem | None]
+) -> list[DynamoDBError | None]:
+    """For each item why it is throttled. If any is, nothing is charged."""
+    bill, refusals = Bill(replica.meters.of), list[DynamoDBError | None]()
+    for (table, key), item in zip(items, found, strict=True):
+        try:
+            bill.read(table, key, item.size if item else 0)
+            refusals.append(None)
+        except THROTTLED as error:
+            refusals.append(error)
+    bill.settle()
+    return refusals
 
 
 def check_read_size(size: int) -> None:

@@ -187,6 +187,11 @@ class PageReader:
         """
         return self._range_read.consumed_capacity(self.bytes_read, self._fetched_units)
 
+    def units(self) -> float:
+        """What the page costs its table or global index."""
+        own = capacity.read_units(self.bytes_read, self._range_read.consistent_read)
+        return own + self._fetched_units
+
     def response(self, consumed: dict[str, Any] | None = None) -> bytes:
         """The JSON answer."""
         parts = [b'{"Count":%d,"ScannedCount":%d' % (self.count, self.scanned_count)]

@@ -1,0 +1,57 @@
+"""Rounds of sharing in a small cluster, while leaders, nodes and the supervisor come and go."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+from stator_core.errors import DynamoDBError
+from support.metered import TABLE, Cluster, on, provisioned, sized
+
+UNITS, COST = 10, 2
+
+
+async def written_in(cluster, seconds, kilobytes=COST):
+    """The units that a client gets who asks for five times as many."""
+    units, end = 0, cluster.clock.monotonic() + seconds
+    while cluster.clock.monotonic() < end:
+        with contextlib.suppress(DynamoDBError):
+            await cluster.put(sized(f"{end} {units}", kilobytes))
+            units += kilobytes
+        await asyncio.sleep(COST / UNITS / 5)
+    return units
+
+
+async def after_the_burst(cluster):
+    await cluster.create(provisioned(write=UNITS))
+    await cluster.split(TABLE)
+    for number in range(12):
+        await cluster.put(sized(f"big {number}", 250))
+        await cluster.pass_()
+    await written_in(cluster, 2)
+
+
+@on(Cluster)
+async def test_a_table_gets_its_units_and_no_more_when_its_leader_dies_and_returns(cluster):
+    await after_the_burst(cluster)
+    assert await written_in(cluster, 4) == pytest.approx(4 * UNITS, abs=2 * COST)
+
+    leader = cluster.leader()
+    await leader.kill()
+    without = await written_in(cluster, 4)
+    await leader.start()
+
+    assert without == pytest.approx(4 * UNITS, abs=UNITS)
+    assert await written_in(cluster, 4) == pytest.approx(4 * UNITS, abs=UNITS)
+
+
+@on(Cluster)
+async def test_shares_hold_without_a_supervisor_and_the_next_gives_no_second_burst(cluster):
+    await after_the_burst(cluster)
+
+    cluster.sharing.cancel()
+    without = await written_in(cluster, 4)
+    cluster.share()
+
+    assert without == pytest.approx(4 * UNITS, abs=UNITS)
+    assert await written_in(cluster, 4) == pytest.approx(4 * UNITS, abs=UNITS)
