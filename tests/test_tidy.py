@@ -67,6 +67,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/borders/words.py": "test_calls, test_port",
     "node/stator_node/commands/oversight.py": "wiring; every black-box test starts it",
     "node/stator_node/gateway/http/services/": "as clients speak to it: test_door there",
+    "core/stator_core/monitoring/": "stages of one answer: test_figures, test_metric_math there",
+    "node/stator_node/monitoring/": "through its operations: test_service",
     "core/stator_core/services.py": "likewise, and test_errand",
     "node/stator_node/usage/operation_names.py": "names alone; test_separate_processes",
     "node/stator_node/usage/carrying.py": "between processes: tests/cluster/test_capacity.py",

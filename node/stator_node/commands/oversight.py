@@ -15,6 +15,7 @@ from stator_core.usage.totals import Totals
 from stator_node.clock import SystemClock
 from stator_node.cluster.view import ClusterView
 from stator_node.doors import Caller, Clock, ItemStore
+from stator_node.monitoring.service import Monitoring
 from stator_node.operations.streams import StreamOperation
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
@@ -52,6 +53,7 @@ class Oversight:
         self._runs: list[Callable[[], Coroutine[Any, Any, None]]] = [self._gather_forever]
         self._families: list[Callable[[], Iterable[Family]]] = []
         self._add_totals(catalog, clock)
+        self._add_monitoring(store, catalog, life)
         # The table operations as clients reach them: on Kubernetes they go through the object.
         self._tables: Mapping[str, StreamOperation] = life.operations()
         warming = Warming(catalog.tables, life.save)
@@ -72,6 +74,17 @@ class Oversight:
         totals = Totals()
         self._sinks.add_samples(lambda told: totals.take(told, catalog.tables, clock.monotonic()))
         self._families.append(lambda: totals.families(catalog.tables, clock.monotonic()))
+
+    def _add_monitoring(self, store: ItemStore, catalog: Catalog, life: TableLife) -> None:
+        """CloudWatch. `self.alarms.derive` has it describe alarms that others own."""
+        monitoring = Monitoring(
+            store, life.storage_failed, catalog.tables, self.past, self.gather, self._clock
+        )
+        self.alarms = monitoring.alarms
+        self.sources.add_samples(monitoring.samples)
+        self._operations |= monitoring.operations()
+        self._runs.append(monitoring.run)
+        self._families.append(monitoring.alarms.families)
 
     def operations(self) -> dict[str, StreamOperation]:
         return dict(self._operations)

@@ -10,7 +10,14 @@ from typing import Final
 from stator_core.services import MONITORING, named
 
 FIGURES: Final = named(MONITORING, "GetMetricData", "GetMetricStatistics", "ListMetrics")
+ALARMS: Final = named(
+    MONITORING,
+    *("PutMetricAlarm", "DescribeAlarms", "DescribeAlarmsForMetric", "DeleteAlarms"),
+    *("SetAlarmState", "EnableAlarmActions", "DisableAlarmActions"),
+    *("TagResource", "UntagResource", "ListTagsForResource"),
+)
 
 OPERATIONS: Final = (
     *FIGURES,
+    *ALARMS,
 )  # fmt: skip

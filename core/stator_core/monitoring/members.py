@@ -1,0 +1,234 @@
+"""The members of CloudWatch's requests: their JSON types and constraints, and its errors.
+
+AWS: Amazon CloudWatch API Reference. A ValidationException is shown as `ValidationError`.
+"""
+
+from __future__ import annotations
+
+import base64
+from typing import Any, Final
+
+import orjson
+
+from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.shapes import (
+    BOOLEAN,
+    DOUBLE,
+    INTEGER,
+    STRING,
+    STRING_LIST,
+    List,
+    Shape,
+    Structure,
+    check,
+)
+from stator_core.services import ServiceError
+
+Members = dict[str, Any]
+
+STATISTICS: Final = ("SampleCount", "Average", "Sum", "Minimum", "Maximum")
+STATES: Final = ("OK", "ALARM", "INSUFFICIENT_DATA")
+ACTIONS: Final = ("OKActions", "AlarmActions", "InsufficientDataActions")
+SECONDS_MAX: Final = 253_402_300_799  # the end of the year 9999
+
+
+def _texts(*names: str) -> dict[str, Shape]:
+    return dict.fromkeys(names, STRING)
+
+
+_METRIC: Final = _texts("Namespace", "MetricName") | {
+    "Dimensions": List(Structure("Dimension", _texts("Name", "Value")))
+}
+_METRIC_STAT: Final = Structure(
+    "MetricStat",
+    {"Metric": Structure("Metric", _METRIC), "Period": INTEGER, **_texts("Stat", "Unit")},
+)
+_QUERIES: Final = List(
+    Structure(
+        "MetricDataQuery",
+        _texts("Id", "Expression", "Label", "AccountId")
+        | {"MetricStat": _METRIC_STAT, "ReturnData": BOOLEAN, "Period": INTEGER},
+    )
+)
+_TIMES: Final[dict[str, Shape]] = {"StartTime": DOUBLE, "EndTime": DOUBLE}
+_TAGS: Final = List(Structure("Tag", _texts("Key", "Value")))
+_WATCHED: Final = _METRIC | _texts("Statistic", "ExtendedStatistic", "Unit") | {"Period": INTEGER}
+_NAMES: Final[dict[str, Shape]] = {"AlarmNames": STRING_LIST}
+
+# By operation: its members, and those that it requires.
+OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
+    "GetMetricStatistics": (
+        _METRIC
+        | _TIMES
+        | {"Period": INTEGER, "Unit": STRING}
+        | dict.fromkeys(("Statistics", "ExtendedStatistics"), STRING_LIST),
+        "Namespace MetricName StartTime EndTime Period",
+    ),
+    "GetMetricData": (
+        {"MetricDataQueries": _QUERIES, "MaxDatapoints": INTEGER}
+        | _TIMES
+        | _texts("NextToken", "ScanBy"),
+        "MetricDataQueries StartTime EndTime",
+    ),
+    "ListMetrics": (
+        _texts("Namespace", "MetricName", "NextToken", "RecentlyActive")
+        | {"Dimensions": List(Structure("DimensionFilter", _texts("Name", "Value")))},
+        "",
+    ),
+    "PutMetricAlarm": (
+        _texts("AlarmName", "AlarmDescription", "ComparisonOperator", "TreatMissingData")
+        | _WATCHED
+        | dict.fromkeys(ACTIONS, STRING_LIST)
+        | dict.fromkeys(("EvaluationPeriods", "DatapointsToAlarm"), INTEGER)
+        | {"ActionsEnabled": BOOLEAN, "Threshold": DOUBLE, "Metrics": _QUERIES, "Tags": _TAGS}
+        | _texts("EvaluateLowSampleCountPercentile"),
+        "AlarmName",
+    ),
+    "DescribeAlarms": (
+        _NAMES
+        | _texts("AlarmNamePrefix", "StateValue", "ActionPrefix", "NextToken")
+        | _texts("ChildrenOfAlarmName", "ParentsOfAlarmName")
+        | {"AlarmTypes": STRING_LIST, "MaxRecords": INTEGER},
+        "",
+    ),
+    "DescribeAlarmsForMetric": (_WATCHED, "Namespace MetricName"),
+    "DeleteAlarms": (_NAMES, "AlarmNames"),
+    "EnableAlarmActions": (_NAMES, "AlarmNames"),
+    "DisableAlarmActions": (_NAMES, "AlarmNames"),
+    "SetAlarmState": (
+        _texts("AlarmName", "StateValue", "StateReason", "StateReasonData"),
+        "AlarmName StateValue StateReason",
+    ),
+    "TagResource": ({"ResourceARN": STRING, "Tags": _TAGS}, "ResourceARN Tags"),
+    "UntagResource": ({"ResourceARN": STRING, "TagKeys": STRING_LIST}, "ResourceARN TagKeys"),
+    "ListTagsForResource": (_texts("ResourceARN"), "ResourceARN"),
+}
+_REQUIRED_IN: Final = {
+    "Dimension": "Name Value",
+    "DimensionFilter": "Name",
+    "Metric": "Namespace MetricName",
+    "MetricStat": "Metric Period Stat",
+    "MetricDataQuery": "Id",
+    "Tag": "Key Value",
+}
+# By a member's name, or by STRUCTURE.MEMBER. `[]` stands for the elements of a list.
+_LENGTHS: Final = {
+    **dict.fromkeys(("Namespace", "MetricName", "Name", "Id", "AccountId", "Stat"), (1, 255)),
+    **dict.fromkeys(("AlarmName", "AlarmNamePrefix", "AlarmNames[]"), (1, 255)),
+    **dict.fromkeys(("Value", "ActionPrefix", "ResourceARN"), (1, 1_024)),
+    **dict.fromkeys((f"{each}[]" for each in ACTIONS), (1, 1_024)),
+    **dict.fromkeys(("AlarmDescription", "Label", "NextToken"), (0, 2_048)),
+    **dict.fromkeys(("Key", "TagKeys[]"), (1, 128)),
+    **dict.fromkeys(ACTIONS, (0, 5)),
+    "AlarmDescription": (0, 1_024),
+    "AlarmNames": (0, 100),
+    "Dimensions": (0, 30),
+    "Expression": (1, 2_048),
+    "ExtendedStatistics": (0, 10),
+    "StateReason": (0, 1_023),
+    "StateReasonData": (0, 4_000),
+    "Statistics": (0, 5),
+    "Tag.Value": (0, 256),
+}
+_RANGES: Final[dict[str, tuple[int, int | None]]] = {
+    **dict.fromkeys(("Period", "EvaluationPeriods", "DatapointsToAlarm"), (1, None)),
+    **dict.fromkeys(_TIMES, (0, SECONDS_MAX)),
+    "MaxDatapoints": (1, None),
+    "MaxRecords": (1, 100),
+}
+_SIZES: Final = ("Bytes", "Kilobytes", "Megabytes", "Gigabytes", "Terabytes")
+_AMOUNTS: Final = (*_SIZES, *(each.replace("yte", "it") for each in _SIZES), "Count")
+_ENUMS: Final = {
+    "AlarmTypes[]": ("CompositeAlarm", "MetricAlarm", "LogAlarm"),
+    "ComparisonOperator": (
+        *("GreaterThanOrEqualToThreshold", "GreaterThanThreshold", "LessThanThreshold"),
+        *("LessThanOrEqualToThreshold", "LessThanLowerOrGreaterThanUpperThreshold"),
+        *("LessThanLowerThreshold", "GreaterThanUpperThreshold"),
+    ),
+    "EvaluateLowSampleCountPercentile": ("evaluate", "ignore"),
+    "RecentlyActive": ("PT3H",),
+    "ScanBy": ("TimestampDescending", "TimestampAscending"),
+    "StateValue": STATES,
+    "Statistic": STATISTICS,
+    "Statistics[]": STATISTICS,
+    "TreatMissingData": ("breaching", "notBreaching", "ignore", "missing"),
+    "Unit": (
+        *("Seconds", "Microseconds", "Milliseconds", "Percent", "None"),
+        *_AMOUNTS,
+        *(f"{each}/Second" for each in _AMOUNTS),
+    ),
+}
+
+
+def checked(operation: str, body: Members) -> Members:
+    """The known members alone. Raises SerializationException, ValidationException, ServiceError."""
+    members, required = OPERATIONS[operation]
+    shape, violations = Structure(f"{operation}Input", members), Violations()
+    check(body, shape)
+    for name in required.split():
+        if name not in body:
+            raise missing(name)
+    known: Members = _known(violations, "", "", body, shape)
+    violations.raise_any()
+    return known
+
+
+def _known(violations: Violations, path: str, name: str, value: Any, shape: Shape) -> Any:
+    if violations.full:
+        return value
+    if value is None:
+        violations.require(path, None)
+    elif isinstance(shape, Structure):
+        required, known = _REQUIRED_IN.get(shape.name, "").split(), {}
+        for member, inner in shape.members.items():
+            if member in value or member in required:
+                at = f"{path}{'.' if path else ''}{member[0].lower()}{member[1:]}"
+                own = f"{shape.name}.{member}"
+                rule = own if own in _LENGTHS else member
+                known[member] = _known(violations, at, rule, value.get(member), inner)
+        return known
+    elif name in _LENGTHS:
+        violations.length(path, value, *_LENGTHS[name])
+    elif name in _RANGES:
+        violations.range(path, value, *_RANGES[name])
+    elif name in _ENUMS:
+        violations.enum(path, value, _ENUMS[name])
+    if isinstance(shape, List) and value:
+        return [
+            _known(violations, f"{path}.{number}.member", f"{name}[]", each, shape.of)
+            for number, each in enumerate(value, 1)
+        ]
+    return value
+
+
+def missing(name: str) -> ServiceError:
+    message = f"The parameter {name} is required."
+    return ServiceError("MissingRequiredParameterException", message, "MissingParameter")
+
+
+def invalid_value(message: str) -> ServiceError:
+    return ServiceError("InvalidParameterValueException", message, "InvalidParameterValue")
+
+
+def invalid_combination(message: str) -> ServiceError:
+    code = "InvalidParameterCombination"
+    return ServiceError(f"{code}Exception", message, code)
+
+
+def token(operation: str, *place: str | int) -> str:
+    """It names the last entry of a page, so the next follows whatever has come or gone."""
+    return base64.urlsafe_b64encode(orjson.dumps([operation, *place])).decode()
+
+
+def place_of(body: Members, operation: str, *first: Any) -> list[Any]:
+    """What `token` was given, with the types of `first`; `first` itself where there is no token."""
+    if not body.get("NextToken"):
+        return list(first)
+    try:
+        match orjson.loads(base64.urlsafe_b64decode(body["NextToken"])):
+            case [its, *place] if its == operation:
+                if list(map(type, place)) == list(map(type, first)):
+                    return place
+    except ValueError:
+        pass
+    raise ServiceError("InvalidNextToken", "The NextToken is not valid.")
