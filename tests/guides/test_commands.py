@@ -53,7 +53,7 @@ def run(command: Command, server: blackbox.Stator, folder: Path) -> subprocess.C
         "AWS_SECRET_ACCESS_KEY": "test",
         "AWS_DEFAULT_REGION": "us-west-2",
         "AWS_DEFAULT_OUTPUT": "json",
-        "AWS_ENDPOINT_URL_DYNAMODB": server.url,
+        "AWS_ENDPOINT_URL": server.url,
         "AWS_MAX_ATTEMPTS": "1",
         "AWS_EC2_METADATA_DISABLED": "true",
     }
