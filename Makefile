@@ -33,7 +33,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
-	bench-quick bench-cluster bench-transactions bench-backups bench-regions bench-kubernetes bench-cluster-quick etcd format profile proto crds peers clean
+	bench-quick bench-cluster bench-transactions bench-backups bench-regions bench-capacity bench-kubernetes bench-cluster-quick etcd format profile proto crds peers clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -119,6 +119,7 @@ bench: setup peers ## Stator beside its peers; writes benchmarks/results.md
 	$(BIN)/python benchmarks/transactions.py
 	$(BIN)/python benchmarks/backups.py
 	$(BIN)/python benchmarks/regions.py
+	$(BIN)/python benchmarks/capacity.py
 
 bench-quick: setup peers ## the same in two minutes, printed only
 	$(BIN)/python benchmarks/run.py --quick
@@ -136,6 +137,9 @@ bench-backups: setup ## recovery, restore, export and import alone (ZONES=1); wr
 
 bench-regions: setup ## a global table alone: lag, cost and catching up; writes a page of results
 	$(BIN)/python benchmarks/regions.py
+
+bench-capacity: setup ## throttling, and a neighbour beside a flood; writes a page of results
+	$(BIN)/python benchmarks/capacity.py
 
 bench-followers: setup ## indexes, streams and time to live; writes a page of results
 	$(BIN)/python benchmarks/followers.py
