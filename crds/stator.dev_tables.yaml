@@ -491,6 +491,23 @@ spec:
                     required:
                     - name
                     - tlsSecretName
+                  telemetry:
+                    type: object
+                    description: Where the pods push metrics and traces. A change starts the pods anew,
+                      one by one.
+                    properties:
+                      otlpEndpoint:
+                        type: string
+                        description: The collector that takes OTLP over HTTP, such as http://collector.monitoring:4318.
+                        maxLength: 512
+                        pattern: ^https?://\w[-\w.]*(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?(/[-\w./~%]*)?$
+                      traceSampleRatio:
+                        type: number
+                        description: The share of requests that are traced. Without it, 0.001.
+                        minimum: 0
+                        maximum: 1
+                    required:
+                    - otlpEndpoint
                   replaceAfterSeconds:
                     type: integer
                     format: int64

@@ -74,6 +74,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/usage/carrying.py": "between processes: tests/cluster/test_capacity.py",
     "node/stator_node/telemetry/outages.py": "with a real exporter: test_span_export",
     "node/stator_node/telemetry/log_lines.py": "test_spans, gateway/test_trace_context",
+    "node/stator_node/telemetry/metric_export.py": "test_metrics",
     "node/stator_node/operations/request_counts.py": "test_request_figures",
     "node/stator_node/cluster/figures.py": "between processes: tests/cluster/test_metrics.py",
     "node/stator_node/commands/local.py": "wiring; every black-box test starts it",

@@ -75,6 +75,10 @@ pool:
     #   name: eu-west-1
     #   tlsSecretName: region-tls
     #   service: {type: LoadBalancer}
+    # Metrics and traces are pushed to a collector that is named here.
+    # telemetry:
+    #   otlpEndpoint: http://collector.monitoring:4318
+    #   traceSampleRatio: 0.001
 
 networkPolicy:
   # The operator's own. Those of pools are the operator's work.

@@ -70,6 +70,7 @@ def full_pool() -> Object:
             "replaceAfterSeconds": 3_600,
             "suspend": True,
             "region": REGION,
+            "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
         },
     )
 
@@ -167,6 +168,8 @@ NEW = (
         _set("archive", ARCHIVE | {"url": "file:///tmp"}),
         "spec.archive.url",
     ),
+    Case("a port too high", full_pool, _set("telemetry.otlpEndpoint", "http://c:65536"), "otlp"),
+    Case("more traces than requests", full_pool, _set("telemetry.traceSampleRatio", 1.5), "Ratio"),
     Case("a Region without certificate", pool, _set("region", {"name": "eu-1"}), "tlsSecretName"),
     Case("a Region's odd name", full_pool, _set("region.name", "EU west"), "spec.region.name"),
     Case("a Region at IPv6", global_table, _first_region(endpoint="[::1]:65535")),

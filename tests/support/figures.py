@@ -40,3 +40,15 @@ class Figures:
 def scraped(port: int) -> Figures:
     with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=30) as answer:
         return Figures(answer.read().decode())
+
+
+def pushed(requests):
+    """Of each push by OTLP: the attributes of its Resource, and its metrics by name."""
+    return [
+        (
+            {each.key: each.value.string_value for each in of.resource.attributes},
+            {metric.name: metric for scope in of.scope_metrics for metric in scope.metrics},
+        )
+        for request in requests
+        for of in request.resource_metrics
+    ]

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 import orjson
 from opentelemetry.exporter.otlp.proto.common.trace_encoder import encode_spans
+from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
@@ -106,6 +107,7 @@ class SpanCollector(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), _Push)
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.spans = []
+        self.metrics = []  # the requests
         self.pushes = 0
         self.status = 200
         self.answers = threading.Event()
@@ -132,6 +134,8 @@ class _Push(http.server.BaseHTTPRequestHandler):
         collector.answers.wait()
         if is_of_spans and status == 200:
             collector.spans.extend(seen_in(ExportTraceServiceRequest.FromString(body)))
+        elif self.path == "/v1/metrics" and status == 200:
+            collector.metrics.append(ExportMetricsServiceRequest.FromString(body))
         self.send_response(status)
         self.send_header("Content-Length", "0")
         self.end_headers()

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import time
 from collections.abc import Callable, Coroutine, Iterable
 from typing import TYPE_CHECKING, Any, Final
 
@@ -17,12 +16,10 @@ from stator_node.telemetry.settings import Collector, TelemetrySettings
 
 if TYPE_CHECKING:
     from opentelemetry.sdk.metrics import MeterProvider
-    from opentelemetry.sdk.metrics.export import MetricExporter
 
 logger = logging.getLogger(__name__)
 
 LAST_PUSH_SECONDS: Final = 1.0
-POINTS_A_PUSH_MAX: Final = 4_000  # well within the 4 MiB that collectors take by gRPC
 
 Figures = Callable[[], Iterable[Family]]
 Fetch = Callable[[], Coroutine[Any, Any, Iterable[Family]]]
@@ -86,7 +83,7 @@ class Metrics:
             return [family for family in families if family.samples]
 
         try:
-            provider = await asyncio.to_thread(_provider, self._settings, collector, from_the_loop)
+            provider = await asyncio.to_thread(_pushing, self._settings, collector, from_the_loop)
         except (OSError, RuntimeError, ValueError) as error:
             logger.error("metrics are not pushed: see the OTEL_EXPORTER_* variables: %s", error)
             return
@@ -100,26 +97,7 @@ def _page(families: list[Family]) -> str:
     return page(families)
 
 
-def _provider(settings: TelemetrySettings, collector: Collector, figures: Figures) -> MeterProvider:
-    """Its reader pushes from a thread of its own, which does not keep the process from ending."""
-    from opentelemetry.sdk.metrics import MeterProvider
-    from opentelemetry.sdk.metrics.export import PeriodicExportingMetricReader
+def _pushing(settings: TelemetrySettings, collector: Collector, figures: Figures) -> MeterProvider:
+    from stator_node.telemetry.metric_export import pushing
 
-    from stator_core.sdk_metrics import Producer
-
-    reader = PeriodicExportingMetricReader(
-        _exporter(collector),
-        settings.push_seconds * 1_000,
-        metric_producers=[Producer(figures, time.time_ns)],
-    )
-    return MeterProvider([reader], settings.resource(), shutdown_on_exit=False)
-
-
-def _exporter(collector: Collector) -> MetricExporter:
-    if collector.is_grpc:
-        from opentelemetry.exporter.otlp.proto.grpc import metric_exporter as by_grpc
-
-        return by_grpc.OTLPMetricExporter(collector.url, max_export_batch_size=POINTS_A_PUSH_MAX)
-    from opentelemetry.exporter.otlp.proto.http import metric_exporter as by_http
-
-    return by_http.OTLPMetricExporter(collector.url, max_export_batch_size=POINTS_A_PUSH_MAX)
+    return pushing(collector, settings.resource(), settings.push_seconds, figures)

@@ -45,6 +45,7 @@ def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]
         "terminationMessagePolicy": "FallbackToLogsOnError",
         "env": [
             {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
+            *_telemetry_variables(pool),
         ],
         "ports": [
             {"name": name, "containerPort": port, "protocol": "TCP"}
@@ -116,6 +117,22 @@ def _tls_arguments(pool: Pool) -> list[str]:
         f"--tls-key={TLS_PATH}/tls.key",
         f"--tls-authority={TLS_PATH}/ca.crt",
         f"--tls-peer-name={naming.peer_name(pool.name, pool.namespace)}",
+    ]
+
+
+def _telemetry_variables(pool: Pool) -> list[Object]:
+    """Variables and not flags: a pool that keeps an older image passes over them."""
+    if pool.telemetry is None:
+        return []
+    whose = f"k8s.namespace.name={pool.namespace},k8s.pod.name=$(POD_NAME),stator.pool={pool.name}"
+    values = {
+        "OTEL_EXPORTER_OTLP_ENDPOINT": pool.telemetry.endpoint,
+        "OTEL_TRACES_SAMPLER_ARG": pool.telemetry.trace_sample_ratio,
+        "OTEL_RESOURCE_ATTRIBUTES": whose,
+    }
+    return [
+        {"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
+        *({"name": name, "value": str(each)} for name, each in values.items() if each is not None),
     ]
 
 

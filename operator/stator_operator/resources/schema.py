@@ -86,6 +86,19 @@ class Whole:
 
 
 @dataclass(frozen=True, slots=True)
+class Number:
+    """A number that may have a fraction."""
+
+    description: str
+    minimum: int
+    maximum: int
+
+    def openapi(self) -> dict[str, Any]:
+        bounds = {"minimum": self.minimum, "maximum": self.maximum}
+        return {"type": "number", "description": self.description, **bounds}
+
+
+@dataclass(frozen=True, slots=True)
 class Truth:
     """True or false."""
 

@@ -76,6 +76,14 @@ class Region:
 
 
 @dataclass(frozen=True, slots=True)
+class Telemetry:
+    """Where the pods push, and the share of requests that they trace. None: their own default."""
+
+    endpoint: str
+    trace_sample_ratio: float | None
+
+
+@dataclass(frozen=True, slots=True)
 class Pool:
     """The pods that are wanted. `resources` are as a container has them.
 
@@ -111,6 +119,7 @@ class Pool:
     is_in_maintenance: bool = False
     archive: Archive | None = None
     region: Region | None = None
+    telemetry: Telemetry | None = None
 
     def owner(self) -> dict[str, Any]:
         """The reference by which its children are its own."""
@@ -162,6 +171,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
             metadata.get("annotations", {}), naming.MAINTENANCE_ANNOTATION
         ),
         archive=_archive(spec["archive"]) if "archive" in spec else None,
+        telemetry=_telemetry(spec["telemetry"]) if "telemetry" in spec else None,
         region=_region(spec["region"]) if "region" in spec else None,
     )
 
@@ -178,6 +188,10 @@ def _archive(spec: dict[str, str]) -> Archive:
 
 def _region(spec: dict[str, Any]) -> Region:
     return Region(spec["name"], spec["tlsSecretName"], spec["service"])
+
+
+def _telemetry(spec: dict[str, Any]) -> Telemetry:
+    return Telemetry(spec["otlpEndpoint"], spec.get("traceSampleRatio"))
 
 
 def _tls(spec: dict[str, Any]) -> Tls:

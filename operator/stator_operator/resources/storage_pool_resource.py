@@ -13,6 +13,7 @@ from stator_operator.resources.schema import (
     CONDITIONS,
     OBSERVED_GENERATION,
     ListOf,
+    Number,
     Rule,
     Structure,
     Text,
@@ -229,6 +230,25 @@ REGION = Structure(
     required=("name", "tlsSecretName"),
 )
 
+# What a pod would refuse to start with is refused here, and so is `$`, which a kubelet expands.
+PORT_PATTERN = (
+    "[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]"
+)
+TELEMETRY = Structure(
+    "Where the pods push metrics and traces. A change starts the pods anew, one by one.",
+    {
+        "otlpEndpoint": Text(
+            "The collector that takes OTLP over HTTP, such as http://collector.monitoring:4318.",
+            512,
+            pattern=rf"^https?://\w[-\w.]*(:({PORT_PATTERN}))?(/[-\w./~%]*)?$",
+        ),
+        "traceSampleRatio": Number(
+            "The share of requests that are traced. Without it, 0.001.", 0, 1
+        ),
+    },
+    required=("otlpEndpoint",),
+)
+
 SPEC = Structure(
     "The pods that are wanted.",
     {
@@ -263,6 +283,7 @@ SPEC = Structure(
         "tls": TLS,
         "archive": ARCHIVE,
         "region": REGION,
+        "telemetry": TELEMETRY,
         "replaceAfterSeconds": Whole(
             "After how long a pod whose machine or volume is out of reach gets another volume.",
             REPLACE_AFTER_SECONDS_MIN,

@@ -16,6 +16,7 @@ from stator_node.commands.settings import (
     NodeSettings,
     SupervisorSettings,
 )
+from stator_node.telemetry.settings import settings_of
 from stator_operator.naming import certificate_names
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.network_policies import gateway_policy, storage_policy
@@ -273,6 +274,20 @@ def test_deduplicating_retries_is_one_argument_of_the_gateways_and_nothing_else(
     assert parse(arguments).deduplicate_retries
     arguments.remove("--deduplicate-retries")
     assert switched_on == made() == made(deduplicateRetries=False)
+
+
+@pytest.mark.parametrize("given, ratio", [({}, 0.001), ({"traceSampleRatio": 0}, 0)])
+def test_telemetry_is_the_environment_of_every_pod_and_nothing_else(given, ratio) -> None:
+    pushing = workloads(a_pool(telemetry={"otlpEndpoint": "http://otel:4318", **given}))
+
+    for workload in pushing:
+        (container,) = workload["spec"]["template"]["spec"]["containers"]
+        told = settings_of(None, None, {}, {it["name"]: it.get("value") for it in container["env"]})
+        assert (told.metrics.url, told.trace_sample_ratio) == ("http://otel:4318/v1/metrics", ratio)
+        container["env"] = [
+            each for each in container["env"] if not each["name"].startswith(("OTEL", "POD_NAME"))
+        ]
+    assert pushing == workloads(POOL)
 
 
 def test_clients_are_shown_the_certificate_of_a_secret_that_is_named() -> None:
