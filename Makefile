@@ -120,6 +120,7 @@ bench: setup peers ## Stator beside its peers; writes benchmarks/results.md
 	$(BIN)/python benchmarks/backups.py
 	$(BIN)/python benchmarks/regions.py
 	$(BIN)/python benchmarks/capacity.py
+	$(BIN)/python benchmarks/metrics.py
 
 bench-quick: setup peers ## the same in two minutes, printed only
 	$(BIN)/python benchmarks/run.py --quick
@@ -140,6 +141,8 @@ bench-regions: setup ## a global table alone: lag, cost and catching up; writes 
 
 bench-capacity: setup ## throttling, and a neighbour beside a flood; writes a page of results
 	$(BIN)/python benchmarks/capacity.py
+bench-metrics: setup ## metrics on beside off; writes a page of results
+	$(BIN)/python benchmarks/metrics.py
 
 bench-followers: setup ## indexes, streams and time to live; writes a page of results
 	$(BIN)/python benchmarks/followers.py

@@ -180,6 +180,7 @@ CITED_ELSEWHERE = {
     "benchmarks/results-backups.md",
     "benchmarks/results-backups-cluster.md",
     "benchmarks/results-regions.md",
+    "benchmarks/results-metrics.md",
     "SKILL.md",
 }
 CLOCK_CALLS = re.compile(r"\bdatetime\.(?:now|utcnow|today)\(|\bdate\.today\(")

@@ -359,8 +359,8 @@ def test_dashboard_and_alerts_ask_for_figures_that_there_are(file: str) -> None:
     assert asked <= known
 
 
-def test_every_figure_is_on_the_page_of_the_playbook() -> None:
-    page = (ROOT / "docs" / "operations" / "kubernetes.md").read_text()
+def test_every_figure_is_on_its_page() -> None:
+    page = (ROOT / "docs" / "reference" / "metrics.md").read_text()
 
     assert {name for name in figures() if f"`{name}`" not in page} == set()
 

@@ -33,6 +33,7 @@ from testbed.chart import CHART, RELEASE, ZONES, Helm, Object
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl
+from testbed.prometheus import prometheus, targets_of
 
 SMALL = {"requests": {"cpu": "20m", "memory": "64Mi"}}
 SPREAD_SECONDS = 20  # `secrets_hurried` comes by each of five pods in less than half of it
@@ -217,6 +218,31 @@ def test_installing_alone_gives_a_pool_that_serves_who_has_the_key(
         code = refusal.value.response["Error"]["Code"]
         assert code in ("InvalidSignatureException", "UnrecognizedClientException")
         stranger.close()
+
+
+def test_prometheus_scrapes_every_pod_that_the_chart_names(
+    release: Release, client: Any, tmp_path: Path
+) -> None:
+    surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "counted"}})
+    words = ("template", RELEASE, str(CHART), release.own, "--show-only=templates/monitoring.yaml")
+    values = {"podMonitor": {"enabled": True}, "pool": {"enabled": False}}
+    targets = [
+        target
+        for monitor in filter(None, yaml.safe_load_all(release.helm(*words, values=values)))
+        for target in targets_of(monitor, release.kubectl, release.namespace)
+    ]
+    pods, puts = {*release.pool_pods()}, f'="{TABLE}",operation="PutItem"}}'
+    assert pods < {each["labels"]["pod"] for each in targets}, "and the operator"
+
+    with prometheus(targets, tmp_path) as ask:
+        for query in (
+            f"sum(up) == {len(targets)}",
+            "sum(stator_operator_lease_held) == 1",
+            f"count(stator_storage_partitions > 0) == {len(ZONES)}",
+            f"histogram_quantile(0.5, stator_table_request_seconds_bucket{{table{puts}) > 0",
+            f"aws_dynamodb_successful_request_latency_count{{table_name{puts} > 0",
+        ):
+            wait_for(lambda query=query: ask(query) or None, query, 60)
 
 
 def test_no_pod_and_no_event_says_a_secret(release: Release, client: Any) -> None:

@@ -20,6 +20,7 @@ LEVEL_SECONDS: Final = 360.0  # a level that is not told again is over; some com
 _LEVEL = re.compile(
     "Provisioned|OnDemandMax|Account|MaxProvisioned|OnlineIndexPercentage|Pending|Replication"
 )
+OWN: Final = "Stator"  # so begin the names of samples that CloudWatch does not have
 _OF_ONE_TABLE: Final = ("TableName", "GlobalSecondaryIndexName", "StreamLabel")
 
 Kept = dict[Series, tuple[float, Point]]  # with the time of the last sample
@@ -39,7 +40,7 @@ class Totals:
         self._keep(tables)
         for series, point in samples:
             table, is_level = dict(series.dimensions).get("TableName"), _is_level(series.metric)
-            if table is not None and table not in tables:
+            if series.metric.startswith(OWN) or (table is not None and table not in tables):
                 continue
             of_tables = self._levels if is_level else self._amounts
             kept = self._of_account if table is None else of_tables.of(table, now)

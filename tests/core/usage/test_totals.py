@@ -25,6 +25,14 @@ def test_amounts_add_up_by_their_dimensions():
     assert told.of("aws_dynamodb_user_errors_total") == 6
 
 
+def test_what_cloudwatch_does_not_have_is_not_shown_under_its_name():
+    totals = Totals()
+
+    totals.take([(series("StatorMeasuredSeconds"), value(5))], TABLES, 0)
+
+    assert list(totals.families(TABLES, 0)) == []
+
+
 def test_latency_is_a_histogram_of_milliseconds():
     totals, name = Totals(), "aws_dynamodb_successful_request_latency"
     latency = series("SuccessfulRequestLatency", TableName="Music", Operation="GetItem")

@@ -41,6 +41,7 @@ CONDA_FORGE = ASSETS | {
 }
 DEBIAN = {
     "promtool": ("prometheus", "usr/bin/promtool"),
+    "prometheus": ("prometheus", "usr/bin/prometheus"),
     "catatonit": ("catatonit", "usr/bin/catatonit"),
 }
 GO = {"cert-manager": Path(__file__).resolve().parent / "cert-manager"}
@@ -67,7 +68,9 @@ def program(name: str) -> Path:
     if name in DEBIAN and (installed := shutil.which(name)):
         return Path(installed)
     package, member = (CONDA_FORGE | DEBIAN)[name]
-    return kept(package.partition("=")[0], package, functools.partial(_fetch, name)) / member
+    members = " ".join(each for source, each in DEBIAN.values() if source == package)
+    recipe = package + members  # Debian's have no version; one more member is another folder.
+    return kept(package.partition("=")[0], recipe, functools.partial(_fetch, name)) / member
 
 
 def found(name: str) -> Path:

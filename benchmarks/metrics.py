@@ -1,0 +1,172 @@
+"""`make bench-metrics`: what metrics cost a busy server, scraped and pushed every second.
+
+    python benchmarks/metrics.py [--zones 3] [--quick]
+
+Two servers take turns under the same load, and one of them is watched. Both count requests, so the
+counting is timed by itself. Unless --quick, writes benchmarks/results-metrics.md.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import http.server
+import multiprocessing
+import os
+import platform
+import statistics
+import tempfile
+import threading
+import time
+import timeit
+import urllib.request
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any, cast
+
+from clusters import ZONES, load_average, stator_zones
+from load import Connections
+from processor_time import given_nanoseconds
+from report import QUIET, processor
+from servers import ROOT, SIGNER, Server, free_port, servers
+from stator_core.tables.table import Table
+from stator_node.clock import SystemClock
+from stator_node.doors import Caller, Executor
+from stator_node.operations.request_figures import CountedExecutor
+from workloads import ITEMS, create_table, fill, item, requests
+
+CLIENTS = 16
+TURN_SECONDS = 1.0  # so that each has one scrape and one push
+WORKLOADS = ("GetItem 1 KB", "PutItem 1 KB")
+
+
+class Watcher:
+    """Prometheus and a collector, in a process of their own so that the load is not held up."""
+
+    def __init__(self) -> None:
+        self.page_port, self.collector_port = free_port(), free_port()
+        self.scrapes, self.pushes = multiprocessing.Value("i"), multiprocessing.Value("i")
+        self.process = multiprocessing.get_context("fork").Process(target=self._run, daemon=True)
+
+    def watching(self, server: Server) -> Server:
+        flags = [f"--metrics-port={self.page_port}"]
+        flags.append(f"--otlp-endpoint=http://127.0.0.1:{self.collector_port}")
+        variables = ["OTEL_METRIC_EXPORT_INTERVAL=1000", "OTEL_TRACES_EXPORTER=none"]
+        return replace(server, name="watched", words=["env", *variables, *server.words, *flags])
+
+    def _run(self) -> None:
+        pushes = self.pushes
+
+        class Push(http.server.BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                self.rfile.read(int(self.headers["Content-Length"]))
+                self.send_response_only(200)
+                self.end_headers()
+                pushes.value += 1
+
+        collector = http.server.HTTPServer(("127.0.0.1", self.collector_port), Push)
+        threading.Thread(target=collector.serve_forever, daemon=True).start()
+        while True:
+            time.sleep(1 - time.monotonic() % 1)
+            url = f"http://127.0.0.1:{self.page_port}/metrics"
+            with contextlib.suppress(OSError), urllib.request.urlopen(url) as page:
+                self.scrapes.value += b'stator_table_requests_total{error=""' in page.read()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="Metrics on beside off")
+    parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
+    parser.add_argument("--quick", action="store_true", help="three rounds, printed only")
+    parser.add_argument("--rounds", type=int, default=11)
+    options = parser.parse_args()
+    rounds, watcher = 3 if options.quick else options.rounds, Watcher()
+    lines = foreword(options.zones, rounds)
+    off = servers()[0] if options.zones == 1 else stator_zones()
+    on = watcher.watching(off)
+    with contextlib.ExitStack() as stack:
+        parent = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="stator-bench-")))
+        watcher.process.start()
+        stack.callback(watcher.process.kill)
+        for server in (off, on):
+            stack.callback(server.stop)
+            server.start(parent)
+            create_table(server.port, SIGNER, "items")
+            fill(server.port, SIGNER, "items", map(item, range(ITEMS)))
+        off.wait_until_at_rest()
+        lines += [compare(workload, off, on, rounds) for workload in WORKLOADS]
+    scrapes, pushes = watcher.scrapes.value, watcher.pushes.value
+    if min(scrapes, pushes) < rounds * len(WORKLOADS):
+        raise SystemExit(f"the server was not watched: {scrapes} scrapes, {pushes} pushes")
+    lines += ["", f"There were {scrapes} scrapes and {pushes} pushes."]
+    lines += [f"Both servers count requests. That takes {counting():.2f} µs of a GetItem."]
+    print("\n".join(lines))
+    if not options.quick and options.zones == 1:
+        (ROOT / "benchmarks" / "results-metrics.md").write_text("\n".join(lines) + "\n")
+
+
+def compare(workload: str, off: Server, on: Server, rounds: int) -> str:
+    """One row of the page."""
+    signed = requests(workload, SIGNER)
+
+    def turn(server: Server) -> tuple[float, float]:
+        with contextlib.closing(Connections(server.port, CLIENTS)) as opened:
+            opened.run(signed, TURN_SECONDS / 10)
+            before = sum(given_nanoseconds(server))
+            outcome = opened.run(signed, TURN_SECONDS)
+            used = sum(given_nanoseconds(server)) - before
+        if outcome.errors:
+            raise SystemExit(f"{server.name} answered with errors: {outcome.first_error!r}")
+        return outcome.operations_per_second, used / len(outcome.latencies) / 1000
+
+    pairs = []
+    for number in range(rounds):
+        order = 1 if number % 2 else -1  # Neither always follows the other's compactions.
+        pairs.append([turn(server) for server in (off, on)[::order]][::order])
+    cells = [workload]
+    for column, form in enumerate((",.0f", ".1f")):
+        cells += [format(statistics.median(it[at][column] for it in pairs), form) for at in (0, 1)]
+        cells.append(f"x {statistics.median(b[column] / a[column] for a, b in pairs):.3f}")
+    return f"| {' | '.join(cells)} |"
+
+
+def counting() -> float:
+    """Microseconds that counting adds to a request that is answered at once."""
+
+    class Idle:
+        operations = frozenset({"GetItem"})
+        name = arn = "items"  # It stands for the table too.
+
+        def execute(self, operation: str, body: dict[str, Any], caller: Caller) -> bytes:
+            return b"{}"
+
+    def least(executor: Executor) -> float:
+        body, caller = {"TableName": "items"}, Caller("", "", "")
+        ask = lambda: executor.execute("GetItem", body, caller)
+        return min(timeit.repeat(ask, number=1_000, repeat=200)) * 1_000
+
+    tables = {"items": cast(Table, Idle())}
+    return least(CountedExecutor(Idle(), SystemClock(), lambda: tables)) - least(Idle())
+
+
+def foreword(zones: int, rounds: int) -> list[str]:
+    load = load_average()
+    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
+    return [
+        f"# Benchmark of metrics: {'one process' if zones == 1 else 'three zones'}",
+        "",
+        f"Written by `python benchmarks/metrics.py` on {datetime.now(UTC):%Y-%m-%d}:",
+        f"{processor()}, {os.cpu_count()} cores, Python {platform.python_version()}.",
+        f"The load average before the run was {load:.2f}{busy}.",
+        "",
+        "*On* is scraped every second and pushes by OTLP every second. *Off* has neither.",
+        f"They take turns of a second under {CLIENTS} clients. Figures and ratios are the middle",
+        f"of {rounds} rounds. The aim is a cost of at most 3 %.",
+        "",
+        "| | off, per second | on | ratio | off, processor µs | on | ratio |",
+        "| --- " * 7 + "|",
+    ]
+
+
+if __name__ == "__main__":
+    main()
