@@ -141,6 +141,7 @@ bench-regions: setup ## a global table alone: lag, cost and catching up; writes 
 
 bench-capacity: setup ## throttling, and a neighbour beside a flood; writes a page of results
 	$(BIN)/python benchmarks/capacity.py
+
 bench-metrics: setup ## metrics on beside off; writes a page of results
 	$(BIN)/python benchmarks/metrics.py
 

@@ -1,7 +1,7 @@
 """What `request_figures.py` has counted: as families for Prometheus, as samples for CloudWatch.
 
-Requests are counted in fresh `Timing`s, which are added to the totals when somebody asks. So asking
-costs by the tables that were used since, and the usual request touches one object.
+Requests are counted in fresh `Timing`s, which are added to the totals when somebody asks, or when
+there are many. So a scrape has little to add up, and the usual request touches one object.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Container, Iterator
 from math import inf
 from operator import add
-from typing import Final
+from typing import Final, TypeVar
 
 from stator_core.exposition import Buckets, Family, Labels
 from stator_core.usage.by_table import ByTable
@@ -20,6 +20,7 @@ from stator_node.doors import Clock
 
 BOUNDS: Final = tuple(each / 1_000 for each in LATENCY_MILLISECONDS)  # in seconds
 GATEWAY_FROM: Final = BOUNDS.index(0.001)  # the first bound of `stator_gateway_request_seconds`
+FRESH_MAX: Final = 1_000  # so many are added up in about three milliseconds
 
 
 class Timing:
@@ -53,6 +54,7 @@ class Timing:
         return Buckets(BOUNDS[first:], counts, self.total)
 
 
+Key = TypeVar("Key")
 Outcomes = defaultdict[tuple[str, str], Timing]  # by operation and error, which may be ""
 
 
@@ -66,10 +68,26 @@ class RequestCounts:
         self.usual: defaultdict[str, dict[str, Timing]] = defaultdict(dict)
         self.all: Outcomes = defaultdict(Timing)
         # By table, operation, error and the label of a stream.
-        self.of_tables: defaultdict[tuple[str, str, str, str], Timing] = defaultdict(Timing)
+        self._others: dict[tuple[str, str, str, str], Timing] = {}
+        self._fresh = 0
         self._totals: ByTable[Outcomes] = ByTable(lambda: defaultdict(Timing))
         self._latencies: dict[tuple[str, str, str], Timing] = {}
         self._untold: dict[Series, Point] = {}
+
+    def of_usual(self, operation: str, table: str) -> Timing:
+        return self._in(self.usual[operation], table)
+
+    def of_table(self, table: str, operation: str, error: str, label: str) -> Timing:
+        """It counts for the table alone."""
+        return self._in(self._others, (table, operation, error, label))
+
+    def _in(self, timings: dict[Key, Timing], key: Key) -> Timing:
+        if key not in timings:
+            if self._fresh >= FRESH_MAX:
+                self._add_up()
+            self._fresh += 1
+            timings[key] = Timing()
+        return timings[key]
 
     def note(self, series: Series, point: Point) -> None:
         before = self._untold.get(series)
@@ -94,8 +112,9 @@ class RequestCounts:
         yield from _families("table", tables, 0)
 
     def _add_up(self) -> None:
-        fresh = list(self.of_tables.items())
-        self.of_tables.clear()
+        fresh = list(self._others.items())
+        self._others.clear()
+        self._fresh = 0
         for operation, usual in self.usual.items():
             for table, timing in usual.items():
                 self.all[operation, ""].merge(timing)

@@ -19,7 +19,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.tables.table import Table
 from stator_core.usage.samples import events, of_table, series, value
 from stator_node.doors import Caller, Clock, Executor
-from stator_node.operations.request_counts import RequestCounts, Timing
+from stator_node.operations.request_counts import RequestCounts
 from stator_node.operations.request_tables import OF_ONE_TABLE, Body, stream_of, tables_of
 from stator_node.pending import Pending
 
@@ -94,9 +94,7 @@ class CountedExecutor:
                 return
             except KeyError:
                 if table := self._existing(body.get("TableName", "")):
-                    if table not in usual:
-                        usual[table] = Timing()
-                    usual[table].add(seconds)
+                    self._counts.of_usual(operation, table).add(seconds)
                     return
         if operation == "GetRecords":
             self._returned(body, seconds, answer)
@@ -154,7 +152,7 @@ class CountedExecutor:
         known = operation if operation in self.operations else "unknown"
         self._counts.all[known, error].add(seconds)
         for table in filter(None, dict.fromkeys(tables)):
-            self._counts.of_tables[table, operation, error, label].add(seconds)
+            self._counts.of_table(table, operation, error, label).add(seconds)
 
     def _tables_of(self, operation: str, body: Body) -> list[str]:
         return [self._existing(each) for each in tables_of(operation, body)]
