@@ -109,6 +109,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/regions/service.py": "wiring; every test of its room asks it",
     "node/stator_node/commands/regions/actions.py": "regions/test_own_operations",
     "node/stator_node/commands/regions/arguments.py": "likewise",
+    "node/stator_node/commands/usage/arguments.py": "test_actions, test_insights_and_cost",
     "node/stator_node/backups/parts.py": "every test of its room",
     "node/stator_node/backups/service.py": "wiring; every test of its room asks it",
     "core/stator_core/requests/backups/": "as clients meet them: conformance/test_backups",

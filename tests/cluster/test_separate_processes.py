@@ -13,7 +13,8 @@ from typing import Any
 import pytest
 
 from cluster.separate import ZONES, Pods, Process, client_of, create_music, has, put
-from support.blackbox import surely, wait_for
+from stator_node.commands.archive.endpoint import Endpoint
+from support.blackbox import surely, switch_insights_on, wait_for
 from support.figures import Figures
 
 
@@ -55,9 +56,14 @@ def test_gateways_and_nodes_tell_their_figures(pods: Pods) -> None:
     gateway = pods.start_gateway()
     client = client_of(gateway)
     create_music(client)
+    switch_insights_on(client, "Music")
     for number in range(3):
         put(client, f"k{number}")
     assert has(client, "k0")
+    own = Endpoint(gateway.url, {})
+    (hot,) = own.call("StatorListHotKeys", {"Limit": 1})["Insights"][0]["Rankings"]
+    assert hot["Keys"] == [{"Key": {"pk": {"S": "k0"}}, "Count": 4}]
+    assert own.call("StatorEstimateCost", {})["Tables"][0]["DollarsPerMonth"]["OnDemand"] > 0
     with pytest.raises(client.exceptions.ResourceNotFoundException):
         client.get_item(TableName="Nothing", Key={"pk": {"S": "k"}})
     client.close()

@@ -24,9 +24,11 @@ from stator_core import requests
 from stator_core.errors import IdempotentParameterMismatchException, TransactionCanceledException
 from stator_core.requests.members.shapes import Structure
 from stator_node.backups import service
+from stator_node.usage import operation_names
 from support import blackbox
 from support.blackbox import Connection, Start
 from support.file_rows import BOATS
+from support.service_clients import client_of
 from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
 from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
@@ -55,7 +57,7 @@ def served() -> frozenset[str]:
         await world.close()
 
     run(look())
-    return found[0] | frozenset(service.OPERATIONS)
+    return found[0] | frozenset(service.OPERATIONS) | frozenset(operation_names.OPERATIONS)
 
 
 def first_cells(head: str) -> list[str]:
@@ -498,6 +500,14 @@ def test_a_select_of_many_keys_keeps_their_order(client, letters):
     second = client.execute_statement(Statement=text, NextToken=first["NextToken"])
 
     assert keys_of(first) + keys_of(second) == LETTERS
+
+
+def test_an_insight_rule_is_over_keys_and_not_over_logs(url: str) -> None:
+    cloudwatch = client_of("cloudwatch", url)
+    definition = '{"Schema": {"Name": "CloudWatchLogRule", "Version": 1}}'
+
+    with pytest.raises(cloudwatch.exceptions.InvalidParameterValueException, match="no logs"):
+        cloudwatch.put_insight_rule(RuleName="logs", RuleDefinition=definition)
 
 
 def test_a_few_refusals_differ_in_order_or_detail(connection: Connection) -> None:

@@ -59,6 +59,7 @@ def test_the_defaults_of_the_options_are_on_their_page() -> None:
 CLUSTER = {
     "status": ["status"],
     "backups": ["backups"],
+    "hot": ["hot"],
     "drain": ["drain", "zone-1"],
     "remove": ["remove", "zone-1"],
     "split": ["split", "Music"],
@@ -154,6 +155,7 @@ PLUGIN = {
     "status": ["status"],
     "partitions": ["partitions"],
     "backups": ["backups"],
+    "hot": ["hot"],
     "drain": ["drain", "p"],
     "replace": ["replace", "p"],
     "transfer": ["transfer", "1", "p"],

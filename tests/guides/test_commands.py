@@ -20,6 +20,7 @@ import pytest
 from guides import item_commands, query_commands, setting_commands
 from guides.commands import ANY, WAITING, Command, Json, Section
 from guides.export_commands import EXPORT_AND_IMPORT
+from guides.insight_commands import INSIGHT_RULE
 from support import blackbox
 from support.blackbox import Start, wait_until_active
 
@@ -29,6 +30,7 @@ ALL = (
     *query_commands.SECTIONS,
     *setting_commands.SECTIONS,
     EXPORT_AND_IMPORT,
+    INSIGHT_RULE,
 )
 
 

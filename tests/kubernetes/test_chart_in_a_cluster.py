@@ -28,7 +28,7 @@ from gateways import MORE, TABLE, Gateway, access_keys, gateway_of, is_there
 from operators import SETTLED_SECONDS
 from pods import secrets_hurried, shown_certificate
 from resource_changes import an_object
-from support.blackbox import boto3_client, surely, wait_for
+from support.blackbox import boto3_client, surely, switch_insights_on, wait_for
 from testbed.chart import CHART, RELEASE, ZONES, Helm, Object
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.given import GivenCluster
@@ -289,6 +289,10 @@ def test_people_look_and_steer_by_the_plugin(release: Release, client: Any, tmp_
     nodes = {each["pod"]: each["node_id"] for each in pool["cluster"]["nodes"]}
     assert set(nodes) == {f"default-{zone}-0" for zone in ZONES}
     assert "default-zone-1-0" in release.plugin("status")
+
+    switch_insights_on(client, TABLE)
+    surely(client.get_item, TableName=TABLE, Key={"pk": {"S": "hot"}}, ConsistentRead=True)
+    assert 'pk="hot"' in release.plugin("hot", TABLE)
 
     (listed,) = json.loads(release.plugin("partitions", TABLE, "--output=json"))
     partition = listed["partitions"][0]

@@ -71,6 +71,7 @@ def full_pool() -> Object:
             "suspend": True,
             "region": REGION,
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
+            "pricesConfigMapName": "prices",
         },
     )
 

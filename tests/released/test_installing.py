@@ -65,6 +65,7 @@ def test_it_serves_when_installed_as_the_readme_says(way, tmp_path):
     finally:
         assert server.stop() == 0
     assert "sound" in run([programs / "stator", "verify", "data"], tmp_path)
+    assert "[standard]" in run([programs / "stator", "cost", "--print-prices"], tmp_path)
     run([programs / "kubectl-stator", "--help"], tmp_path)
     client = "import stator_node.client as it; print(it.__file__)"
     assert run([programs / "python", "-c", client], tmp_path).startswith(str(programs.parent))

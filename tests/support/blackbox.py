@@ -320,3 +320,14 @@ def wait_until_active(client: Any, name: str) -> None:
         return True if statuses == {"ACTIVE"} else None
 
     wait_for(look, f"table {name} ACTIVE")
+
+
+def switch_insights_on(client, table, mode="ACCESSED_AND_THROTTLED_KEYS", **index):
+    wanted = {"ContributorInsightsAction": "ENABLE", "ContributorInsightsMode": mode}
+    client.update_contributor_insights(TableName=table, **wanted, **index)
+
+    def look():
+        shown = client.describe_contributor_insights(TableName=table, **index)
+        return shown.get("ContributorInsightsStatus") == "ENABLED" or None
+
+    wait_for(look, "insights ENABLED")

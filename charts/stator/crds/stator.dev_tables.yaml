@@ -508,6 +508,13 @@ spec:
                         maximum: 1
                     required:
                     - otlpEndpoint
+                  pricesConfigMapName:
+                    type: string
+                    description: A ConfigMap whose entry prices.toml has the prices for the figures of
+                      cost. Without it, AWS's list prices in us-east-1.
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                   replaceAfterSeconds:
                     type: integer
                     format: int64

@@ -104,6 +104,19 @@ def local_index_of(key: bytes) -> int:
     return int.from_bytes(key[PREFIX_BYTES : PREFIX_BYTES + IDENTIFIER_BYTES], "big")
 
 
+def end_of(kinds: Sequence[KeyType], key: bytes, start: int) -> int:
+    """Where components of these types end that begin at `start`; none is a key's plain last one.
+
+    Raises ValueError where the key has no such components.
+    """
+    for kind in kinds:
+        if kind == "N":
+            start = read_order_preserving(key, start)[1]
+        else:
+            start = key.index(_TERMINATOR, start) + 2
+    return start
+
+
 def segment_bounds(segment: int, total_segments: int) -> tuple[int, int]:
     """The hashes [start, end) of one segment of a parallel Scan.
 

@@ -102,6 +102,18 @@ OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
     "TagResource": ({"ResourceARN": STRING, "Tags": _TAGS}, "ResourceARN Tags"),
     "UntagResource": ({"ResourceARN": STRING, "TagKeys": STRING_LIST}, "ResourceARN TagKeys"),
     "ListTagsForResource": (_texts("ResourceARN"), "ResourceARN"),
+    "PutInsightRule": (
+        _texts("RuleName", "RuleState", "RuleDefinition") | {"Tags": _TAGS},
+        "RuleName RuleDefinition",
+    ),
+    "DescribeInsightRules": ({"NextToken": STRING, "MaxResults": INTEGER}, ""),
+    "DeleteInsightRules": ({"RuleNames": STRING_LIST}, "RuleNames"),
+    "GetInsightRuleReport": (
+        _texts("RuleName", "OrderBy")
+        | _TIMES
+        | {"Period": INTEGER, "MaxContributorCount": INTEGER, "Metrics": STRING_LIST},
+        "RuleName StartTime EndTime Period",
+    ),
 }
 _REQUIRED_IN: Final = {
     "Dimension": "Name Value",
@@ -125,6 +137,9 @@ _LENGTHS: Final = {
     "Dimensions": (0, 30),
     "Expression": (1, 2_048),
     "ExtendedStatistics": (0, 10),
+    **dict.fromkeys(("RuleName", "RuleNames[]"), (1, 128)),
+    "RuleDefinition": (1, 8_192),
+    "RuleNames": (0, 500),
     "StateReason": (0, 1_023),
     "StateReasonData": (0, 4_000),
     "Statistics": (0, 5),
@@ -135,6 +150,7 @@ _RANGES: Final[dict[str, tuple[int, int | None]]] = {
     **dict.fromkeys(_TIMES, (0, SECONDS_MAX)),
     "MaxDatapoints": (1, None),
     "MaxRecords": (1, 100),
+    "MaxResults": (1, 500),
 }
 _SIZES: Final = ("Bytes", "Kilobytes", "Megabytes", "Gigabytes", "Terabytes")
 _AMOUNTS: Final = (*_SIZES, *(each.replace("yte", "it") for each in _SIZES), "Count")

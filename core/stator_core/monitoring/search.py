@@ -13,7 +13,7 @@ from typing import Final
 
 from stator_core.monitoring.members import Members
 from stator_core.monitoring.statistics import NAMESPACE
-from stator_core.usage.samples import Series
+from stator_core.usage.samples import UNLISTED, Series
 
 _VALUE: Final = r'(?:"[^"]*"|[\w./-]+)'
 _SCHEMA: Final = re.compile(rf"\s*\{{\s*({_VALUE}(?:\s*,\s*{_VALUE})*)\s*\}}")
@@ -53,6 +53,8 @@ class Search:
         return None
 
     def finds(self, series: Series) -> bool:
+        if series.metric.startswith(UNLISTED):
+            return False
         known = dict(series.dimensions)
         if self.dimensions is not None and known.keys() != self.dimensions:
             return False

@@ -27,6 +27,8 @@ FILL_TAG = "aws:fill"  # likewise
 REPLICATION_TAG = "aws:replication"  # likewise
 PARTED_TAG = "aws:parted"  # likewise
 HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
+INSIGHTS_TAG = "aws:insights"  # likewise
+ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +130,15 @@ class Fill:
     partitions: int = 1  # that it and each global index begin with; 0: its size is not known yet
 
 
+@dataclass(frozen=True, slots=True)
+class Insight:
+    """Contributor insights are on for the table or global index of this identifier."""
+
+    identifier: int
+    mode: str
+    since: int  # milliseconds since 1970
+
+
 @dataclass(frozen=True)
 class Table:
     """Everything known of a table but its items. Times are epoch seconds with a fraction of ms."""
@@ -167,6 +178,7 @@ class Table:
     replication: Replication | None = None  # None: no global table. One has a stream.
     parted: str | None = None  # None: it never had another replica; else why it has none now
     history: tuple[tuple[str, float], ...] = ()  # the changes that `strict/paces.py` still counts
+    insights: tuple[Insight, ...] = ()  # may name an index that is gone
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
@@ -232,6 +244,11 @@ class Table:
                 return index
         return None
 
+    def insight(self, index: Index | None) -> Insight | None:
+        """The setting of a global index, or of the table itself; None: off."""
+        identifier = (index or self).identifier
+        return next((each for each in self.insights if each.identifier == identifier), None)
+
     def changed(self, **changes: Any) -> Table:
         """A copy with these fields changed."""
         return replace(self, **changes)
@@ -260,6 +277,8 @@ def to_json(table: Table) -> dict[str, Any]:
         stored["tags"].append([PARTED_TAG, parted])
     if history := stored.pop("history"):
         stored["tags"].append([HISTORY_TAG, orjson.dumps(history).decode()])
+    if insights := stored.pop("insights"):
+        stored["tags"].append([INSIGHTS_TAG, orjson.dumps(insights).decode()])
     line, days = stored.pop("archive_line"), stored.pop("recovery_days")
     if line is not None:
         stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
@@ -304,6 +323,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if history := dict(tags).get(HISTORY_TAG):
         members["history"] = tuple((kind, time) for kind, time in orjson.loads(history))
         tags = [each for each in tags if each[0] != HISTORY_TAG]
+    if insights := dict(tags).get(INSIGHTS_TAG):
+        members["insights"] = tuple(Insight(**each) for each in orjson.loads(insights))
+        tags = [each for each in tags if each[0] != INSIGHTS_TAG]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

@@ -22,7 +22,7 @@ from stator_core.throttling.bucket import Bucket
 from stator_core.throttling.budget import Budget
 from stator_core.throttling.refusals import refusal
 
-# A global index or None, a stored key or its table and hash, is_write, units, is_throttled.
+# A global index or None, a stored key or a Query's partition key, is_write, units, is_throttled.
 Watcher = Callable[[str | None, bytes, bool, float, bool], None]
 Cost = tuple[Budget, bytes, float]  # with the key and the units
 # Whose partitions spend it (the identifier of a table or index), the index or "", is_write.

@@ -40,6 +40,7 @@ class Point(NamedTuple):
 
 
 Sample = tuple[Series, Point]
+UNLISTED = "Stator"  # begins the name of a metric that is kept for the service's own use
 
 # Upper bounds, from a read in memory to a gateway's patience. Stored points count by them.
 LATENCY_MILLISECONDS = (

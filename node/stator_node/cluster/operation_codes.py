@@ -70,6 +70,7 @@ class OperationCode(IntEnum):
     TABLE_OPERATION = 69  # its body: `remote_tables.py`
     CLUSTER_MERGE = 70
     CLUSTER_BACKUPS = 71
+    CLUSTER_HOT = 72
 
 
 NAMES: dict[int, str] = {

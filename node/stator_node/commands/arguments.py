@@ -24,6 +24,7 @@ from stator_node.commands.settings import (
     SupervisorSettings,
     VerifySettings,
 )
+from stator_node.commands.usage import arguments as usage
 
 NODE_NAMES = "a node's id, the beginning of it, or its zone"
 # What settings hold in another form, or not at all.
@@ -83,6 +84,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     options.add_telemetry(parser)
     options.add_tls(parser, "with --zones 3: ")
     options.add_store(parser, "FOLDER/archive")
+    usage.add_prices(parser)
     region_flags.add(parser, own=False)
 
 
@@ -198,6 +200,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_cluster_id(parser)
     options.add_seeds(parser, required=True)
     options.add_account(parser)
+    usage.add_prices(parser)
     options.add_table_delay_seconds(parser)
     options.add_health_port(parser, required=False)
     options.add_enforce_capacity(parser)
@@ -232,6 +235,7 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     actions.add_parser("status", help="nodes and partitions: leaders, zones, lag, sizes")
     backups = actions.add_parser("backups", help="what can be restored from the store")
     backups.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
+    usage.add_ranking(actions.add_parser("hot", help=usage.HOT_PURPOSE))
     drain = actions.add_parser("drain", help="move leaders and replicas off a node")
     drain.add_argument("node", metavar="NODE", help=NODE_NAMES)
     drain.add_argument("--cancel", action="store_true", help="the node stays after all")

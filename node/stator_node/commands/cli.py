@@ -18,8 +18,10 @@ from stator_node.commands.regions import arguments as regions_arguments
 from stator_node.commands.settings import (
     ArchiveSettings,
     ClusterSettings,
+    CostSettings,
     DrainSettings,
     GatewaySettings,
+    HotSettings,
     LocalSettings,
     NodeSettings,
     ReplicationSettings,
@@ -27,6 +29,7 @@ from stator_node.commands.settings import (
     SupervisorSettings,
     VerifySettings,
 )
+from stator_node.commands.usage import arguments as usage_arguments
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +69,14 @@ def _read(words: list[str]) -> tuple[Command, Settings]:
 
 
 def _local(settings: LocalSettings) -> int:
+    if settings.prices is not None:  # A supervisor steers all the same, and logs it.
+        from stator_node.cost import price_file
+
+        try:
+            price_file.read(settings.prices)
+        except price_file.PricesRefused as error:
+            print(f"stator: {error}", file=sys.stderr)
+            return 1
     if settings.zones > 1:
         from stator_node.commands import local_zones
 
@@ -119,6 +130,12 @@ def _archive(settings: ArchiveSettings) -> int:
 
 def _regions(settings: ReplicationSettings) -> int:
     from stator_node.commands.regions import actions
+
+    return actions.run(settings)
+
+
+def _usage(settings: HotSettings | CostSettings) -> int:
+    from stator_node.commands.usage import actions
 
     return actions.run(settings)
 
@@ -183,5 +200,17 @@ COMMANDS = {
         regions_arguments.add,
         regions_arguments.settings,
         _regions,
+    ),
+    "hot": Command(
+        usage_arguments.HOT_PURPOSE,
+        usage_arguments.add_hot,
+        usage_arguments.hot_settings,
+        _usage,
+    ),
+    "cost": Command(
+        "what the measured traffic and storage would cost on AWS",
+        usage_arguments.add_cost,
+        usage_arguments.cost_settings,
+        _usage,
     ),
 }

@@ -25,6 +25,7 @@ from stator_node.commands import cluster_file
 from stator_node.commands.archive.listing import full_listing
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused
 from stator_node.commands.settings import ClusterSettings
+from stator_node.commands.usage.listing import hot_listing
 from stator_node.pending import wait
 from stator_node.printing import aligned, host_and_port
 from stator_node.transport.frame_format import Hello, Status
@@ -77,6 +78,8 @@ async def _ask(content: ClusterFile, settings: ClusterSettings) -> Any:
             "subject": settings.subject,
             "at": settings.at,
             "cancel": settings.cancel,
+            "minutes": settings.minutes,
+            "top": settings.top,
         }
         answer = await wait(
             links.request(
@@ -146,6 +149,7 @@ def _drained(settings: ClusterSettings, answer: Any) -> str:
 ACTIONS = {
     "status": Action(OperationCode.CLUSTER_STATUS, lambda _, answer: status_tables(answer)),
     "backups": Action(OperationCode.CLUSTER_BACKUPS, lambda _, answer: full_listing(answer)),
+    "hot": Action(OperationCode.CLUSTER_HOT, lambda _, answer: hot_listing(answer)),
     "drain": Action(OperationCode.CLUSTER_DRAIN, _drained),
     "remove": Action(
         OperationCode.CLUSTER_REMOVE,

@@ -101,7 +101,7 @@ async def _serve_store(
         items = LocalReplication(catalog, commit, replica, streams, region.calls.carry, lasting)
         region.control(catalog, tables, items, lasting)
     caller = Caller("stator", settings.account, settings.region)
-    oversight = Oversight(store, catalog, tables, None, lasting, caller)
+    oversight = Oversight(store, catalog, tables, None, lasting, caller, settings.prices)
     others = backups.operations() | region.operations() | oversight.operations()
     router: Executor = Router(catalog, replica, tables, StreamOperations(streams, lasting), others)
     oversight.watches(meters)

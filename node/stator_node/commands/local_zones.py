@@ -286,7 +286,7 @@ async def _serve_clients(
     region.control(catalog, tables, items, lasting)
     operations = tables.operations() | backups.operations() | region.operations()
     caller = Caller("stator", settings.account, settings.region)
-    oversight = Oversight(store, catalog, tables, view, lasting, caller)
+    oversight = Oversight(store, catalog, tables, view, lasting, caller, settings.prices)
     operations |= oversight.operations()
     requests = SupervisorRequests(hello.cluster_id, view, supervisor, lasting, operations)
     router = _router(view, errands, operations, catalog, lasting)

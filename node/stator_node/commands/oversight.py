@@ -8,13 +8,19 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable, Mapping
+from pathlib import Path
 from typing import Any
 
 from stator_core.exposition import Family
 from stator_core.usage.totals import Totals
 from stator_node.clock import SystemClock
 from stator_node.cluster.view import ClusterView
+from stator_node.cost.costs import WATCHED, Costs
 from stator_node.doors import Caller, Clock, ItemStore
+from stator_node.insights import tallies
+from stator_node.insights.hot_keys import HotKeys
+from stator_node.insights.rules import RULES, InsightRules
+from stator_node.insights.settings import InsightSettings
 from stator_node.monitoring.service import Monitoring
 from stator_node.operations.streams import StreamOperation
 from stator_node.tables.catalog import Catalog
@@ -23,6 +29,7 @@ from stator_node.throttling.meters import Meters
 from stator_node.usage import carrying
 from stator_node.usage.history import History
 from stator_node.usage.news import ROUND_SECONDS, SAMPLES, Sinks, Sources
+from stator_node.usage.records import Records
 from stator_node.usage.sharing import Sharing
 from stator_node.usage.warming import Warming
 
@@ -41,6 +48,7 @@ class Oversight:
         view: ClusterView | None,
         clock: Clock,
         caller: Caller,
+        prices: Path | None = None,
     ) -> None:
         """`caller` is who the service acts as by itself."""
         self.sources, self._sinks = Sources(), Sinks()
@@ -54,6 +62,8 @@ class Oversight:
         self._families: list[Callable[[], Iterable[Family]]] = []
         self._add_totals(catalog, clock)
         self._add_monitoring(store, catalog, life)
+        self._add_insights(store, catalog, life)
+        self._add_costs(catalog, life, prices)
         # The table operations as clients reach them: on Kubernetes they go through the object.
         self._tables: Mapping[str, StreamOperation] = life.operations()
         warming = Warming(catalog.tables, life.save)
@@ -68,6 +78,24 @@ class Oversight:
         tables = self._catalog.tables.values()
         self.sources.add_samples(lambda: meters.samples({each.identifier for each in tables}))
         self._families.append(meters.families)
+        tallies.attach(meters, self.sources)
+
+    def _add_costs(self, catalog: Catalog, life: TableLife, prices: Path | None) -> None:
+        costs = Costs(catalog, life.statistics, self.past, self.gather, self._clock, prices)
+        self.sources.add(WATCHED.metric, costs.watched)  # A topic apart: it is no figure to show.
+        self._sinks.add(WATCHED.metric, self.past.take)
+        self._operations |= costs.operations()
+        self._runs.append(costs.run)
+        self._families.append(costs.families)
+
+    def _add_insights(self, store: ItemStore, catalog: Catalog, life: TableLife) -> None:
+        hot = HotKeys(catalog, self._clock, self.gather)
+        settings = InsightSettings(catalog, life, self._view, self._clock)
+        rules = InsightRules(Records(store, RULES, life.storage_failed), hot)
+        self._sinks.add(tallies.TOPIC, hot.take)
+        self._operations |= settings.operations() | hot.operations() | rules.operations()
+        self._runs.append(hot.run)
+        self._families.append(hot.families)
 
     def _add_totals(self, catalog: Catalog, clock: Clock) -> None:
         """All processes' samples, under CloudWatch's names for Prometheus and OTLP."""

@@ -53,6 +53,7 @@ class LocalSettings:
     regions: RegionSettings | None = None
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
+    prices: Path | None = None  # None: those that come with Stator
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +129,7 @@ class SupervisorSettings:
     regions: RegionSettings | None = None
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
+    prices: Path | None = None  # None: those that come with Stator
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,6 +150,8 @@ class ClusterSettings:
     subject: str | None = None  # a partition, or a table
     at: str | None = None
     cancel: bool = False
+    minutes: int | None = None
+    top: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,6 +182,29 @@ class ReplicationSettings:
     accept_loss: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class HotSettings:
+    """What `stator hot` asks a gateway for. None leaves the choice to it."""
+
+    endpoint_url: str
+    output: str
+    subject: str | None  # a table
+    minutes: int | None
+    top: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class CostSettings:
+    """What `stator cost` asks a gateway for. None leaves the choice to it."""
+
+    endpoint_url: str
+    output: str
+    table: str | None
+    window: float | None  # seconds
+    prices: Path | None
+    print_prices: bool
+
+
 Settings = (
     LocalSettings
     | VerifySettings
@@ -188,4 +215,6 @@ Settings = (
     | ClusterSettings
     | ArchiveSettings
     | ReplicationSettings
+    | HotSettings
+    | CostSettings
 )

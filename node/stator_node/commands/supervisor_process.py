@@ -156,7 +156,7 @@ async def _steer_on(
         if region.tables is not None:
             region.tables.change_by(asks.operations())
     operations |= {**region.operations(), HEAR: region.heard_by_gateway}
-    oversight = Oversight(store, catalog, tables, view, clock, caller)
+    oversight = Oversight(store, catalog, tables, view, clock, caller, settings.prices)
     operations |= {**oversight.operations(), TELL: oversight.told}
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))

@@ -151,6 +151,8 @@ class ItemOperations:
         meters = self._replica.meters
         meter = meters.of(read.table)
         budget = meter.reads_of(read.index)
+        if prefix and meter.watcher is not None:
+            prefix = read.partition_key()
         if not goes_on:
             meter.admit(budget, prefix)
 

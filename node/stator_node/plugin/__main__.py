@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TextIO
 
 from stator_node.commands.archive.listing import full_listing
+from stator_node.commands.usage.listing import hot_listing
 from stator_node.plugin.command_line import PluginSettings, parse
 from stator_node.plugin.kubectl import Kubectl, KubectlFailed
 from stator_node.plugin.pool_view import NoSuchPod, describe, describe_partitions, of_table
@@ -37,6 +38,7 @@ def run(settings: PluginSettings, out: TextIO) -> int:
         "status": _status,
         "partitions": _partitions,
         "backups": _backups,
+        "hot": _hot,
         "drain": _drain,
         "replace": _replace,
         "transfer": _transfer,
@@ -78,6 +80,15 @@ def _backups(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
     answer = ask(kubectl, find_pool(kubectl, settings.pool), "backups", *table)
     as_json = settings.output == "json"
     out.write(json.dumps(answer, indent=2) + "\n" if as_json else full_listing(answer))
+
+
+def _hot(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
+    numbers = {"minutes": settings.minutes, "top": settings.top}
+    words = [f"--{name}={number}" for name, number in numbers.items() if number is not None]
+    table = (settings.subject,) if settings.subject else ()
+    answer = ask(kubectl, find_pool(kubectl, settings.pool), "hot", *table, *words)
+    as_json = settings.output == "json"
+    out.write(json.dumps(answer, indent=2) + "\n" if as_json else hot_listing(answer))
 
 
 def _drain(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:

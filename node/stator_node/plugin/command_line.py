@@ -10,6 +10,8 @@ import argparse
 from dataclasses import dataclass
 from pathlib import Path
 
+from stator_node.commands.usage.arguments import HOT_PURPOSE, add_ranking
+
 LOG_LINES = 2_000
 POD_NAMES = "a storage pod, a node's id or the beginning of it, or a zone with one pod"
 
@@ -18,7 +20,7 @@ POD_NAMES = "a storage pod, a node's id or the beginning of it, or a zone with o
 class PluginSettings:
     """What is asked. What an action does not take is None."""
 
-    action: str  # "status", "partitions", "backups", "drain", "replace", "transfer" or "report"
+    action: str  # the word behind `kubectl stator`
     kubectl_options: tuple[str, ...]
     pool: str | None
     output: str = "table"
@@ -27,6 +29,8 @@ class PluginSettings:
     cancel: bool = False
     file: Path | None = None
     log_lines: int = LOG_LINES
+    minutes: int | None = None
+    top: int | None = None
 
 
 def parse(words: list[str]) -> PluginSettings:
@@ -40,6 +44,8 @@ def parse(words: list[str]) -> PluginSettings:
     partitions.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
     backups = actions.add_parser("backups", help="what can be restored from the pool's store")
     backups.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
+    hot = actions.add_parser("hot", help=HOT_PURPOSE)
+    add_ranking(hot)
     drain = actions.add_parser("drain", help="move leaders and replicas off a storage pod")
     drain.add_argument("node", metavar="POD", help=POD_NAMES)
     drain.add_argument("--cancel", action="store_true", help="it stays after all")
@@ -57,9 +63,9 @@ def parse(words: list[str]) -> PluginSettings:
         default=LOG_LINES,
         help="how many lines of each container's log (%(default)s)",
     )
-    for action in (status, partitions, backups, drain, replace, transfer, report):
+    for action in (status, partitions, backups, hot, drain, replace, transfer, report):
         _add_common(action)
-    for action in (status, partitions, backups):
+    for action in (status, partitions, backups, hot):
         action.add_argument(
             "--output", "-o", choices=("table", "json"), default="table", help="how to print it"
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from stator_node.cluster.operation_codes import OperationCode
+from stator_node.insights import tallies
 from stator_node.partitions.host import PartitionHost
 from stator_node.storage_node.node_requests import NodeRequests
 from stator_node.usage import carrying, sharing
@@ -19,6 +20,7 @@ def dock(host: PartitionHost, requests: NodeRequests) -> Sources:
 
     sources, holdings = Sources(), host.meters.holdings
     sources.add_samples(lambda: host.meters.samples(held()))
+    tallies.attach(host.meters, sources)
     requests.dock(
         {
             OperationCode.USAGE: partial(carrying.answer, sources),

@@ -69,6 +69,7 @@ class SupervisorRequests:
         self._handlers: dict[int, Callable[[Members], Coroutine[Any, Any, Members]]] = {
             OperationCode.CLUSTER_STATUS: self._status,
             OperationCode.CLUSTER_BACKUPS: self._backups,
+            OperationCode.CLUSTER_HOT: self._hot,
             OperationCode.CLUSTER_DRAIN: self._drain,
             OperationCode.CLUSTER_REMOVE: self._remove,
             OperationCode.CLUSTER_SPLIT: self._split,
@@ -138,8 +139,16 @@ class SupervisorRequests:
 
     async def _backups(self, members: Members) -> Members:
         body = {"TableName": members["subject"]} if members["subject"] else {}
+        return await self._as_client("StatorListArchive", body)
+
+    async def _hot(self, members: Members) -> Members:
+        names = {"TableName": "subject", "Minutes": "minutes", "Limit": "top"}
+        body = {name: members[given] for name, given in names.items()}
+        return await self._as_client("StatorListHotKeys", body)
+
+    async def _as_client(self, operation: str, body: Members) -> Members:
         try:
-            answer = as_pending(self._tables["StatorListArchive"](body, Caller("", "", "")))
+            answer = as_pending(self._tables[operation](body, Caller("", "", "")))
             return dict(orjson.loads(await wait(answer)))
         except DynamoDBError as error:
             raise NotPossible(error.message) from None

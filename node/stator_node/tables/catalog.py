@@ -18,6 +18,7 @@ import orjson
 from stator_core.errors import ResourceNotFoundException
 from stator_core.formats import item_format
 from stator_core.tables import table
+from stator_core.tables.status import not_found
 from stator_core.tables.table import Table
 from stator_node.doors import ItemStore, Operation
 
@@ -104,6 +105,14 @@ class Catalog:
     def visible(self, name: str) -> Table | None:
         found = self.tables.get(name)
         return None if found is None or found.is_witness else found
+
+    def selected(self, name: str | None) -> list[Table]:
+        """The visible table of this name, or all. Raises ResourceNotFoundException."""
+        if name is None:
+            return [each for each in self.tables.values() if not each.is_witness]
+        if (found := self.visible(name)) is None:
+            raise not_found(name)
+        return [found]
 
     def identifiers(self) -> Iterator[int]:
         """Fresh identifiers, durable once the `save` that uses them returns."""

@@ -16,8 +16,15 @@ ALARMS: Final = named(
     *("SetAlarmState", "EnableAlarmActions", "DisableAlarmActions"),
     *("TagResource", "UntagResource", "ListTagsForResource"),
 )
+INSIGHTS: Final = (
+    *("DescribeContributorInsights", "ListContributorInsights", "UpdateContributorInsights"),
+    *named(MONITORING, "PutInsightRule", "DescribeInsightRules", "GetInsightRuleReport"),
+    *named(MONITORING, "DeleteInsightRules", "EnableInsightRules", "DisableInsightRules"),
+    *("StatorListHotKeys", "StatorEstimateCost"),
+)
 
 OPERATIONS: Final = (
+    *INSIGHTS,
     *FIGURES,
     *ALARMS,
 )  # fmt: skip

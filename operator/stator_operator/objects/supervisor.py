@@ -32,6 +32,7 @@ OPERATOR_PORT = 8_004  # JSON over HTTP; the operator alone connects there
 VOLUME_SIZE = "1Gi"
 RESOURCES = {"requests": {"cpu": "100m", "memory": "256Mi"}}
 GRACE_SECONDS = 30
+PRICES_PATH = "/etc/stator/prices"
 
 
 def supervisor_set(pool: Pool) -> Object:
@@ -57,6 +58,8 @@ def supervisor_set(pool: Pool) -> Object:
     supervisor["resources"] = RESOURCES
     supervisor["volumeMounts"].append({"name": DATA, "mountPath": DATA_PATH})
     spec = with_region(pool, with_archive(pool, pod_spec(pool, [supervisor], GRACE_SECONDS)))
+    if pool.prices_config_map is not None:
+        _mount_prices(spec, pool.prices_config_map)
     return {
         "apiVersion": "apps/v1",
         "kind": "StatefulSet",
@@ -77,6 +80,14 @@ def supervisor_set(pool: Pool) -> Object:
             "volumeClaimTemplates": [volume_claim(pool, VOLUME_SIZE, selector)],
         },
     }
+
+
+def _mount_prices(spec: Object, config_map: str) -> None:
+    """Optional: the supervisor steers without prices, and reads them when they come."""
+    (only,) = spec["containers"]
+    only["args"].append(f"--prices={PRICES_PATH}/prices.toml")
+    only["volumeMounts"].append({"name": "prices", "mountPath": PRICES_PATH, "readOnly": True})
+    spec["volumes"].append({"name": "prices", "configMap": {"name": config_map, "optional": True}})
 
 
 def supervisor_service(pool: Pool) -> Object:

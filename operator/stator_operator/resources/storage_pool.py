@@ -120,6 +120,7 @@ class Pool:
     archive: Archive | None = None
     region: Region | None = None
     telemetry: Telemetry | None = None
+    prices_config_map: str | None = None
 
     def owner(self) -> dict[str, Any]:
         """The reference by which its children are its own."""
@@ -173,6 +174,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         archive=_archive(spec["archive"]) if "archive" in spec else None,
         telemetry=_telemetry(spec["telemetry"]) if "telemetry" in spec else None,
         region=_region(spec["region"]) if "region" in spec else None,
+        prices_config_map=spec.get("pricesConfigMapName"),
     )
 
 

@@ -284,6 +284,10 @@ SPEC = Structure(
         "archive": ARCHIVE,
         "region": REGION,
         "telemetry": TELEMETRY,
+        "pricesConfigMapName": object_name(
+            "A ConfigMap whose entry prices.toml has the prices for the figures of cost. Without"
+            " it, AWS's list prices in us-east-1."
+        ),
         "replaceAfterSeconds": Whole(
             "After how long a pod whose machine or volume is out of reach gets another volume.",
             REPLACE_AFTER_SECONDS_MIN,

@@ -9,7 +9,7 @@ import orjson
 import pytest
 
 from stator_core.tables.replication import Peer, Replication
-from stator_core.tables.table import Fill, Table, TimeToLive, from_json, to_json
+from stator_core.tables.table import Fill, Insight, Table, TimeToLive, from_json, to_json
 from support.table_bodies import (
     NOW,
     UNITS,
@@ -85,6 +85,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),
         parted="Alone",
         history=(("class", 1.5),),
+        insights=(Insight(1, "THROTTLED_KEYS", 5),),
     )
     plain = active(create_body(AttributeDefinitions=attributes(pk="S")))
     same = {

@@ -66,6 +66,17 @@ def test_backups_are_listed_with_what_cannot_be_read(told: ToldKubectl) -> None:
     assert trouble == "cannot be read: no key 1f"
 
 
+def test_hot_keys_are_asked_of_the_supervisor_and_printed_as_text(told: ToldKubectl) -> None:
+    keys = [{"Key": {"pk": {"S": "\x1b[2J"}}, "Count": 3}]
+    ranking = {"Kind": "accessed", "Grain": "partition", "Total": 4, "Error": 0, "Keys": keys}
+    listed = {"Minutes": 9, "Insights": [{"TableName": "Art", "Rankings": [ranking]}], "LeftOut": 0}
+    told.tell(["exec", "hot", "Art", "--minutes=9"], json.dumps(listed))
+
+    text = say("hot", "Art", "--minutes", "9")[1]
+
+    assert text.splitlines()[-1].split() == ["3", "75.0%", 'pk="\\u001b[2J"']
+
+
 def test_a_pod_is_drained_by_its_name(told: ToldKubectl) -> None:
     told.tell(["exec", "drain", "node-b"], json.dumps({"node_id": "node-b"}))
 

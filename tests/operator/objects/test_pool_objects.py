@@ -290,6 +290,18 @@ def test_telemetry_is_the_environment_of_every_pod_and_nothing_else(given, ratio
     assert pushing == workloads(POOL)
 
 
+def test_prices_reach_the_supervisor_alone_which_starts_without_them_too() -> None:
+    (changed,) = [
+        it for it in children(a_pool(pricesConfigMapName="own")) if it not in children(a_pool())
+    ]
+    spec = changed["spec"]["template"]["spec"]
+    (container,) = spec["containers"]
+    mount, volume = container["volumeMounts"][-1], spec["volumes"][-1]
+
+    assert str(parse(container["args"]).prices) == f"{mount['mountPath']}/prices.toml"
+    assert volume == {"name": mount["name"], "configMap": {"name": "own", "optional": True}}
+
+
 def test_clients_are_shown_the_certificate_of_a_secret_that_is_named() -> None:
     spec = {"replicas": 1, "resources": {}, "tlsSecretName": "public"}
     template = gateway_deployment(a_pool(gateway=spec))["spec"]["template"]["spec"]

@@ -131,6 +131,7 @@ class Query:
             fetch_base=fetch_base,
             interleaved=False,
             return_consumed_capacity=self.return_consumed_capacity,
+            hash_values=condition.hash_values,
         )
         read.whole = read.is_whole()
         return read
@@ -206,7 +207,7 @@ class PartitionQuery:
             clauses = {self.attribute: Clause("=", (value,))}
             return Query(self.table_name, KeyConditionClauses(clauses)).bind(table)
         bounds = keys.partition_bounds(table, value)
-        return RangeRead(table, self.table_name, None, [bounds], whole=True)
+        return RangeRead(table, self.table_name, None, [bounds], whole=True, hash_values=(value,))
 
 
 def parse(body: dict[str, Any]) -> Query | PartitionQuery:

@@ -62,6 +62,7 @@ class RangeRead:
     whole: bool = False
     # Where the page ends: less than 1 MB where other partitions have filled a part of it.
     page_bytes_max: int = PAGE_BYTES_MAX
+    hash_values: tuple[dict[str, Any], ...] = ()  # of a Query
 
     @property
     def family(self) -> Family:
@@ -72,6 +73,11 @@ class RangeRead:
     def count_only(self) -> bool:
         """Whether the answer carries no items."""
         return self.select == "COUNT"
+
+    def partition_key(self) -> bytes:
+        """What a Query's stored keys begin with; for a local index, what its items' do."""
+        index = self.index if self.family == "items" else None
+        return keys.layout(self.table, index).collection(self.hash_values)
 
     def is_whole(self) -> bool:
         """Whether entries are answered as they are stored, and nothing beside."""

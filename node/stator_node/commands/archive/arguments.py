@@ -36,7 +36,7 @@ def add_rehearse(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(action="rehearse")
     parser.add_argument("table", metavar="TABLE", help="it needs point-in-time recovery")
     parser.add_argument(
-        "--every", type=_period, metavar="PERIOD", help="repeat until one fails: 30m, 6h, 1d (once)"
+        "--every", type=period, metavar="PERIOD", help="repeat until one fails: 30m, 6h, 1d (once)"
     )
     add_endpoint(parser)
 
@@ -82,7 +82,7 @@ def _time(text: str) -> float:
     return moment.timestamp()
 
 
-def _period(text: str) -> float:
+def period(text: str) -> float:
     found = re.fullmatch(r"([1-9]\d{0,4})([smhd])", text)
     if found is None:
         raise argparse.ArgumentTypeError(f"{text} is no period: write 90s, 30m, 6h or 1d")

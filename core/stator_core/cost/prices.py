@@ -1,0 +1,110 @@
+"""A price file: TOML with a Region and the prices of both table classes, in dollars.
+
+In: its bytes, in whatever way an editor has saved them. Out: `Prices`, or the line and the cause of
+the first mistake. Every price must be there: filling gaps from another Region's would mislead.
+"""
+
+from __future__ import annotations
+
+import codecs
+import difflib
+import re
+import tomllib
+from collections.abc import Collection
+from typing import Any, Final, NamedTuple
+
+BYTES_MAX: Final = 65_536
+PRICE_MAX: Final = 1_000_000
+REGION_CHARACTERS_MAX: Final = 64
+_PLACE = re.compile(r" \(at (?:line (\d+), column \d+|end of document)\)$")
+
+
+class ClassPrices(NamedTuple):
+    """Request units by the million, capacity units by the hour, gigabytes by the month."""
+
+    million_read_request_units: float
+    million_write_request_units: float
+    million_replicated_write_request_units: float
+    read_capacity_unit_hour: float
+    write_capacity_unit_hour: float
+    replicated_write_capacity_unit_hour: float
+    storage_gb_month: float
+    recovery_gb_month: float
+
+
+class Prices(NamedTuple):
+    region: str
+    standard: ClassPrices
+    standard_infrequent_access: ClassPrices
+
+
+class BadPrices(ValueError):
+    def __init__(self, line: int, cause: str) -> None:
+        super().__init__(f"line {line}: {cause}")
+
+
+def text_of(content: bytes) -> str:
+    """UTF-8, or UTF-16 behind its mark, with any line ends. Raises BadPrices."""
+    if len(content) > BYTES_MAX:
+        raise BadPrices(1, f"a price file has at most {BYTES_MAX:,} bytes")
+    is_wide = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        text = content.decode("utf-16" if is_wide else "utf-8-sig")
+    except UnicodeDecodeError as error:
+        line = content.count(b"\n", 0, error.start) + 1
+        raise BadPrices(line, "this is no UTF-8: save the file as UTF-8") from None
+    if "\0" in text:
+        raise BadPrices(1, "this is no UTF-8: save the file as UTF-8")
+    return re.sub("\r\n?", "\n", text).replace("\N{NO-BREAK SPACE}", " ")  # as pasted from a page
+
+
+def parse(text: str) -> Prices:
+    """Raises BadPrices."""
+    lines = text.split("\n")
+    try:
+        found = tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        place = _PLACE.search(str(error))
+        line = int(place[1]) if place and place[1] else len(lines)
+        example = 'write lines like `storage_gb_month = 0.25` or `region = "us-east-1"`'
+        raise BadPrices(line, f"{_PLACE.sub('', str(error))}: {example}") from None
+    except (RecursionError, ValueError):
+        raise BadPrices(1, "a value is too long, or nested too deeply") from None
+    _check_names(found, Prices._fields, lines, 1, "the file")
+    region = found["region"]
+    if not (isinstance(region, str) and region.isprintable()) or not (
+        0 < len(region) <= REGION_CHARACTERS_MAX
+    ):
+        raise BadPrices(_line_of("region", lines, 1), 'region is a short name, like "us-east-1"')
+    return Prices(region, *(_of_class(name, found[name], lines) for name in Prices._fields[1:]))
+
+
+def _of_class(name: str, found: Any, lines: list[str]) -> ClassPrices:
+    head = _line_of(name, lines, 1)
+    if not isinstance(found, dict):
+        raise BadPrices(head, f"{name} is a section: write [{name}], and its prices below")
+    _check_names(found, ClassPrices._fields, lines, head, f"[{name}]")
+    for key, price in found.items():
+        if type(price) not in (int, float) or not 0 <= price <= PRICE_MAX:
+            cause = f"{key} must be a number from 0 to {PRICE_MAX:,}, without quotes"
+            raise BadPrices(_line_of(key, lines, head), cause)
+    return ClassPrices(**{key: float(price) for key, price in found.items()})
+
+
+def _check_names(
+    found: Collection[str], known: Collection[str], lines: list[str], head: int, where: str
+) -> None:
+    for name in found:
+        if name not in known:
+            near = difflib.get_close_matches(name[:100].lower(), known, 1)
+            hint = f"did you mean {near[0]}?" if near else f"it takes {', '.join(known)}"
+            raise BadPrices(_line_of(name, lines, head), f"{where} has no {name[:100]!r}: {hint}")
+    if missing := [name for name in known if name not in found]:
+        raise BadPrices(head, f"{where} lacks {', '.join(missing)}")
+
+
+def _line_of(name: str, lines: list[str], head: int) -> int:
+    """Where a name is first given, from line `head` on. TOML's reader keeps no places."""
+    given = re.compile(rf"""(?<![\w-]){re.escape(name)}["']?\s*[=.\]]""")
+    below = enumerate(lines[head - 1 :], head)
+    return next((at for at, line in below if given.search(line.partition("#")[0])), head)

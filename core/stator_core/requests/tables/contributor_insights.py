@@ -1,0 +1,186 @@
+"""Update-, Describe- and ListContributorInsights: the setting, and the names of its rules.
+
+In: a request body, then the table. Out: the table with its setting changed, or the answer. The
+setting is a replica's own, and no restore or `Table` object knows of it. Switched off, it leaves
+nothing in the descriptor. What is counted is the business of `stator_core.insights`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Any, Final
+
+from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
+from stator_core.requests.tables.members import read_table_name
+from stator_core.tables.table import ALL_KEYS, THROTTLED_KEYS, Index, Insight, Table
+
+ACTION, MODE = "ContributorInsightsAction", "ContributorInsightsMode"
+DESCRIBE_SHAPE = Structure(
+    "DescribeContributorInsightsInput", {"TableName": STRING, "IndexName": STRING}
+)
+UPDATE_SHAPE = Structure(
+    "UpdateContributorInsightsInput",
+    {"TableName": STRING, "IndexName": STRING, ACTION: STRING, MODE: STRING},
+)
+LIST_SHAPE = Structure(
+    "ListContributorInsightsInput",
+    {"TableName": STRING, "NextToken": STRING, "MaxResults": INTEGER},
+)
+RESULTS_MAX: Final = 100
+RULE_PREFIX: Final = "DynamoDBContributorInsights-"
+RESOURCE_CHARACTERS_MAX: Final = 80  # of a rule's 128
+NOT_NOW = "Table or Index is not in a valid state to update Key Access Insights: "
+
+Members = dict[str, Any]
+# Whether those who serve the table or index count by this setting already.
+IsInForce = Callable[[Insight], bool]
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """What Describe and Update name."""
+
+    table_name: str
+    index_name: str | None
+
+    def index_of(self, table: Table) -> Index | None:
+        """Raises ResourceNotFoundException. A local index is counted with its table."""
+        if self.index_name is None:
+            return None
+        index = table.index(self.index_name)
+        if index is None or not index.is_global:
+            raise ResourceNotFoundException(
+                f"Requested resource not found: Index: {self.index_name} not found for table: "
+                f"{table.name}"
+            )
+        return index
+
+    def summary(self, table: Table, is_in_force: IsInForce) -> Members:
+        """The answer of Update."""
+        return _summary(table, self.index_of(table), is_in_force)
+
+    def description(self, table: Table, is_in_force: IsInForce) -> Members:
+        shown, index = self.summary(table, is_in_force), self.index_of(table)
+        if (insight := table.insight(index)) is not None:
+            shown["ContributorInsightsRuleList"] = list(rule_names(table, index).values())
+            shown["LastUpdateDateTime"] = insight.since / 1000
+        return shown
+
+
+@dataclass(frozen=True, slots=True)
+class UpdateInsights:
+    target: Target
+    mode: str | None  # None: off
+
+    def apply(self, table: Table, now: float, is_in_force: IsInForce) -> Table:
+        """The same table where nothing changes. Raises DynamoDBError."""
+        index = self.target.index_of(table)
+        present = table.insight(index)
+        if self.mode == (present and present.mode):
+            return table
+        if self.mode is not None:
+            for word, status in ("Table", table.shown_status), ("Index", index and index.status):
+                if status in ("CREATING", "DELETING"):
+                    raise ValidationException(
+                        f"{NOT_NOW}{word}Status must be ACTIVE to enable ContributorInsights."
+                    )
+        elif present is not None and not is_in_force(present):
+            raise ValidationException(
+                f"{NOT_NOW}ContributorInsights Status must be ENABLED or FAILED to perform DISABLE "
+                "operation."
+            )
+        identifier = (index or table).identifier
+        others = {each.identifier for each in (table, *table.global_indexes)} - {identifier}
+        insights = tuple(each for each in table.insights if each.identifier in others)
+        if self.mode is not None:
+            insights += (Insight(identifier, self.mode, int(now * 1000)),)
+        return table.changed(insights=insights)
+
+
+@dataclass(frozen=True, slots=True)
+class ListInsights:
+    table_name: str | None
+    after: str
+    limit: int
+
+    def answer(self, tables: Iterable[Table], is_in_force: IsInForce) -> Members:
+        """One page of what is not DISABLED. The token is the last entry's `TABLE/INDEX`."""
+        found = {
+            f"{table.name}/{index.name if index else ''}": (table, index)
+            for table in tables
+            if table.insights
+            for index in (None, *table.global_indexes)
+            if table.insight(index) is not None
+        }
+        names = sorted(name for name in found if name > self.after)
+        summaries = [_summary(*found[name], is_in_force) for name in names[: self.limit]]
+        page: Members = {"ContributorInsightsSummaries": summaries}
+        if len(names) > self.limit:
+            page["NextToken"] = names[self.limit - 1]
+        return page
+
+
+def parse_describe(body: Members) -> Target:
+    check(body, DESCRIBE_SHAPE)
+    violations = Violations()
+    target = _target(body, violations)
+    violations.raise_any()
+    return target
+
+
+def parse_update(body: Members) -> UpdateInsights:
+    check(body, UPDATE_SHAPE)
+    violations = Violations()
+    target = _target(body, violations)
+    violations.require("contributorInsightsAction", body.get(ACTION))
+    violations.enum("contributorInsightsAction", body.get(ACTION), ("ENABLE", "DISABLE"))
+    violations.enum("contributorInsightsMode", body.get(MODE), (ALL_KEYS, THROTTLED_KEYS))
+    violations.raise_any()
+    mode = body.get(MODE) or ALL_KEYS
+    return UpdateInsights(target, mode if body[ACTION] == "ENABLE" else None)
+
+
+def parse_list(body: Members) -> ListInsights:
+    check(body, LIST_SHAPE)
+    name = None if body.get("TableName") is None else read_table_name(body)
+    violations = Violations()
+    violations.range("maxResults", body.get("MaxResults"), 0, RESULTS_MAX)
+    violations.raise_any()
+    token = body.get("NextToken") or ""
+    if token and token.count("/") != 1:
+        raise ValidationException("Invalid NextToken")
+    return ListInsights(name, token, body.get("MaxResults") or RESULTS_MAX)
+
+
+def rule_names(table: Table, index: Index | None) -> dict[str, str]:
+    """By kind: PK is the partition key, SK that with the sort key; C accessed, T throttled."""
+    insight = table.insight(index)
+    if insight is None:
+        return {}
+    resource = table.name if index is None else f"{table.name}-{index.name}"
+    if len(resource) > RESOURCE_CHARACTERS_MAX:
+        mark = f"-{insight.identifier}"
+        resource = resource[: RESOURCE_CHARACTERS_MAX - len(mark)] + mark
+    grains = ("PK", "SK") if (index or table).key_schema.range else ("PK",)
+    kinds = [grain + of for of in ("CT" if insight.mode == ALL_KEYS else "T") for grain in grains]
+    return {kind: f"{RULE_PREFIX}{kind}-{resource}-{insight.since}" for kind in kinds}
+
+
+def _target(body: Members, violations: Violations) -> Target:
+    table_name, index_name = read_table_name(body), body.get("IndexName")
+    if index_name is not None:
+        violations.name("indexName", index_name, both=True)
+    return Target(table_name, index_name)
+
+
+def _summary(table: Table, index: Index | None, is_in_force: IsInForce) -> Members:
+    shown: Members = {"TableName": table.name, "ContributorInsightsStatus": "DISABLED"}
+    if index is not None:
+        shown["IndexName"] = index.name
+    if (insight := table.insight(index)) is not None:
+        shown["ContributorInsightsStatus"] = "ENABLED" if is_in_force(insight) else "ENABLING"
+        shown[MODE] = insight.mode
+    return shown

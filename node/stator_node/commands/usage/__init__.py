@@ -1,0 +1,1 @@
+"""`stator hot` and `stator cost`: what was measured of tables, asked of a gateway."""

@@ -1,0 +1,5 @@
+"""What tables would cost on AWS, where the catalog is.
+
+In: a price file (`prices.toml` unless another is named), the history of consumed units, and the
+tables' sizes. Out: the answer of StatorEstimateCost, and figures.
+"""

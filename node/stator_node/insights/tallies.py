@@ -1,0 +1,56 @@
+"""The tallies of one process that serves items: the watchers of its meters, and a source of news.
+
+Invariants: a table without insights has no watcher; a round's news is bounded, and what does not
+fit is first in the next.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from stator_core.insights import tally
+from stator_core.insights.tally import Tally, subjects_of
+from stator_core.tables.table import Table
+from stator_core.throttling.meter import Watcher
+from stator_node.throttling.meters import Meters
+from stator_node.usage.news import Sources
+
+TOPIC: Final = "hot_keys"
+NEWS_BYTES_MAX: Final = 1 << 20  # of keys; the tally that passes it is the last
+
+
+def attach(meters: Meters, sources: Sources) -> None:
+    """Before the first request."""
+    tallies = Tallies()
+    meters.watcher_of = tallies.watcher_of
+    sources.add(TOPIC, tallies.drain)
+
+
+class Tallies:
+    def __init__(self) -> None:
+        self._untold: dict[str, Tally] = {}  # by setting, oldest first
+
+    def watcher_of(self, table: Table) -> Watcher | None:
+        # A setting as text, because text keeps its hash.
+        watched = {each.index_name: (repr(each.insight), each) for each in subjects_of(table)}
+        untold = self._untold
+
+        def watch(index: str | None, key: bytes, is_write: bool, units: float, held: bool) -> None:
+            if (found := watched.get(index)) is not None:
+                setting, subject = found
+                counting = untold.get(setting)
+                if counting is None:
+                    counting = untold[setting] = Tally(subject)
+                counting.see(key, is_write, units, held)
+
+        return watch if watched else None
+
+    def drain(self) -> list[Any]:
+        news, room = [], NEWS_BYTES_MAX
+        for setting in list(self._untold):
+            for told in self._untold.pop(setting).drain():
+                news.append(tally.to_json(told))
+                room -= sum(map(len, told.sketch.counts))
+            if room <= 0:
+                break
+        return news

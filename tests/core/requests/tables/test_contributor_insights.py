@@ -1,0 +1,130 @@
+"""The setting of contributor insights: its states, its rules' names, and its stored form."""
+
+from __future__ import annotations
+
+import pytest
+
+from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.requests.tables import contributor_insights as insights
+from stator_core.tables.status import index_removed
+from stator_core.tables.table import from_json, to_json
+from stator_core.wishes import desired_table
+from support.table_bodies import (
+    NOW,
+    active,
+    create_body,
+    created,
+    index,
+    new_index,
+    ranged_body,
+    updated,
+)
+
+TABLE = active(
+    ranged_body(
+        GlobalSecondaryIndexes=[index("by-a", "a")], LocalSecondaryIndexes=[index("own", "pk", "b")]
+    )
+)
+RULE = "DynamoDBContributorInsights-{}-Music-1700000000250"
+
+
+def switch(table, action="ENABLE", *, now=NOW, in_force=True, **members):
+    body = {"TableName": table.name, "ContributorInsightsAction": action, **members}
+    return insights.parse_update(body).apply(table, now, lambda _: in_force)
+
+
+def described(table, *, in_force=True, **members):
+    target = insights.parse_describe({"TableName": table.name, **members})
+    return target.description(table, lambda _: in_force)
+
+
+def test_a_table_and_its_index_are_switched_apart():
+    table = switch(TABLE)
+
+    assert described(table) == {
+        "TableName": "Music",
+        "ContributorInsightsStatus": "ENABLED",
+        "ContributorInsightsMode": "ACCESSED_AND_THROTTLED_KEYS",
+        "ContributorInsightsRuleList": [RULE.format(it) for it in ("PKC", "SKC", "PKT", "SKT")],
+        "LastUpdateDateTime": NOW,
+    }
+    assert described(table, IndexName="by-a")["ContributorInsightsStatus"] == "DISABLED"
+    assert switch(table, now=NOW + 1) is table
+    assert switch(table, "DISABLE") == TABLE
+    assert switch(TABLE, "DISABLE") is TABLE
+
+
+def test_rules_follow_mode_and_sort_key_and_their_names_are_short_enough():
+    table = switch(TABLE, IndexName="by-a", ContributorInsightsMode="THROTTLED_KEYS")
+    long = switch(active(create_body(TableName="x" * 255)))
+
+    assert described(table, IndexName="by-a")["ContributorInsightsRuleList"] == [
+        RULE.format("PKT").replace("Music", "Music-by-a")
+    ]
+    assert [len(name) for name in described(long)["ContributorInsightsRuleList"]] == [126, 126]
+
+
+def test_what_is_enabling_cannot_be_disabled():
+    assert described(switch(TABLE), in_force=False)["ContributorInsightsStatus"] == "ENABLING"
+    with pytest.raises(ValidationException, match="must be ENABLED or FAILED to perform DISABLE"):
+        switch(switch(TABLE), "DISABLE", in_force=False)
+
+
+def test_what_is_not_there_yet_or_is_local_has_no_insights():
+    with pytest.raises(ValidationException, match="TableStatus must be ACTIVE"):
+        switch(created(create_body()))
+    with pytest.raises(ValidationException, match="IndexStatus must be ACTIVE"):
+        switch(updated(TABLE, **new_index("new", "c")), IndexName="new")
+    for name in ("own", "absent"):
+        with pytest.raises(ResourceNotFoundException):
+            switch(TABLE, IndexName=name)
+
+
+def test_a_new_index_does_not_inherit_the_setting_of_a_deleted_one_of_its_name():
+    deletion = [{"Delete": {"IndexName": "by-a"}}]
+    table = updated(switch(TABLE, IndexName="by-a"), GlobalSecondaryIndexUpdates=deletion)
+    table = updated(index_removed(table, "by-a"), **new_index("by-a", "a"))
+
+    assert described(table, IndexName="by-a")["ContributorInsightsStatus"] == "DISABLED"
+    assert [each.identifier for each in switch(table).insights] == [table.identifier]
+
+
+def test_the_setting_is_stored_as_a_tag_that_no_object_speaks_of():
+    table = switch(TABLE)
+    text = '[{"identifier":1,"mode":"ACCESSED_AND_THROTTLED_KEYS","since":1700000000250}]'
+
+    assert to_json(table) == to_json(TABLE) | {"tags": [["aws:insights", text]]}
+    assert from_json(to_json(table)) == table
+    assert desired_table.body_of(table) == desired_table.body_of(TABLE)
+
+
+def test_the_list_comes_in_pages_without_what_is_disabled():
+    tables = [
+        switch(switch(TABLE), IndexName="by-a"),
+        TABLE.changed(name="Off"),
+        switch(TABLE.changed(name="Art")),
+    ]
+
+    first = insights.parse_list({"MaxResults": 2}).answer(tables, bool)
+    second = insights.parse_list({"NextToken": first["NextToken"]}).answer(tables, bool)
+
+    listed = first["ContributorInsightsSummaries"] + second["ContributorInsightsSummaries"]
+    names = [(each["TableName"], each.get("IndexName")) for each in listed]
+    assert names == [("Art", None), ("Music", None), ("Music", "by-a")]
+    assert "NextToken" not in second
+
+
+@pytest.mark.parametrize(
+    "parse,members,text",
+    [
+        (insights.parse_update, {}, "Value null at 'contributorInsightsAction'"),
+        (insights.parse_update, {"ContributorInsightsAction": "ON"}, r"set: \[ENABLE, DISABLE\]"),
+        (insights.parse_update, {"ContributorInsightsMode": "A"}, "at 'contributorInsightsMode'"),
+        (insights.parse_describe, {"IndexName": "a"}, "Value 'a' at 'indexName'"),
+        (insights.parse_list, {"MaxResults": 101}, "less than or equal to 100"),
+        (insights.parse_list, {"NextToken": "x"}, "Invalid NextToken"),
+    ],
+)
+def test_wrong_members_are_refused(parse, members, text):
+    with pytest.raises(ValidationException, match=text):
+        parse({"TableName": "Music", **members})
