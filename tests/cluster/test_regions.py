@@ -22,6 +22,7 @@ from support.blackbox import ROOT, STATOR, Connection, ServerFailed, free_port, 
 from support.certificates import Authority, region_folder
 from support.figures import Figures
 from support.linked_regions import regions_flag, signed_for, wait_for_replicas
+from support.service_clients import client_of
 
 EU, US = "eu-west-1", "us-east-1"
 NOTES = {"TableName": "Notes"}
@@ -170,6 +171,22 @@ def test_pods_serve_without_certificates_and_link_with_right_ones(start_stator, 
     pending = lambda node: Figures(node.figures()).values_of("table", "stator_replication_pending")
     wait_for(lambda: {"Notes"} in map(pending, nodes) or None, "the figures of a link")
     assert f'"{EU}"' in pods.supervisor.figures()
+    for door in (eu, us):  # Each is asked for the figures of both Regions.
+        for region, other in ((EU, US), (US, EU)):
+            wait_for_figures_of_link(door.server.url, region, other)
+
+
+def wait_for_figures_of_link(url, region, other):
+    with contextlib.closing(client_of("cloudwatch", url, region=region)) as cloudwatch:
+
+        def are_listed():
+            found = cloudwatch.list_metrics(
+                Dimensions=[{"Name": "ReceivingRegion", "Value": other}]
+            )
+            names = [each["MetricName"] for each in found["Metrics"]]
+            return names == ["PendingReplicationCount", "ReplicationLatency"] or None
+
+        wait_for(are_listed, f"CloudWatch's figures of {region}")
 
 
 @pytest.fixture

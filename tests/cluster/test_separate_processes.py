@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,7 @@ import pytest
 
 from cluster.separate import ZONES, Pods, Process, client_of, create_music, has, put
 from stator_node.commands.archive.endpoint import Endpoint
+from support import service_clients
 from support.blackbox import surely, switch_insights_on, wait_for
 from support.figures import Figures
 
@@ -76,6 +78,13 @@ def test_gateways_and_nodes_tell_their_figures(pods: Pods) -> None:
     nodes = [Figures(pods.nodes[zone].figures()) for zone in ZONES]
     assert all(each.of("stator_storage_partitions") == 1 for each in nodes)
     assert sum(each.of("stator_storage_leads") for each in nodes) == 1
+    with closing(service_clients.client_of("cloudwatch", gateway.url, "query")) as cloudwatch:
+        music = {"Dimensions": [{"Name": "TableName", "Value": "Music"}]}
+        listed = lambda: {it["MetricName"] for it in cloudwatch.list_metrics(**music)["Metrics"]}
+        assert "ConsumedWriteCapacityUnits" in listed()
+        wait_for(lambda: "SuccessfulRequestLatency" in listed() or None, "the gateway's news")
+        with pytest.raises(cloudwatch.exceptions.ResourceNotFound):
+            cloudwatch.set_alarm_state(AlarmName="None", StateValue="OK", StateReason="a drill")
 
 
 def test_items_are_served_while_nobody_steers_by_a_new_gateway_too(pods: Pods) -> None:

@@ -28,6 +28,7 @@ from stator_node.usage import operation_names
 from support import blackbox
 from support.blackbox import Connection, Start
 from support.file_rows import BOATS
+from support.past_minutes import alarm
 from support.service_clients import client_of
 from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
@@ -340,6 +341,19 @@ def test_only_the_latest_stream_has_tags(client: Any, create_table: Any) -> None
 
     with pytest.raises(client.exceptions.ResourceNotFoundException):
         client.list_tags_of_resource(ResourceArn=first)
+
+
+def test_an_alarms_action_is_stored_and_its_state_logged(start_stator: Start) -> None:
+    server, topic = start_stator(), "arn:aws:sns:us-east-1:111122223333:none"
+    cloudwatch = client_of("cloudwatch", server.url)
+    cloudwatch.put_metric_alarm(**alarm("Drill", AlarmActions=[topic]))
+    cloudwatch.set_alarm_state(AlarmName="Drill", StateValue="ALARM", StateReason="a drill")
+    server.kill()
+
+    [found] = client_of("cloudwatch", start_stator().url).describe_alarms()["MetricAlarms"]
+
+    assert (found["AlarmActions"], found["StateValue"]) == ([topic], "ALARM")
+    assert "alarm 'Drill' goes from INSUFFICIENT_DATA to ALARM" in server.written
 
 
 def test_encryption_is_described_and_not_done(start_stator: Start, tmp_path: Path) -> None:

@@ -251,4 +251,35 @@ RECOVERY = Section(
     items={"OrdersTable": ({"OrderId": {"S": "ORD1001"}},)},
 )
 
-SECTIONS = (TABLE_SETTINGS, ORDERS_TABLE, CHANGE_CAPTURE, CONSISTENCY, RECOVERY)
+ALARM = Section(
+    "monitoring: an alarm for throttling",
+    (
+        Command(
+            r"""aws cloudwatch put-metric-alarm \
+--alarm-name "DynamoDBThrottlingAlert" \
+--metric-name ThrottledRequests \
+--namespace AWS/DynamoDB \
+--statistic Sum \
+--period 60 \
+--threshold 1 \
+--comparison-operator GreaterThanThreshold \
+--evaluation-periods 1 \
+--alarm-actions arn:aws:sns:us-east-1:123456789012:NotifyOps
+"""
+        ),
+        Command(
+            "aws cloudwatch describe-alarms",
+            {
+                "MetricAlarms": [
+                    {
+                        "AlarmName": "DynamoDBThrottlingAlert",
+                        "AlarmActions": ["arn:aws:sns:us-east-1:123456789012:NotifyOps"],
+                        "StateValue": "INSUFFICIENT_DATA",  # It names no table.
+                    }
+                ]
+            },
+        ),
+    ),
+)
+
+SECTIONS = (TABLE_SETTINGS, ORDERS_TABLE, CHANGE_CAPTURE, CONSISTENCY, RECOVERY, ALARM)

@@ -32,27 +32,28 @@ ACTIONS: Final = ("OKActions", "AlarmActions", "InsufficientDataActions")
 SECONDS_MAX: Final = 253_402_300_799  # the end of the year 9999
 
 
-def _texts(*names: str) -> dict[str, Shape]:
-    return dict.fromkeys(names, STRING)
+def _members(*names: str, **others: Shape) -> dict[str, Shape]:
+    """`names` are texts."""
+    return {**dict.fromkeys(names, STRING), **others}
 
 
-_METRIC: Final = _texts("Namespace", "MetricName") | {
-    "Dimensions": List(Structure("Dimension", _texts("Name", "Value")))
+_METRIC: Final = _members("Namespace", "MetricName") | {
+    "Dimensions": List(Structure("Dimension", _members("Name", "Value")))
 }
 _METRIC_STAT: Final = Structure(
     "MetricStat",
-    {"Metric": Structure("Metric", _METRIC), "Period": INTEGER, **_texts("Stat", "Unit")},
+    {"Metric": Structure("Metric", _METRIC), "Period": INTEGER, **_members("Stat", "Unit")},
 )
 _QUERIES: Final = List(
     Structure(
         "MetricDataQuery",
-        _texts("Id", "Expression", "Label", "AccountId")
+        _members("Id", "Expression", "Label", "AccountId")
         | {"MetricStat": _METRIC_STAT, "ReturnData": BOOLEAN, "Period": INTEGER},
     )
 )
 _TIMES: Final[dict[str, Shape]] = {"StartTime": DOUBLE, "EndTime": DOUBLE}
-_TAGS: Final = List(Structure("Tag", _texts("Key", "Value")))
-_WATCHED: Final = _METRIC | _texts("Statistic", "ExtendedStatistic", "Unit") | {"Period": INTEGER}
+_TAGS: Final = List(Structure("Tag", _members("Key", "Value")))
+_WATCHED: Final = _METRIC | _members("Statistic", "ExtendedStatistic", "Unit") | {"Period": INTEGER}
 _NAMES: Final[dict[str, Shape]] = {"AlarmNames": STRING_LIST}
 
 # By operation: its members, and those that it requires.
@@ -60,34 +61,33 @@ OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
     "GetMetricStatistics": (
         _METRIC
         | _TIMES
-        | {"Period": INTEGER, "Unit": STRING}
-        | dict.fromkeys(("Statistics", "ExtendedStatistics"), STRING_LIST),
+        | _members("Unit", Period=INTEGER, Statistics=STRING_LIST, ExtendedStatistics=STRING_LIST),
         "Namespace MetricName StartTime EndTime Period",
     ),
     "GetMetricData": (
-        {"MetricDataQueries": _QUERIES, "MaxDatapoints": INTEGER}
-        | _TIMES
-        | _texts("NextToken", "ScanBy"),
+        _members(
+            "NextToken", "ScanBy", MetricDataQueries=_QUERIES, MaxDatapoints=INTEGER, **_TIMES
+        ),
         "MetricDataQueries StartTime EndTime",
     ),
     "ListMetrics": (
-        _texts("Namespace", "MetricName", "NextToken", "RecentlyActive")
-        | {"Dimensions": List(Structure("DimensionFilter", _texts("Name", "Value")))},
+        _members("Namespace", "MetricName", "NextToken", "RecentlyActive")
+        | {"Dimensions": List(Structure("DimensionFilter", _members("Name", "Value")))},
         "",
     ),
     "PutMetricAlarm": (
-        _texts("AlarmName", "AlarmDescription", "ComparisonOperator", "TreatMissingData")
+        _members("AlarmName", "AlarmDescription", "ComparisonOperator", "TreatMissingData")
         | _WATCHED
-        | dict.fromkeys(ACTIONS, STRING_LIST)
-        | dict.fromkeys(("EvaluationPeriods", "DatapointsToAlarm"), INTEGER)
-        | {"ActionsEnabled": BOOLEAN, "Threshold": DOUBLE, "Metrics": _QUERIES, "Tags": _TAGS}
-        | _texts("EvaluateLowSampleCountPercentile"),
+        | _members(**dict.fromkeys(ACTIONS, STRING_LIST))
+        | _members(EvaluationPeriods=INTEGER, DatapointsToAlarm=INTEGER, Threshold=DOUBLE)
+        | _members(ActionsEnabled=BOOLEAN, Metrics=_QUERIES, Tags=_TAGS)
+        | _members("EvaluateLowSampleCountPercentile"),
         "AlarmName",
     ),
     "DescribeAlarms": (
         _NAMES
-        | _texts("AlarmNamePrefix", "StateValue", "ActionPrefix", "NextToken")
-        | _texts("ChildrenOfAlarmName", "ParentsOfAlarmName")
+        | _members("AlarmNamePrefix", "StateValue", "ActionPrefix", "NextToken")
+        | _members("ChildrenOfAlarmName", "ParentsOfAlarmName")
         | {"AlarmTypes": STRING_LIST, "MaxRecords": INTEGER},
         "",
     ),
@@ -96,20 +96,20 @@ OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
     "EnableAlarmActions": (_NAMES, "AlarmNames"),
     "DisableAlarmActions": (_NAMES, "AlarmNames"),
     "SetAlarmState": (
-        _texts("AlarmName", "StateValue", "StateReason", "StateReasonData"),
+        _members("AlarmName", "StateValue", "StateReason", "StateReasonData"),
         "AlarmName StateValue StateReason",
     ),
     "TagResource": ({"ResourceARN": STRING, "Tags": _TAGS}, "ResourceARN Tags"),
     "UntagResource": ({"ResourceARN": STRING, "TagKeys": STRING_LIST}, "ResourceARN TagKeys"),
-    "ListTagsForResource": (_texts("ResourceARN"), "ResourceARN"),
+    "ListTagsForResource": (_members("ResourceARN"), "ResourceARN"),
     "PutInsightRule": (
-        _texts("RuleName", "RuleState", "RuleDefinition") | {"Tags": _TAGS},
+        _members("RuleName", "RuleState", "RuleDefinition") | {"Tags": _TAGS},
         "RuleName RuleDefinition",
     ),
     "DescribeInsightRules": ({"NextToken": STRING, "MaxResults": INTEGER}, ""),
     "DeleteInsightRules": ({"RuleNames": STRING_LIST}, "RuleNames"),
     "GetInsightRuleReport": (
-        _texts("RuleName", "OrderBy")
+        _members("RuleName", "OrderBy")
         | _TIMES
         | {"Period": INTEGER, "MaxContributorCount": INTEGER, "Metrics": STRING_LIST},
         "RuleName StartTime EndTime Period",
@@ -129,7 +129,8 @@ _LENGTHS: Final = {
     **dict.fromkeys(("AlarmName", "AlarmNamePrefix", "AlarmNames[]"), (1, 255)),
     **dict.fromkeys(("Value", "ActionPrefix", "ResourceARN"), (1, 1_024)),
     **dict.fromkeys((f"{each}[]" for each in ACTIONS), (1, 1_024)),
-    **dict.fromkeys(("AlarmDescription", "Label", "NextToken"), (0, 2_048)),
+    "Label": (0, 2_048),
+    "NextToken": (0, 8_192),
     **dict.fromkeys(("Key", "TagKeys[]"), (1, 128)),
     **dict.fromkeys(ACTIONS, (0, 5)),
     "AlarmDescription": (0, 1_024),

@@ -112,6 +112,7 @@ async def _serve_store(
         front = await region.listen(front, settings.account, items.arrivals.take)
         region.begin(items.run)
         figures.parts.append(items.families)
+        oversight.sources.add_samples(lambda: (*items.samples(), *region.samples()))
     expiries = LocalExpiries(catalog, replica, lasting, round_seconds=settings.ttl_round_seconds)
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake

@@ -304,6 +304,7 @@ async def _serve_clients(
     background += following(lasting, view) + oversight.begin(operations)
     tables.resume()
     region.begin()
+    oversight.sources.add_samples(region.samples)
     process.settle()
     doors.say_ready(f"data in {settings.folder}")
     await stopped.wait()

@@ -172,6 +172,7 @@ async def _steer_on(
     background += renewing(settings.tls, view.links, *listeners) + oversight.begin(operations)
     tables.resume()
     region.begin()
+    oversight.sources.add_samples(region.samples)
     if kept is not None:
         background.append(asyncio.create_task(wanted.run()))
     health.tells(lambda: (*keeper.families(), *region.families(), *oversight.families()))

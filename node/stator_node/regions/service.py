@@ -15,6 +15,7 @@ import orjson
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
 from stator_core.requests.tables import update_table
+from stator_core.usage.samples import Sample, series, value
 from stator_node.doors import Caller, Clock
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending, Tasks, rest
@@ -57,6 +58,7 @@ class GlobalTables:
         own = OwnOperations(parts, self._wishes, self._strong, self._controller)
         self._operations = own.operations() | LegacyOperations(parts, self._changes).operations()
         self.want = own.want
+        self._told_minute = 0
         life.amend, life.follower = self._changes.amended, parts.caller
 
     def change_by(self, operations: Mapping[str, StreamOperation]) -> None:
@@ -104,6 +106,19 @@ class GlobalTables:
         yield Family("stator_replication_link_up", "gauge", "1 while a Region answers", up)
         said = "how far a Region's clock is ahead of this one"
         yield Family("stator_replication_clock_skew_seconds", "gauge", said, skews)
+
+    def samples(self) -> Iterator[Sample]:
+        """PendingReplicationCount, once a minute, of the links whose partitions have all told."""
+        parts = self._parts
+        if (minute := int(parts.clock.now() // 60)) == self._told_minute:
+            return
+        for table, agreement in parts.replicas():
+            for member in agreement.others():
+                link = parts.links.get(member.key)
+                if link is not None and link.state is not None and link.state.is_heard:
+                    self._told_minute = minute
+                    named = {"TableName": table.name, "ReceivingRegion": member.region}
+                    yield series("PendingReplicationCount", **named), value(link.state.pending)
 
     def _keep_contacts(self) -> None:
         parts = self._parts

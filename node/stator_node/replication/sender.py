@@ -23,6 +23,7 @@ from stator_core.regions import batches
 from stator_core.regions.batches import Head, Write
 from stator_core.tables.replication import Peer
 from stator_core.tables.table import Table
+from stator_core.usage.samples import Point, value
 from stator_node.commit.group_commit import STORAGE_FAILED, Commit
 from stator_node.commit.raft_commit import NotLeading
 from stator_node.doors import Clock, StorageDamaged, StorageFailed
@@ -74,6 +75,7 @@ class Sender:
         self.region = region
         self.news = asyncio.Event()
         self.latency = 0.0
+        self.untold: Point | None = None  # the latencies since they were last taken, in ms
         self._reached = self._noted = follower
         self._carrier = carrier
         self._clock = clock
@@ -130,6 +132,8 @@ class Sender:
         if found.writes:
             await self._send(found.writes)
             self.latency = self._lag_seconds()
+            point = value(1000 * self.latency)
+            self.untold = point if self.untold is None else self.untold.plus(point)
         self._pending -= len(found.writes)
         self._reached = replace(self._reached, delivered=found.until)
         self._oldest = 0 if found.is_all else found.until

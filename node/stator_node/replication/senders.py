@@ -6,6 +6,7 @@ import logging
 from collections.abc import Iterator
 
 from stator_core.exposition import Family
+from stator_core.usage.samples import Sample, series
 from stator_node.doors import Clock
 from stator_node.pending import Pending, Tasks
 from stator_node.replication.progress import Carrier, Progress
@@ -33,6 +34,16 @@ class Senders:
 
     def progress(self) -> list[Progress]:
         return [each.progress() for each in self._current()]
+
+    def samples(self) -> Iterator[Sample]:
+        """ReplicationLatency: a value for each batch that has arrived since the last call."""
+        for each in self._current():
+            if (point := each.untold) is not None:
+                each.untold, table = None, each.source.table().name
+                yield (
+                    series("ReplicationLatency", TableName=table, ReceivingRegion=each.region),
+                    point,
+                )
 
     def families(self) -> Iterator[Family]:
         links: dict[tuple[str, str], tuple[float, float, int]] = {}

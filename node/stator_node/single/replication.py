@@ -47,6 +47,7 @@ class LocalReplication:
         self._replica = replica
         self._streams = streams
         self._senders = Senders(carrier, clock)
+        self.samples = self._senders.samples
         self._taking = Taking(clock)
         self._seats = seats = Seats(carrier, self._deliver, clock)
         replica.journaled = StrongItems(

@@ -87,6 +87,7 @@ class Node:
         """Serve global tables too; before the start."""
         replication = ReplicationRequests(self.host, carrier, self.errands)
         self.background.append(replication.dock(self.items, self.requests))
+        self.sources.add_samples(replication.samples)
         return replication
 
     async def hand_over(self) -> None:

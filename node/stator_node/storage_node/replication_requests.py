@@ -48,6 +48,7 @@ class ReplicationRequests:
     def __init__(self, host: PartitionHost, carrier: Carrier, errands: Errands) -> None:
         self._host = host
         self._senders = Senders(carrier, host.clock)
+        self.samples = self._senders.samples
         self._taking = Taking(host.clock)
         self._cluster = ClusterReplication(errands)
         self._seats = Seats(carrier, self._cluster.arrivals.deliver, host.clock)

@@ -6,6 +6,7 @@ import orjson
 import pytest
 
 from stator_core import errors
+from stator_core.services import ServiceError
 from stator_node.borders.forwarding import Forwarding
 from stator_node.borders.words import Call
 from stator_node.doors import Caller
@@ -44,6 +45,20 @@ def test_the_signature_chooses_the_region_and_other_names_stay_here(signed, plac
             answer = await door_of_eu(border)(signed, a=1)
             assert Caller(**answer.pop("caller")) == Caller("key", account, place, "door:1", "call")
             assert answer == {"place": place, "PutItem": {"a": 1}}
+
+    run(story())
+
+
+def test_an_error_of_another_service_comes_back_with_its_code_and_status():
+    async def refuse(*_):
+        raise ServiceError("ResourceNotFound", "no alarm", "Code", 404)
+
+    async def story():
+        async with open_border() as border:
+            put, border.handle = door_of_eu(border), refuse
+            with pytest.raises(ServiceError, match="no alarm") as raised:
+                await put("us")
+            assert (raised.value.code, raised.value.status) == ("Code", 404)
 
     run(story())
 

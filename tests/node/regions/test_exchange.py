@@ -6,6 +6,7 @@ import pytest
 
 from stator_core.regions.agreement import Agreement
 from stator_core.sdk_metrics import page
+from stator_core.usage.samples import series, value
 from support.slow_disk import SlowDisk
 from support.virtual_regions import in_regions, linked, refusal, together
 
@@ -46,6 +47,20 @@ async def test_rubbish_changes_nothing_and_news_is_handed_on(west, east):
     east.answers = adding(east, {"colour": [1, "", "red"]})
     await asyncio.sleep(2)
     assert (await west.troubles(), Agreement.of(east.table).get("colour")) == ({}, "red")
+
+
+@in_regions
+async def test_what_a_region_lacks_is_told_once_a_minute(west, east):
+    await linked(west, east)
+    east.cut = {"west"}
+    await west.put("b")
+    await west.put("c")
+    await asyncio.sleep(4)
+
+    named = series("PendingReplicationCount", TableName="Music", ReceivingRegion="east")
+    assert [list(west.tables.samples()) for _ in range(2)] == [[(named, value(2))], []]
+    west.skew = 60
+    assert len(list(west.tables.samples())) == 1
 
 
 @in_regions

@@ -12,6 +12,7 @@ from stator_core.keys import keys
 from stator_core.regions import batches
 from stator_core.sdk_metrics import page
 from stator_core.tables.replication import Peer, Replication
+from stator_core.usage.samples import series
 from stator_node.replication import forgetting
 from stator_node.replication.arrivals import UNPACKED_BYTES_MAX, packed
 from stator_node.replication.progress import link_state
@@ -174,6 +175,22 @@ async def test_a_backlog_is_told_and_outlives_a_crash_and_the_streams_day(west, 
     figure = 'stator_replication_pending{receiving_region="east",table="Music"} 600'
     assert figure in page(west.plane._senders.families())
     assert len(await settled(west, east)) == 600
+
+
+@between_two
+async def test_how_long_a_change_took_is_told_once(west, east):
+    await settled(west, east)
+    cut(west)
+    await west.write("a", "v")
+    await asyncio.sleep(3)
+    assert list(west.plane.samples()) == []
+
+    await settled(west, east)
+
+    [(named, point)] = west.plane.samples()
+    assert named == series("ReplicationLatency", TableName="Music", ReceivingRegion="east")
+    assert (point.number, 3_000 <= point.total < 10_000) == (1, True)
+    assert list(west.plane.samples()) == []
 
 
 @between_two

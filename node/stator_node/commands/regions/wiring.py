@@ -11,6 +11,7 @@ import orjson
 
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
+from stator_core.usage.samples import Sample
 from stator_node.borders.calls import RegionCalls
 from stator_node.borders.forwarding import Forwarding
 from stator_node.borders.port import Hear, RegionPort, Take
@@ -116,6 +117,9 @@ class Region:
 
     def families(self) -> Iterable[Family]:
         return self.tables.families() if self.tables else ()
+
+    def samples(self) -> Iterable[Sample]:
+        return self.tables.samples() if self.tables else ()
 
     async def close(self) -> None:
         self._hearing.cancel()
