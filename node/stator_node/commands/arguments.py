@@ -97,6 +97,7 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
             "--no-sync is for one process: with --zones 3 a write is answered when two of three "
             "have it on their disks, and elections lean on that"
         )
+    parsed.enforce_capacity |= parsed.strict
     # By identity: a number from the command line is another object, even if it is equal.
     if parsed.strict and parsed.table_delay_seconds is EASY.table_delay_seconds:
         parsed.table_delay_seconds = STRICT.table_delay_seconds

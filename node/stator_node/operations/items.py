@@ -8,6 +8,7 @@ the one that is reported.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
 from functools import partial
 from typing import Any
@@ -20,7 +21,7 @@ from stator_core.expressions.translated import PAGE_BYTES, Translated
 from stator_core.formats import item_format
 from stator_core.keys import keys
 from stator_core.keys.key_format import PREFIX_BYTES, identifier_of
-from stator_core.limits import PAGE_BYTES_MAX
+from stator_core.limits import BATCH_GET_PARTITION_BYTES_MAX, PAGE_BYTES_MAX
 from stator_core.partitions.partition import WriteRequest
 from stator_core.partitions.state import place_key
 from stator_core.requests.items import (
@@ -199,6 +200,8 @@ class ItemOperations:
         answer = BatchGetAnswer(request)
         throttled: list[DynamoDBError] = []
         read = item_format.payload_and_size
+        # The bytes that each partition key has given, where they are limited.
+        given = Counter[bytes]() if request.is_by_partition else None
         for table_number, wanted in enumerate(stored_keys):
             meter = self._replica.meters.of(tables[table_number])
             is_consistent = request.tables[table_number].consistent_read
@@ -207,13 +210,18 @@ class ItemOperations:
                     answer.leave(table_number, key_number)
                     continue
                 stored = self._replica.store.get(key)
+                payload, size = (None, 0) if stored is None else read(key, stored)
+                if given and given[key[:PREFIX_BYTES]] + size > BATCH_GET_PARTITION_BYTES_MAX:
+                    answer.leave(table_number, key_number)
+                    continue
                 try:
                     meter.read(key, stored, is_consistent)
                 except THROTTLED as error:
                     throttled.append(error)
                     answer.leave(table_number, key_number)
                     continue
-                payload, size = (None, 0) if stored is None else read(key, stored)
+                if given is not None:
+                    given[key[:PREFIX_BYTES]] += size
                 answer.feed(table_number, key_number, payload, size)
         if len(throttled) == sum(map(len, stored_keys)):
             raise throttled[0]

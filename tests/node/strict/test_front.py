@@ -8,9 +8,10 @@ import pytest
 from stator_core.errors import ThrottlingException
 from stator_node.memory import ManualClock
 from stator_node.strict.front import StrictFront
-from support.blackbox import free_port, wait_for
+from support.blackbox import free_port, surely, wait_for
 from support.one_node import CALLER
 from support.strict_server import AWAY, HOME, QUICK, refusal, serving
+from support.table_bodies import attributes, keys
 
 RECOVERY = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
 
@@ -19,6 +20,45 @@ RECOVERY = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": T
 def server(tmp_path_factory):
     with serving(tmp_path_factory.mktemp("strict"), *QUICK) as running:
         yield running
+
+
+def check_a_batch_reads_a_megabyte_of_a_partition_key(server):
+    server.create(
+        "wide", AttributeDefinitions=attributes(pk="S", sk="S"), KeySchema=keys("pk", "sk")
+    )
+    client = server.client()
+    wanted = [{"pk": {"S": pk}, "sk": {"S": sk}} for pk, sk in ("a1", "a2", "a3", "b1")]
+
+    def is_put(key):
+        with contextlib.suppress(client.exceptions.ThrottlingException):
+            return surely(client.put_item, TableName="wide", Item=key | {"v": {"S": "v" * 360_000}})
+
+    for key in wanted:
+        wait_for(lambda key=key: is_put(key), "a write that is not throttled")
+    settings = {"ProjectionExpression": "pk, sk", "ConsistentRead": True}
+
+    first = surely(client.batch_get_item, RequestItems={"wide": {"Keys": wanted, **settings}})
+
+    assert first["Responses"]["wide"] == [*wanted[:2], wanted[3]]
+    assert first["UnprocessedKeys"] == {"wide": {"Keys": [wanted[2]], **settings}}
+    rest = surely(client.batch_get_item, RequestItems=first["UnprocessedKeys"])
+    assert (rest["Responses"], rest["UnprocessedKeys"]) == ({"wide": [wanted[2]]}, {})
+
+
+def test_a_batch_reads_a_megabyte_of_a_partition_key(server):
+    check_a_batch_reads_a_megabyte_of_a_partition_key(server)
+
+
+def test_units_are_enforced(server):
+    units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
+    server.create("small", BillingMode="PROVISIONED", ProvisionedThroughput=units)
+
+    def flood():
+        for key in "abcde":  # Each is more than five minutes' units.
+            item = {"pk": {"S": key}, "v": {"S": "v" * 390_000}}
+            server.client().put_item(TableName="small", Item=item)
+
+    assert refusal(flood).startswith("ProvisionedThroughputExceededException")
 
 
 def test_backups_of_a_new_table_are_not_ready_and_recovery_lags_five_minutes(server):
@@ -88,7 +128,7 @@ def test_two_strict_regions_one_of_them_with_three_zones(tmp_path):
         serving(tmp_path / "home", *linked, "--region", HOME, "--zones", "3") as server,
         serving(tmp_path / "away", *linked, "--region", AWAY),
     ):
-        server.create("wide")
+        check_a_batch_reads_a_megabyte_of_a_partition_key(server)
         home, away = server.client(), server.client(AWAY)
         assert f":{AWAY}:" in server.create("wide", AWAY)["TableArn"]
         assert refusal(server.client("ap-south-1").list_tables) == (

@@ -120,6 +120,7 @@ class BatchGetItem:
 
     tables: list[TableKeys]
     return_consumed_capacity: str
+    is_by_partition: bool = False  # it has `BY_PARTITION`
 
 
 class BatchGetAnswer:
@@ -199,7 +200,9 @@ def parse(body: dict[str, Any]) -> BatchGetItem:
         request = _parse_usual(body)
     except DynamoDBError:
         request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
-    return request or _parse_in_order(body)
+    request = request or _parse_in_order(body)
+    request.is_by_partition = BY_PARTITION in body
+    return request
 
 
 def _parse_usual(body: dict[str, Any]) -> BatchGetItem | None:
