@@ -86,6 +86,13 @@ PARTITION_WRITE_UNITS_PER_SECOND: Final = 1_000
 THROUGHPUT_DECREASES_AT_ONCE_MAX: Final = 4
 BURST_SECONDS: Final = 300
 
+# AWS: Quotas for Application Auto Scaling; its API reference.
+SCALING_TARGETS_MAX: Final = 5_000
+SCALING_ACTIONS_MAX: Final = 200  # of one target
+SCALING_UNITS_MAX: Final = 2**31 - 1
+SCALING_TARGET_PERCENT_MIN: Final = 10
+SCALING_TARGET_PERCENT_MAX: Final = 90
+
 # AWS: API reference, ListTables, TagResource, UpdateTimeToLive, PutResourcePolicy.
 LIST_TABLES_LIMIT_MAX: Final = 100
 TAGS_PER_RESOURCE_MAX: Final = 50

@@ -52,6 +52,12 @@ class Caller:
     trace: TraceParent | None = None
 
 
+class ScalingCaller(Caller):
+    """Auto scaling, which changes units as a client would. No door makes one."""
+
+    __slots__ = ()
+
+
 class Executor(Protocol):
     """Answers DynamoDB operations. `router.Router` is the product's."""
 

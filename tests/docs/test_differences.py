@@ -25,10 +25,11 @@ from stator_core.errors import IdempotentParameterMismatchException, Transaction
 from stator_core.requests.members.shapes import Structure
 from stator_node.backups import service
 from stator_node.usage import operation_names
-from support import blackbox
+from support import blackbox, virtual_time
 from support.blackbox import Connection, Start
 from support.file_rows import BOATS
 from support.past_minutes import alarm
+from support.scaling import WRITES, minutes, music
 from support.service_clients import client_of
 from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
@@ -545,6 +546,16 @@ async def test_a_provisioned_table_gets_replicas_without_auto_scaling(west, east
     await linked(west, east, BillingMode="PROVISIONED", ProvisionedThroughput=units)
 
     assert east.table.throughput.write_capacity_units == 2
+
+
+def test_a_table_without_any_traffic_is_scaled_in():
+    async def main():
+        scaling = await music()
+        scaling.track(WRITES, 1)
+        await minutes(17)
+        assert scaling.units(WRITES) == 1
+
+    virtual_time.run(main())
 
 
 @in_regions

@@ -21,6 +21,7 @@ from guides import item_commands, query_commands, setting_commands
 from guides.commands import ANY, WAITING, Command, Json, Section
 from guides.export_commands import EXPORT_AND_IMPORT
 from guides.insight_commands import INSIGHT_RULE
+from guides.scaling_commands import AUTO_SCALING
 from support import blackbox
 from support.blackbox import Start, wait_until_active
 
@@ -31,6 +32,7 @@ ALL = (
     *setting_commands.SECTIONS,
     EXPORT_AND_IMPORT,
     INSIGHT_RULE,
+    AUTO_SCALING,
 )
 
 

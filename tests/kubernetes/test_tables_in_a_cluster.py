@@ -16,6 +16,7 @@ from operators import OperatorProcess, define_resources
 from pools import POOL, STORAGE, Pool
 from resource_changes import an_object
 from support.blackbox import surely, wait_for, wait_until_active
+from support.service_clients import client_of
 from testbed.kubectl import Kubectl
 
 Object = dict[str, Any]
@@ -117,6 +118,7 @@ def test_tables_of_kubectl_and_of_boto3_are_the_same(
         an_object_changes_its_table(place, client)
         nobody_is_needed_for_items(place, operator, client)
         what_cannot_be_is_told(place)
+        scaling_changes_an_object(place, client)
         tables_go_both_ways(place, client)
         retained_items_are_adopted(place, client)
         client.delete_table(TableName="Kept")
@@ -241,6 +243,54 @@ def what_cannot_be_is_told(place: Place) -> None:
 
     wait_for(reasons, "Events say it too", 30)
     place.kubectl("delete", "table", "lost", "films-again", place.own)
+
+
+def scaling_changes_an_object(place: Place, client: Any) -> None:
+    def shows(read: int, write: int) -> None:
+        def look() -> bool | None:
+            said = place.kubectl.get("table", "scaled", place.own)["spec"]["provisionedThroughput"]
+            has = client.describe_table(TableName="Scaled")["Table"]["ProvisionedThroughput"]
+            both = (*said.values(), has["ReadCapacityUnits"], has["WriteCapacityUnits"])
+            return True if both == (read, write) * 2 else None
+
+        wait_for(look, f"object and table have {read} and {write} units", 60)
+
+    day = {"name": "day", "schedule": "at(2020-01-01T08:00:00)", "timeZone": "Europe/Berlin"}
+    write = {"minCapacity": 5, "maxCapacity": 99, "targetValue": 70}
+    spec = {
+        "tableName": "Scaled",
+        "pool": POOL,
+        "billingMode": "PROVISIONED",
+        "provisionedThroughput": {"readCapacityUnits": 5, "writeCapacityUnits": 5},
+        "autoScaling": {"write": write | {"schedules": [day | {"minCapacity": 40}]}},
+    }
+    place.apply("scaled", **spec)
+    place.wait_for("AutoScaling", "scaled")
+    shows(5, 40)
+    with place.gateway() as gateway:
+        key, secret = gateway.key
+        scaling = client_of(
+            "application-autoscaling", f"http://{gateway.http}", key=key, secret=secret
+        )
+        scaling.register_scalable_target(
+            ServiceNamespace="dynamodb",
+            ResourceId="table/Scaled",
+            ScalableDimension="dynamodb:table:ReadCapacityUnits",
+            MinCapacity=20,
+            MaxCapacity=99,
+        )
+        scaling.close()
+    shows(20, 40)
+
+    # The manifest again, with its five units and with a mistake.
+    spec["autoScaling"]["write"]["schedules"][0]["timeZone"] = "Berlin"
+    place.apply("scaled", **spec)
+    message = place.wait_until_says("scaled", "AutoScaling", "InvalidAutoScaling")
+    assert message.endswith("schedule day: Invalid schedule timezone: Berlin")
+    place.wait_until_says("scaled", "Progressing", "AsWanted")
+    has = client.describe_table(TableName="Scaled")["Table"]["ProvisionedThroughput"]
+    assert (has["ReadCapacityUnits"], has["WriteCapacityUnits"]) == (20, 40)
+    place.kubectl("delete", "table", "scaled", place.own)
 
 
 def tables_go_both_ways(place: Place, client: Any) -> None:

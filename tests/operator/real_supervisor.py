@@ -20,6 +20,7 @@ from sample_backups import ARCHIVE
 from sample_table import table_body
 from stator_node.backups.service import BackupService
 from stator_node.pending import Pending, wait
+from stator_node.scaling.objects import ObjectScaling
 from stator_node.supervisor.operator_backups import OperatorBackups
 from stator_node.supervisor.operator_http import OperatorRequest, Refused
 from stator_node.supervisor.operator_requests import OperatorRequests
@@ -50,6 +51,7 @@ from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.reconcile import TableReconcile
 from stator_operator.tables.writing import TableWriter
 from support import virtual_hosts
+from support.scaling import Scaling
 from support.small_cluster import CALLER, CLUSTER, SmallCluster
 
 NAMESPACE, POOL = "shop", "default"
@@ -96,6 +98,9 @@ class RealSupervisor:
             want_replicas=want_replicas,
         )
         self.is_away = False
+        parts = cluster.store, cluster.catalog, cluster.tables, clock
+        self.scaling = Scaling(*parts, self.operations)
+        self.wanted.scale_by(ObjectScaling(self.scaling.book))
 
     async def ask(
         self,

@@ -154,6 +154,15 @@ def _expiring() -> Object:
     return table(table_specs.plain() | {"timeToLive": {"attributeName": "Ends", "enabled": True}})
 
 
+def _scaled() -> Object:
+    spec, bounds = table_specs.with_indexes(), {"minCapacity": 5, "maxCapacity": 100}
+    day = {"name": "day", "schedule": "cron(0 8 ? * MON-FRI *)", "minCapacity": 50}
+    for part in (spec, *spec["globalSecondaryIndexes"]):
+        write = bounds | {"targetValue": 70, "scaleInCooldown": 60, "schedules": [day]}
+        part["autoScaling"] = {"read": dict(bounds), "write": write}
+    return table(spec | {"billingMode": "PROVISIONED"})
+
+
 def _sample(kind: str) -> Start:
     return lambda: an_object(kind, SPECS[kind])
 
@@ -161,6 +170,27 @@ def _sample(kind: str) -> Start:
 # Of a new object. What is refused of a Table's spec is in table_specs.REFUSED.
 NEW = (
     Case("a plain table", table, lambda made: None),
+    Case("all is scaled, without units", _scaled, lambda made: None),
+    Case(
+        "reads with neither units nor scaling",
+        _scaled,
+        lambda made: made["spec"]["autoScaling"].pop("read"),
+        "PROVISIONED has a provisionedThroughput",
+    ),
+    Case("bounds cross", _scaled, _set("autoScaling.read.minCapacity", 101), "cannot be less than"),
+    Case("all units in use", _scaled, _set("autoScaling.read.targetValue", 100), "targetValue"),
+    Case(
+        "a cooldown of no policy",
+        _scaled,
+        _set("autoScaling.read.scaleInCooldown", 60),
+        "need a targetValue",
+    ),
+    Case(
+        "a schedule that sets nothing",
+        _scaled,
+        _set("autoScaling.read.schedules", [{"name": "day", "schedule": "rate(1 day)"}]),
+        "a schedule sets minCapacity",
+    ),
     Case("an archive", pool, _set("archive", ARCHIVE | {"endpoint": "http://store:9000"})),
     Case("an archive without keys", pool, _set("archive", {"url": "gs://abc"}), "keysSecretName"),
     Case(

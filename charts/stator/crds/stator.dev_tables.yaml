@@ -784,6 +784,214 @@ spec:
                       required:
                       - readCapacityUnits
                       - writeCapacityUnits
+                    autoScaling:
+                      type: object
+                      description: Auto scaling of the provisioned units. Those of a direction named here
+                        begin as provisionedThroughput says, which then only shows them. With both named
+                        it may be left out.
+                      properties:
+                        read:
+                          type: object
+                          description: How the read units are scaled.
+                          properties:
+                            minCapacity:
+                              type: integer
+                              format: int64
+                              description: The fewest units.
+                              minimum: 1
+                              maximum: 2147483647
+                            maxCapacity:
+                              type: integer
+                              format: int64
+                              description: The most units.
+                              minimum: 1
+                              maximum: 2147483647
+                            targetValue:
+                              type: integer
+                              format: int64
+                              description: The percentage of the units that is to be in use. Without it,
+                                only the bounds and the schedules move them.
+                              minimum: 10
+                              maximum: 90
+                            scaleInCooldown:
+                              type: integer
+                              format: int64
+                              description: Seconds between two decreases.
+                              minimum: 0
+                              maximum: 86400
+                            scaleOutCooldown:
+                              type: integer
+                              format: int64
+                              description: Seconds between two increases.
+                              minimum: 0
+                              maximum: 86400
+                            disableScaleIn:
+                              type: boolean
+                              description: Whether low use leaves the units as they are.
+                            schedules:
+                              type: array
+                              description: Changes of the bounds by the clock.
+                              items:
+                                type: object
+                                description: At these times minCapacity and maxCapacity become these,
+                                  until another schedule sets them.
+                                properties:
+                                  name:
+                                    type: string
+                                    description: Its name.
+                                    minLength: 1
+                                    maxLength: 256
+                                    pattern: ^[A-Za-z0-9_.-]+$
+                                  schedule:
+                                    type: string
+                                    description: cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
+                                      or at(2030-01-31T08:00:00).
+                                    maxLength: 256
+                                    pattern: ^(cron|rate|at)\(.+\)$
+                                  timeZone:
+                                    type: string
+                                    description: Of cron and at, such as Europe/Berlin. Without it, UTC.
+                                    minLength: 1
+                                    maxLength: 64
+                                  minCapacity:
+                                    type: integer
+                                    format: int64
+                                    description: The fewest units.
+                                    minimum: 1
+                                    maximum: 2147483647
+                                  maxCapacity:
+                                    type: integer
+                                    format: int64
+                                    description: The most units.
+                                    minimum: 1
+                                    maximum: 2147483647
+                                required:
+                                - name
+                                - schedule
+                                x-kubernetes-validations:
+                                - rule: '!has(self.minCapacity) || !has(self.maxCapacity) || self.minCapacity
+                                    <= self.maxCapacity'
+                                  message: maxCapacity cannot be less than minCapacity
+                                  fieldPath: .maxCapacity
+                                - rule: has(self.minCapacity) || has(self.maxCapacity)
+                                  message: a schedule sets minCapacity, maxCapacity or both
+                              maxItems: 20
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                              - name
+                          required:
+                          - minCapacity
+                          - maxCapacity
+                          x-kubernetes-validations:
+                          - rule: '!has(self.minCapacity) || !has(self.maxCapacity) || self.minCapacity
+                              <= self.maxCapacity'
+                            message: maxCapacity cannot be less than minCapacity
+                            fieldPath: .maxCapacity
+                          - rule: has(self.targetValue) || !(has(self.scaleInCooldown) || has(self.scaleOutCooldown)
+                              || has(self.disableScaleIn))
+                            message: cooldowns and disableScaleIn need a targetValue
+                            fieldPath: .targetValue
+                        write:
+                          type: object
+                          description: How the write units are scaled.
+                          properties:
+                            minCapacity:
+                              type: integer
+                              format: int64
+                              description: The fewest units.
+                              minimum: 1
+                              maximum: 2147483647
+                            maxCapacity:
+                              type: integer
+                              format: int64
+                              description: The most units.
+                              minimum: 1
+                              maximum: 2147483647
+                            targetValue:
+                              type: integer
+                              format: int64
+                              description: The percentage of the units that is to be in use. Without it,
+                                only the bounds and the schedules move them.
+                              minimum: 10
+                              maximum: 90
+                            scaleInCooldown:
+                              type: integer
+                              format: int64
+                              description: Seconds between two decreases.
+                              minimum: 0
+                              maximum: 86400
+                            scaleOutCooldown:
+                              type: integer
+                              format: int64
+                              description: Seconds between two increases.
+                              minimum: 0
+                              maximum: 86400
+                            disableScaleIn:
+                              type: boolean
+                              description: Whether low use leaves the units as they are.
+                            schedules:
+                              type: array
+                              description: Changes of the bounds by the clock.
+                              items:
+                                type: object
+                                description: At these times minCapacity and maxCapacity become these,
+                                  until another schedule sets them.
+                                properties:
+                                  name:
+                                    type: string
+                                    description: Its name.
+                                    minLength: 1
+                                    maxLength: 256
+                                    pattern: ^[A-Za-z0-9_.-]+$
+                                  schedule:
+                                    type: string
+                                    description: cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
+                                      or at(2030-01-31T08:00:00).
+                                    maxLength: 256
+                                    pattern: ^(cron|rate|at)\(.+\)$
+                                  timeZone:
+                                    type: string
+                                    description: Of cron and at, such as Europe/Berlin. Without it, UTC.
+                                    minLength: 1
+                                    maxLength: 64
+                                  minCapacity:
+                                    type: integer
+                                    format: int64
+                                    description: The fewest units.
+                                    minimum: 1
+                                    maximum: 2147483647
+                                  maxCapacity:
+                                    type: integer
+                                    format: int64
+                                    description: The most units.
+                                    minimum: 1
+                                    maximum: 2147483647
+                                required:
+                                - name
+                                - schedule
+                                x-kubernetes-validations:
+                                - rule: '!has(self.minCapacity) || !has(self.maxCapacity) || self.minCapacity
+                                    <= self.maxCapacity'
+                                  message: maxCapacity cannot be less than minCapacity
+                                  fieldPath: .maxCapacity
+                                - rule: has(self.minCapacity) || has(self.maxCapacity)
+                                  message: a schedule sets minCapacity, maxCapacity or both
+                              maxItems: 20
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                              - name
+                          required:
+                          - minCapacity
+                          - maxCapacity
+                          x-kubernetes-validations:
+                          - rule: '!has(self.minCapacity) || !has(self.maxCapacity) || self.minCapacity
+                              <= self.maxCapacity'
+                            message: maxCapacity cannot be less than minCapacity
+                            fieldPath: .maxCapacity
+                          - rule: has(self.targetValue) || !(has(self.scaleInCooldown) || has(self.scaleOutCooldown)
+                              || has(self.disableScaleIn))
+                            message: cooldowns and disableScaleIn need a targetValue
+                            fieldPath: .targetValue
                   required:
                   - indexName
                   - keySchema
@@ -819,6 +1027,212 @@ spec:
                 required:
                 - readCapacityUnits
                 - writeCapacityUnits
+              autoScaling:
+                type: object
+                description: Auto scaling of the provisioned units. Those of a direction named here begin
+                  as provisionedThroughput says, which then only shows them. With both named it may be
+                  left out.
+                properties:
+                  read:
+                    type: object
+                    description: How the read units are scaled.
+                    properties:
+                      minCapacity:
+                        type: integer
+                        format: int64
+                        description: The fewest units.
+                        minimum: 1
+                        maximum: 2147483647
+                      maxCapacity:
+                        type: integer
+                        format: int64
+                        description: The most units.
+                        minimum: 1
+                        maximum: 2147483647
+                      targetValue:
+                        type: integer
+                        format: int64
+                        description: The percentage of the units that is to be in use. Without it, only
+                          the bounds and the schedules move them.
+                        minimum: 10
+                        maximum: 90
+                      scaleInCooldown:
+                        type: integer
+                        format: int64
+                        description: Seconds between two decreases.
+                        minimum: 0
+                        maximum: 86400
+                      scaleOutCooldown:
+                        type: integer
+                        format: int64
+                        description: Seconds between two increases.
+                        minimum: 0
+                        maximum: 86400
+                      disableScaleIn:
+                        type: boolean
+                        description: Whether low use leaves the units as they are.
+                      schedules:
+                        type: array
+                        description: Changes of the bounds by the clock.
+                        items:
+                          type: object
+                          description: At these times minCapacity and maxCapacity become these, until
+                            another schedule sets them.
+                          properties:
+                            name:
+                              type: string
+                              description: Its name.
+                              minLength: 1
+                              maxLength: 256
+                              pattern: ^[A-Za-z0-9_.-]+$
+                            schedule:
+                              type: string
+                              description: cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
+                                or at(2030-01-31T08:00:00).
+                              maxLength: 256
+                              pattern: ^(cron|rate|at)\(.+\)$
+                            timeZone:
+                              type: string
+                              description: Of cron and at, such as Europe/Berlin. Without it, UTC.
+                              minLength: 1
+                              maxLength: 64
+                            minCapacity:
+                              type: integer
+                              format: int64
+                              description: The fewest units.
+                              minimum: 1
+                              maximum: 2147483647
+                            maxCapacity:
+                              type: integer
+                              format: int64
+                              description: The most units.
+                              minimum: 1
+                              maximum: 2147483647
+                          required:
+                          - name
+                          - schedule
+                          x-kubernetes-validations:
+                          - rule: '!has(self.minCapacity) || !has(self.maxCapacity) || self.minCapacity
+                              <= self.maxCapacity'
+                            message: maxCapacity cannot be less than minCapacity
+                            fieldPath: .maxCapacity
+                          - rule: has(self.minCapacity) || has(self.maxCapacity)
+                            message: a schedule sets minCapacity, maxCapacity or both
+                        maxItems: 20
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys:
+                        - name
+                    required:
+                    - minCapacity
+                    - maxCapacity
+                    x-kubernetes-validations:
+                    - rule: '!has(self.minCapacity) || !has(self.maxCapacity) || self.minCapacity <= self.maxCapacity'
+                      message: maxCapacity cannot be less than minCapacity
+                      fieldPath: .maxCapacity
+                    - rule: has(self.targetValue) || !(has(self.scaleInCooldown) || has(self.scaleOutCooldown)
+                        || has(self.disableScaleIn))
+                      message: cooldowns and disableScaleIn need a targetValue
+                      fieldPath: .targetValue
+                  write:
+                    type: object
+                    description: How the write units are scaled.
+                    properties:
+                      minCapacity:
+                        type: integer
+                        format: int64
+                        description: The fewest units.
+                        minimum: 1
+                        maximum: 2147483647
+                      maxCapacity:
+                        type: integer
+                        format: int64
+                        description: The most units.
+                        minimum: 1
+                        maximum: 2147483647
+                      targetValue:
+                        type: integer
+                        format: int64
+                        description: The percentage of the units that is to be in use. Without it, only
+                          the bounds and the schedules move them.
+                        minimum: 10
+                        maximum: 90
+                      scaleInCooldown:
+                        type: integer
+                        format: int64
+                        description: Seconds between two decreases.
+                        minimum: 0
+                        maximum: 86400
+                      scaleOutCooldown:
+                        type: integer
+                        format: int64
+                        description: Seconds between two increases.
+                        minimum: 0
+                        maximum: 86400
+                      disableScaleIn:
+                        type: boolean
+                        description: Whether low use leaves the units as they are.
+                      schedules:
+                        type: array
+                        description: Changes of the bounds by the clock.
+                        items:
+                          type: object
+                          description: At these times minCapacity and maxCapacity become these, until
+                            another schedule sets them.
+                          properties:
+                            name:
+                              type: string
+                              description: Its name.
+                              minLength: 1
+                              maxLength: 256
+                              pattern: ^[A-Za-z0-9_.-]+$
+                            schedule:
+                              type: string
+                              description: cron(MINUTES HOURS DAY MONTH WEEKDAY YEAR), rate(5 minutes)
+                                or at(2030-01-31T08:00:00).
+                              maxLength: 256
+                              pattern: ^(cron|rate|at)\(.+\)$
+                            timeZone:
+                              type: string
+                              description: Of cron and at, such as Europe/Berlin. Without it, UTC.
+                              minLength: 1
+                              maxLength: 64
+                            minCapacity:
+                              type: integer
+                              format: int64
+                              description: The fewest units.
+                              minimum: 1
+                              maximum: 2147483647
+                            maxCapacity:
+                              type: integer
+                              format: int64
+                              description: The most units.
+                              minimum: 1
+                              maximum: 2147483647
+                          required:
+                          - name
+                          - schedule
+                          x-kubernetes-validations:
+                          - rule: '!has(self.minCapacity) || !has(self.maxCapacity) || self.minCapacity
+                              <= self.maxCapacity'
+                            message: maxCapacity cannot be less than minCapacity
+                            fieldPath: .maxCapacity
+                          - rule: has(self.minCapacity) || has(self.maxCapacity)
+                            message: a schedule sets minCapacity, maxCapacity or both
+                        maxItems: 20
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys:
+                        - name
+                    required:
+                    - minCapacity
+                    - maxCapacity
+                    x-kubernetes-validations:
+                    - rule: '!has(self.minCapacity) || !has(self.maxCapacity) || self.minCapacity <= self.maxCapacity'
+                      message: maxCapacity cannot be less than minCapacity
+                      fieldPath: .maxCapacity
+                    - rule: has(self.targetValue) || !(has(self.scaleInCooldown) || has(self.scaleOutCooldown)
+                        || has(self.disableScaleIn))
+                      message: cooldowns and disableScaleIn need a targetValue
+                      fieldPath: .targetValue
               streamSpecification:
                 type: object
                 description: The stream of changes.
@@ -963,11 +1377,13 @@ spec:
                 ? self.globalSecondaryIndexes.map(index, has(index.projection.nonKeyAttributes) ? size(index.projection.nonKeyAttributes)
                 : 0).sum() : 0) <= 100'
               message: all indexes together have at most 100 nonKeyAttributes
-            - rule: (self.billingMode == 'PROVISIONED') == has(self.provisionedThroughput)
+            - rule: '(self.billingMode == ''PROVISIONED'' ? has(self.provisionedThroughput) || (has(self.autoScaling)
+                && has(self.autoScaling.read) && has(self.autoScaling.write)) : !has(self.provisionedThroughput))'
               message: PROVISIONED has a provisionedThroughput, PAY_PER_REQUEST has none
               fieldPath: .provisionedThroughput
             - rule: '!has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index, (self.billingMode
-                == ''PROVISIONED'') == has(index.provisionedThroughput))'
+                == ''PROVISIONED'' ? has(index.provisionedThroughput) || (has(index.autoScaling) && has(index.autoScaling.read)
+                && has(index.autoScaling.write)) : !has(index.provisionedThroughput)))'
               message: indexes of PROVISIONED have a provisionedThroughput, those of PAY_PER_REQUEST have
                 none
               fieldPath: .globalSecondaryIndexes

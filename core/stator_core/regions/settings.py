@@ -57,12 +57,17 @@ def settings_of(table: Table) -> Settings:
     return {name: value for name, value in found.items() if value}
 
 
-def note(agreement: Agreement, before: Settings, after: Settings, now: float) -> None:
-    """A client has changed this replica. That holds for all, and ends an override here."""
+def note(
+    agreement: Agreement, before: Settings, after: Settings, now: float, *, scaled: bool = False
+) -> None:
+    """A client has changed this replica. That holds for all, and ends an override here.
+
+    `scaled`: auto scaling has, and its read units are this replica's alone.
+    """
     for name in before | after:
         value = after.get(name)
         if value != before.get(name):
-            if name != "key:":
+            if name != "key:" and not (scaled and name.startswith("read:")):
                 agreement.put(name, value, now)
             override(agreement, agreement.own, {name: value}, now)
 

@@ -8,13 +8,17 @@ agree, so no step follows.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Container
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from stator_core.errors import ValidationException
 from stator_core.requests.tables import create_table
 from stator_core.requests.tables.create_table import CreateTable
+from stator_core.requests.tables.throughput import Units
 from stator_core.requests.tables.time_to_live import parse_update_time_to_live
+from stator_core.scaling import wishes
+from stator_core.scaling.targets import DIRECTIONS, Key
 from stator_core.tables.table import Index, KeySchema, Table, Throughput
 
 Members = dict[str, Any]
@@ -37,6 +41,7 @@ MEMBERS = frozenset(
         "Tags",
         TIME_TO_LIVE,
         RECOVERY,
+        wishes.MEMBER,
     }
 )
 
@@ -49,6 +54,7 @@ class DesiredTable:
     create: CreateTable
     expires_by: str | None
     recovery_days: int | None = None  # 0: off; None: as clients set it
+    scaling: wishes.Wishes = field(default_factory=dict)
 
     @property
     def name(self) -> str:
@@ -63,13 +69,54 @@ def parse(members: Members) -> DesiredTable:
     body = {
         name: member for name, member in members.items() if name not in (TIME_TO_LIVE, RECOVERY)
     }
+    scaling: wishes.Wishes = {}
+    body = _without_scaling(body, body, scaling)
+    if isinstance(indexes := body.get("GlobalSecondaryIndexes"), list):
+        body["GlobalSecondaryIndexes"] = [_without_scaling(it, body, scaling) for it in indexes]
     create = create_table.parse(body)
     expires_by = None
     if TIME_TO_LIVE in members:
         asked = {"TableName": create.table_name, TIME_TO_LIVE: members[TIME_TO_LIVE]}
         setting = parse_update_time_to_live(asked)
         expires_by = setting.attribute_name if setting.enabled else None
-    return DesiredTable(body, create, expires_by, _recovery_days(members.get(RECOVERY)))
+    return DesiredTable(body, create, expires_by, _recovery_days(members.get(RECOVERY)), scaling)
+
+
+def with_scaled_units(
+    desired: DesiredTable, present: Table, scaled: Container[Key]
+) -> DesiredTable:
+    """The wish, but for the units that auto scaling sets: those are wanted as they are."""
+
+    def units(index: str, wanted: Units | None) -> Units | None:
+        read, write = (Key(present.name, index, each) for each in DIRECTIONS)
+        there = read.throughput(present)
+        if wanted is None or there is None:
+            return wanted
+        return Units(
+            there.read_capacity_units if read in scaled else wanted.read,
+            there.write_capacity_units if write in scaled else wanted.write,
+        )
+
+    create = desired.create
+    indexes = (
+        replace(it, throughput=units(it.name, it.throughput)) for it in create.global_indexes
+    )
+    create = replace(create, throughput=units("", create.throughput), global_indexes=tuple(indexes))
+    return replace(desired, create=create)
+
+
+def _without_scaling(part: Any, body: Members, scaling: wishes.Wishes) -> Any:
+    """Of the table or an index. Units that are left out begin at their minimums."""
+    if not isinstance(part, dict) or wishes.MEMBER not in part:
+        return part
+    part = dict(part)
+    names = str(body.get("TableName")), str(part.get("IndexName", ""))
+    found = wishes.wishes_of(*names, part.pop(wishes.MEMBER))
+    scaling.update(found)
+    if body.get("BillingMode") == "PROVISIONED" and len(found) == len(DIRECTIONS):
+        least = {key.units_member: wish["MinCapacity"] for key, wish in found.items()}
+        part.setdefault("ProvisionedThroughput", least)
+    return part
 
 
 def _recovery_days(wanted: object) -> int | None:

@@ -23,6 +23,10 @@ from stator_node.insights.rules import RULES, InsightRules
 from stator_node.insights.settings import InsightSettings
 from stator_node.monitoring.service import Monitoring
 from stator_node.operations.streams import StreamOperation
+from stator_node.scaling import operations as scaling
+from stator_node.scaling.book import Book
+from stator_node.scaling.objects import ObjectScaling
+from stator_node.scaling.scaler import Scaler
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 from stator_node.throttling.meters import Meters
@@ -66,6 +70,7 @@ class Oversight:
         self._add_costs(catalog, life, prices)
         # The table operations as clients reach them: on Kubernetes they go through the object.
         self._tables: Mapping[str, StreamOperation] = life.operations()
+        self.object_scaling = self._add_scaling(Book(store, catalog, life, clock))
         warming = Warming(catalog.tables, life.save)
         self._sinks.add_samples(warming.take)
         self._runs.append(warming.run)
@@ -113,6 +118,14 @@ class Oversight:
         self._operations |= monitoring.operations()
         self._runs.append(monitoring.run)
         self._families.append(monitoring.alarms.families)
+
+    def _add_scaling(self, book: Book) -> ObjectScaling:
+        scaler = Scaler(book, self.past, lambda: self._tables)
+        self._operations |= scaling.operations(book)
+        self._runs.append(scaler.run)
+        self._families.append(scaler.families)
+        self.alarms.derive(scaler.alarms)
+        return ObjectScaling(book)
 
     def operations(self) -> dict[str, StreamOperation]:
         return dict(self._operations)

@@ -174,6 +174,7 @@ async def _steer_on(
     region.begin()
     oversight.sources.add_samples(region.samples)
     if kept is not None:
+        wanted.scale_by(oversight.object_scaling)
         background.append(asyncio.create_task(wanted.run()))
     health.tells(lambda: (*keeper.families(), *region.families(), *oversight.families()))
     health.has_caught_up()

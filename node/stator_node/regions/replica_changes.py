@@ -24,7 +24,7 @@ from stator_core.requests.tables.replica_updates import (
 )
 from stator_core.tables.description import description
 from stator_core.tables.status import not_found, replicas_in_use
-from stator_node.doors import Caller
+from stator_node.doors import Caller, ScalingCaller
 from stator_node.regions import joining
 from stator_node.regions.parts import Members, Parts, bad_answer, new_key
 from stator_node.regions.strong_changes import StrongChanges
@@ -146,6 +146,7 @@ class ReplicaChanges:
             agreement.move(agreement.own, State.DELETING)
             after = before
         elif caller is not parts.caller:
-            settings.note(agreement, settings.settings_of(before), settings.settings_of(after), now)
+            both = settings.settings_of(before), settings.settings_of(after)
+            settings.note(agreement, *both, now, scaled=isinstance(caller, ScalingCaller))
         parts.wake()
         return replace(change, after=parts.described(after, agreement))

@@ -109,7 +109,7 @@ class OperatorTables:
     def _entry(self, name: str, counts: dict[str, Members]) -> Members:
         table, wanted = self._catalog.visible(name), self._wanted.object_of(name)
         progress = self._wanted.progress(name)
-        refused = progress.refused
+        refused, scaling = progress.refused, self._wanted.scaling_of(name)
         return {
             "name": name,
             "description": None if table is None else self._description(table),
@@ -125,6 +125,7 @@ class OperatorTables:
             "waiting": progress.waiting,
             "refused": None if refused is None else {"error": refused[0], "message": refused[1]},
             "partitions": counts.get(name, {"total": 0, "leaderless": 0, "lacking": 0}),
+            **({"scaling": {"reason": scaling[0], "message": scaling[1]}} if scaling else {}),
         }
 
     def _description(self, table: Table) -> Members:

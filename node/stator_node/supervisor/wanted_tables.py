@@ -37,6 +37,7 @@ from stator_core.wishes.table_steps import Step, Waiting
 from stator_node.doors import Caller, Clock, ItemStore, StorageFailed
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending, as_pending
+from stator_node.scaling.objects import ObjectScaling
 from stator_node.supervisor.operator_http import Refused
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
@@ -101,6 +102,7 @@ class WantedTables:
         self._clock = clock
         self._caller = caller
         self._is_held = is_held
+        self._scaling: ObjectScaling | None = None
         self._wanted: dict[str, Wanted] = {}
         self._desired: dict[str, DesiredTable | None] = {}
         self._progress: dict[str, Progress] = {}
@@ -108,6 +110,11 @@ class WantedTables:
         for key, stored in store.cursor("meta", WANTED_PREFIX, WANTED_END):
             members = orjson.loads(log_format.unseal(key, stored))
             self._remember(key.removeprefix(WANTED_PREFIX).decode(), Wanted(**members))
+
+    def scale_by(self, scaling: ObjectScaling) -> None:
+        """Wishes get their auto scaling, and leave alone the units that it sets."""
+        self._scaling = scaling
+        scaling.on_released(self._look_again)
 
     async def run(self) -> None:
         """Take steps, forever."""
@@ -152,6 +159,8 @@ class WantedTables:
         against = None if present is None else table_steps.contradiction(desired, present)
         if against is not None:
             raise Refused(HTTPStatus.CONFLICT, "Contradicts", f"table {name}: {against}")
+        if self._scaling is not None and known is not None and known.uid != wanted.uid:
+            self._scaling.disown(name)
         self._write(name, wanted)
 
     def delete(self, name: str, wanted: Wanted) -> None:
@@ -177,6 +186,11 @@ class WantedTables:
     def progress(self, name: str) -> Progress:
         """How far the wish for a table is."""
         return self._progress.get(name, SETTLED)
+
+    def scaling_of(self, name: str) -> tuple[str, str] | None:
+        """A reason and a message about a table's auto scaling, where there is any."""
+        desired = self._desired.get(name)
+        return self._scaling.state(desired) if self._scaling and desired else None
 
     def update_continuous_backups(self, body: Members, caller: Caller) -> bytes | Pending[bytes]:
         """A client's request. It is refused where the table's object says otherwise."""
@@ -212,6 +226,8 @@ class WantedTables:
             step = _deletion(desired, present)
         else:
             assert desired is not None
+            if self._scaling is not None and present is not None:
+                desired = self._scaling.want(desired)
             step = table_steps.next_step(desired, present)
         if step is None:
             self._progress[name] = SETTLED
@@ -240,6 +256,10 @@ class WantedTables:
         else:
             self._rest(name, Progress(settled=False, waiting=step.operation), 0.0)
 
+    def _look_again(self, name: str) -> None:
+        if self._desired.get(name) is not None:
+            self._look_at.setdefault(name, 0.0)
+
     def _rest(self, name: str, progress: Progress, seconds: float) -> None:
         self._progress[name] = progress
         self._look_at[name] = self._clock.monotonic() + seconds
@@ -261,6 +281,8 @@ class WantedTables:
         self._remember(name, wanted)
 
     def _forget(self, name: str) -> None:
+        if self._scaling is not None:
+            self._scaling.forget(name)
         self._store.write([("meta", WANTED_PREFIX + name.encode(), None)], sync=True)
         for known in (self._wanted, self._desired, self._progress, self._look_at, self._unanswered):
             known.pop(name, None)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stator_core.services import MONITORING, named
+from stator_core.services import MONITORING, SCALING, named
 
 FIGURES: Final = named(MONITORING, "GetMetricData", "GetMetricStatistics", "ListMetrics")
 ALARMS: Final = named(
@@ -22,8 +22,19 @@ INSIGHTS: Final = (
     *named(MONITORING, "DeleteInsightRules", "EnableInsightRules", "DisableInsightRules"),
     *("StatorListHotKeys", "StatorEstimateCost"),
 )
+AUTO_SCALING: Final = (
+    *named(
+        SCALING, "RegisterScalableTarget", "DeregisterScalableTarget", "DescribeScalableTargets"
+    ),
+    *named(SCALING, "PutScalingPolicy", "DeleteScalingPolicy", "DescribeScalingPolicies"),
+    *named(SCALING, "PutScheduledAction", "DeleteScheduledAction", "DescribeScheduledActions"),
+    *named(SCALING, "DescribeScalingActivities"),
+    *named(SCALING, "TagResource", "UntagResource", "ListTagsForResource"),
+    *("DescribeTableReplicaAutoScaling", "UpdateTableReplicaAutoScaling"),
+)
 
 OPERATIONS: Final = (
+    *AUTO_SCALING,
     *INSIGHTS,
     *FIGURES,
     *ALARMS,

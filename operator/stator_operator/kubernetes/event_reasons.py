@@ -38,6 +38,9 @@ EVENTS: Final[dict[str, EventType]] = {
     "Contradicts": "Warning",
     "InvalidTable": "Warning",
     "StepRefused": "Warning",
+    "InvalidAutoScaling": "Warning",
+    "NotProvisioned": "Warning",
+    "Overruled": "Warning",
     # Something does not serve as it should.
     "LeadersLacking": "Warning",
     "PodsNotReady": "Warning",
@@ -64,6 +67,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "PodFenced": "Normal",
     "Suspended": "Normal",
     "AsWanted": "Normal",
+    "Scaled": "Normal",
     "Active": "Normal",
     "ItemsGo": "Normal",
     "PoolStarts": "Normal",

@@ -33,6 +33,11 @@ from stator_core.limits import (
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources import storage_pool_resource
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
+from stator_operator.resources.scaling_schema import (
+    AUTO_SCALING,
+    has_fitting_units,
+    with_auto_scaling,
+)
 from stator_operator.resources.schema import (
     CONDITIONS,
     OBSERVED_GENERATION,
@@ -312,13 +317,13 @@ _ATTRIBUTE_RULES = (
 )
 _BILLING_RULES = (
     Rule(
-        "(self.billingMode == 'PROVISIONED') == has(self.provisionedThroughput)",
+        has_fitting_units("self"),
         "PROVISIONED has a provisionedThroughput, PAY_PER_REQUEST has none",
         at=".provisionedThroughput",
     ),
     Rule(
         "!has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index,"
-        " (self.billingMode == 'PROVISIONED') == has(index.provisionedThroughput))",
+        f" {has_fitting_units('index')})",
         "indexes of PROVISIONED have a provisionedThroughput, those of PAY_PER_REQUEST have none",
         at=".globalSecondaryIndexes",
     ),
@@ -366,13 +371,14 @@ SPEC = Structure(
         ),
         "keySchema": key_schema(TABLE_KEY_ATTRIBUTES_MAX, _SIMPLE_KEY_RULES, "a table's key"),
         "localSecondaryIndexes": LOCAL_INDEXES,
-        "globalSecondaryIndexes": GLOBAL_INDEXES,
+        "globalSecondaryIndexes": with_auto_scaling(GLOBAL_INDEXES),
         "billingMode": Text(
             "How capacity is counted.",
             values=("PAY_PER_REQUEST", "PROVISIONED"),
             default="PAY_PER_REQUEST",
         ),
         "provisionedThroughput": PROVISIONED_THROUGHPUT,
+        "autoScaling": AUTO_SCALING,
         "streamSpecification": STREAM,
         "timeToLive": TIME_TO_LIVE,
         "pointInTimeRecovery": RECOVERY,

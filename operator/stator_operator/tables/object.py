@@ -72,7 +72,7 @@ class SupervisorEntry:
     """What a supervisor says of a table name. `description`: DynamoDB's, None: no such table.
 
     `object_uid` and `generation`: whose wish it knows, and which; None, 0: nobody's. `refused`:
-    DynamoDB's error and text.
+    DynamoDB's error and text. `scaling`: a reason and a message, of a table with auto scaling.
     """
 
     description: Object | None
@@ -83,6 +83,7 @@ class SupervisorEntry:
     waiting: str | None
     refused: tuple[str, str] | None
     partitions: Object
+    scaling: tuple[str, str] | None = None
 
 
 def table_object(found: Object) -> TableObject:
@@ -109,6 +110,7 @@ def table_object(found: Object) -> TableObject:
 def supervisor_entry(members: Object) -> SupervisorEntry:
     """What the supervisor's members say."""
     known, refused = members["object"] or {}, members["refused"]
+    scaling = members.get("scaling")
     return SupervisorEntry(
         description=members["description"],
         object_uid=known.get("uid"),
@@ -118,6 +120,7 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
         waiting=members["waiting"],
         refused=None if refused is None else (refused["error"], refused["message"]),
         partitions=members["partitions"],
+        scaling=None if scaling is None else (scaling["reason"], scaling["message"]),
     )
 
 

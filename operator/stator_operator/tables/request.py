@@ -22,12 +22,14 @@ _SHARED = (
     "globalSecondaryIndexes",
     "billingMode",
     "provisionedThroughput",
+    "autoScaling",
     "streamSpecification",
     "timeToLive",
     "pointInTimeRecovery",
     "tags",
     "deletionProtectionEnabled",
 )
+_OF_AN_INDEX = {"indexName", "keySchema", "projection", "provisionedThroughput", "autoScaling"}
 _OTHERWISE = {"timeToLive": TIME_TO_LIVE}  # spelt with another word
 _OTHERWISE_BACK = {word: name for name, word in _OTHERWISE.items()}
 # A stream that is not wanted, and protection that is off, are what is there without a word.
@@ -61,7 +63,7 @@ def spec_of_body(body: dict[str, Any]) -> dict[str, Any]:
     if more:
         raise NotAnObject(f"a Table object cannot say: {', '.join(more)}")
     for index in spec.get("globalSecondaryIndexes", ()):
-        _refuse_more(index, {"indexName", "keySchema", "projection", "provisionedThroughput"})
+        _refuse_more(index, _OF_AN_INDEX)
     return {name: value for name, value in spec.items() if value != _UNSAID.get(name)}
 
 

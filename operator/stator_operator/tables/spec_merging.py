@@ -15,6 +15,7 @@ Spec = dict[str, Any]
 
 # The lists whose elements have names, and the member that is the name.
 _NAMED = {"globalSecondaryIndexes": "indexName", "tags": "key"}
+_OBJECTS_OWN = ("autoScaling",)  # of an element: no client's request says it
 _DEFINITIONS = "attributeDefinitions"
 
 
@@ -47,7 +48,8 @@ def _merged(name: str, present: list[Spec], before: list[Spec], after: list[Spec
         if known in old and known not in new:
             continue
         changed = known in new and new[known] != old.get(known)
-        kept.append(new[known] if changed else each)
+        own = {member: each[member] for member in _OBJECTS_OWN if member in each}
+        kept.append(new[known] | own if changed else each)
     there = {each[name] for each in kept}
     added = [each for known, each in new.items() if known not in there and each != old.get(known)]
     return kept + added

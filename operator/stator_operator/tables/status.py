@@ -33,6 +33,7 @@ def table_status(
         _progressing(own, waiting),
         _replicated(own, waiting),
         _ready(own, waiting),
+        *_scaling(own, before),
     )
     status: Object = {"observedGeneration": table.generation, "pool": table.pool}
     if own is not None:
@@ -138,6 +139,16 @@ def _ready(own: SupervisorEntry | None, waiting: Waiting | None) -> Condition:
         text = f"{leaderless} of {own.partitions['total']} partitions have no leader"
         return Condition("Ready", False, "LeadersLacking", text)
     return Condition("Ready", True, "Active")
+
+
+def _scaling(own: SupervisorEntry | None, before: Object) -> list[Condition]:
+    """Whether auto scaling is as it is wanted. A table without any has no such condition."""
+    if own is None:
+        had = any(each["type"] == "AutoScaling" for each in before.get("conditions", ()))
+        return [Condition("AutoScaling", None, "NotSeen", "see Accepted")] if had else []
+    if own.scaling is None:
+        return []
+    return [Condition("AutoScaling", own.scaling[0] == "Scaled", *own.scaling)]
 
 
 def _unknown(type_: str, waiting: Waiting | None) -> Condition:

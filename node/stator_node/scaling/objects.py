@@ -1,0 +1,79 @@
+"""Auto scaling as `Table` objects want it. Asked by `supervisor/wanted_tables.py`.
+
+Invariant: a wish that cannot be kept changes no target, and holds up nothing else of its table.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from stator_core.errors import DynamoDBError
+from stator_core.scaling import wishes
+from stator_core.wishes.desired_table import DesiredTable, with_scaled_units
+from stator_node.scaling.book import Book
+
+
+class ObjectScaling:
+    def __init__(self, book: Book) -> None:
+        self._book = book
+        self._refusals: dict[str, str] = {}
+
+    def on_released(self, listener: Callable[[str], None]) -> None:
+        """`listener` hears of each table that loses a target."""
+        self._book.on_released = listener
+
+    def want(self, desired: DesiredTable) -> DesiredTable:
+        """Make the targets of a table that exists. Returns what is left to want of the table.
+
+        Raises StorageFailed.
+        """
+        book, name = self._book, desired.name
+        book.follow(name)
+        self._release(name, desired.scaling)
+        self._refusals.pop(name, None)
+        for key, wish in desired.scaling.items():
+            table = book.catalog.tables[name]
+            try:
+                if key.throughput(table) is not None:
+                    book.keep(key, wishes.applied(book.target(key), key, table, wish, book.given()))
+            except DynamoDBError as error:
+                self._refusals[name] = f"autoScaling of the {key.spoken}: {error.message}"
+        scaled = {*desired.scaling, *book.by_table.get(name, ())}
+        return with_scaled_units(desired, book.catalog.tables[name], scaled) if scaled else desired
+
+    def disown(self, name: str) -> None:
+        """Another object takes the table. Its targets go on as a client's. Raises StorageFailed."""
+        for key, target in list(self._book.by_table.get(name, {}).items()):
+            self._book.keep(key, replace(target, wished=None))
+
+    def forget(self, name: str) -> None:
+        """The table has gone with its object. Raises StorageFailed."""
+        self._release(name, {})
+        self._refusals.pop(name, None)
+
+    def state(self, desired: DesiredTable) -> tuple[str, str] | None:
+        """The reason and the message of the condition `AutoScaling`. None: it has none."""
+        table, found = desired.name, self._book.by_table.get(desired.name, {})
+        if desired.scaling and desired.create.throughput is None:
+            return "NotProvisioned", "set billingMode to PROVISIONED, or remove autoScaling"
+        if table in self._refusals:
+            return "InvalidAutoScaling", self._refusals[table]
+        if overruled := [key.spoken for key, it in found.items() if wishes.is_overruled(it)]:
+            return "Overruled", (
+                f"another Region has changed autoScaling of the {' and the '.join(overruled)}: "
+                "give the Tables of all Regions the same"
+            )
+        present = self._book.catalog.visible(table)
+        scaled = [
+            key.spoken + ("" if target.wished else " (registered by a client)")
+            for key, target in sorted(found.items())
+            if key.throughput(present) is not None
+        ]
+        said = f"auto scaling sets the units for {', '.join(scaled)}"
+        return ("Scaled", said) if scaled else None
+
+    def _release(self, name: str, kept: wishes.Wishes) -> None:
+        for key, target in list(self._book.by_table.get(name, {}).items()):
+            if target.wished is not None and key not in kept:
+                self._book.keep(key, None)
