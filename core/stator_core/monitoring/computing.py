@@ -28,6 +28,8 @@ DAY: Final = 86_400
 KEPT_SECONDS: Final = 15 * DAY
 LISTED_SECONDS: Final = 14 * DAY
 MINUTES_MAX: Final = 1_000_000  # that are read
+MINUTES_PER_READ_MIN: Final = 50  # what it costs to find that a day has none
+SEARCHES_MAX: Final = 20  # each walks through the names of all series
 VALUES_MAX: Final = 500_000  # that are made on the way
 FOUND_MAX: Final = 500  # by one SEARCH
 
@@ -67,7 +69,7 @@ class Computing:
     def __init__(self, start: int, end: float, now: float, *, only_sure: bool = False) -> None:
         self._start, self._end, self._now = start, end, now
         self._only_sure = only_sure
-        self._minutes = self._values = 0
+        self._minutes = self._values = self._searches = 0
         self._known: dict[tuple[str, int], Value] = {}
 
     def periods(self, metric: Metric, period: int) -> Work[dict[int, Point]]:
@@ -77,7 +79,7 @@ class Computing:
         end = min(self._end, self._now + 1) if metric.can_have_points else 0
         while first < end:
             minutes = yield Read(metric.series, first, min(first + DAY, end))
-            self._minutes += len(minutes)
+            self._minutes += max(len(minutes), MINUTES_PER_READ_MIN)
             if self._minutes > MINUTES_MAX:
                 raise TooMuch(f"{MINUTES_MAX} stored minutes")
             add_up(periods, minutes, self._start, period)
@@ -121,14 +123,16 @@ class Computing:
                 at = len(stack) - step.operands
                 self._spend(_cost(step.name, stack[at:], len(periods)))
                 with said_of(query.id):
-                    stack[at:] = [metric_math.call(step.name, stack[at:], periods)]
+                    stack[at:] = [(yield from metric_math.call(step.name, stack[at:], periods))]
                 yield None
             else:
                 stack.append(step)
         return stack.pop()
 
     def _found(self, step: Found, period: int) -> Work[list[Line]]:
-        self._spend(VALUES_MAX // 100)  # It walks through the names of all series.
+        self._searches += 1
+        if self._searches > SEARCHES_MAX:
+            raise TooMuch(f"{SEARCHES_MAX} searches")
         found: list[Series] = yield Find(step.search, self._now - LISTED_SECONDS, FOUND_MAX + 1)
         if len(found) > FOUND_MAX:
             raise TooMuch(f"{FOUND_MAX} metrics from one SEARCH")

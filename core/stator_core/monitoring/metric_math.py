@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 import operator
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import accumulate, pairwise
@@ -85,8 +85,11 @@ NAMES: Final = frozenset(
 )
 
 
-def call(name: str, operands: list[Value], periods: range) -> Value:
-    """A number that is none is NaN. Raises ValueError for operands that it does not take."""
+def call(name: str, operands: list[Value], periods: range) -> Generator[None, None, Value]:
+    """Pauses after each line of an array. Raises ValueError for operands that it does not take.
+
+    A number that is none is NaN.
+    """
     if name == ARRAY:
         return [line for each in operands for line in lines_of(each)]
     match name, operands:
@@ -107,6 +110,7 @@ def call(name: str, operands: list[Value], periods: range) -> Value:
         results += (
             replace(line, points=each.points) for each in lines_of(_of_single(name, own, periods))
         )
+        yield
     return results
 
 
