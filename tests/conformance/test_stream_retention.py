@@ -152,6 +152,9 @@ def test_a_deleted_tables_stream_is_gone_after_a_day(server_url, clock):
     late = Streamed(server_url)
     arn = table.arn
     assert [each["eventName"] for each in StreamReader(late.streams, arn).read_all()] == ["INSERT"]
+    # The day begins when the deletion has ended the shard, a moment after its answer.
+    numbers_of = lambda: shards_of(late.streams, arn)[0]["SequenceNumberRange"]
+    blackbox.wait_for(lambda: numbers_of().get("EndingSequenceNumber"), "the shard's end")
     clock(24 * HOUR + 5)
     assert refused(lambda: late.streams.describe_stream(StreamArn=arn)) == (
         f"ResourceNotFoundException: Requested resource not found: Stream: {arn} not found"
