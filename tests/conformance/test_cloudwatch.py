@@ -6,6 +6,8 @@ Minutes pass by `--test-clock`; against a server without it (`--url`) these test
 from __future__ import annotations
 
 import os
+import subprocess
+import time
 from contextlib import closing
 from datetime import UTC, datetime
 
@@ -146,3 +148,24 @@ def test_refusals_have_cloudwatchs_codes(cloudwatch):
     assert refusal(cloudwatch.put_metric_alarm, AlarmName="a") == (400, "ValidationError")
     assert refusal(cloudwatch.set_alarm_state, AlarmName="a", **drill) == (404, "ResourceNotFound")
     assert refusal(cloudwatch.put_metric_data, Namespace="Mine") == (400, "InvalidAction")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("zones", ["1", "3"])
+def test_figures_outlive_a_stop_and_verify_takes_them(start_stator, tmp_path, zones):
+    server = start_stator("--zones", zones)
+    with closing(blackbox.boto3_client(server.url)) as client:
+        client.create_table(**table(NAME, "pk"))
+        blackbox.wait_until_active(client, NAME)
+        client.put_item(TableName=NAME, Item={"pk": {"S": "a"}})
+    with closing(client_of("cloudwatch", server.url)) as cloudwatch:
+        cloudwatch.put_metric_alarm(**alarm())
+        assert WRITES in cloudwatch.list_metrics()["Metrics"]
+    assert server.stop() == 0
+
+    verified = subprocess.run([blackbox.STATOR, "verify", tmp_path / "data"], check=False)
+
+    with closing(client_of("cloudwatch", start_stator("--zones", zones).url)) as cloudwatch:
+        hours = {"StartTime": time.time() - 3_600, "EndTime": time.time() + 60, "Period": 7_200}
+        found = cloudwatch.get_metric_statistics(**WRITES, **hours, Statistics=["Sum"])
+    assert (verified.returncode, found["Datapoints"][0]["Sum"]) == (0, 1)

@@ -148,11 +148,14 @@ class Oversight:
         self._sinks.take(self.sources.drain())
         if self._view is not None:
             await carrying.fetch(self._view, self._sinks)
+        await self._sinks.settle()
         await self.past.settle()
 
     def close(self) -> None:
         """Store the last figures, while the store is open."""
         self._sinks.take(self.sources.drain())
+        while self._sinks.take_waiting():
+            pass
         self.past.close()
 
     async def _gather_forever(self) -> None:

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections import deque
 from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
 from itertools import islice
@@ -29,7 +28,7 @@ logger = logging.getLogger(__name__)
 
 MINUTE: Final = 60
 HOUR: Final = 3_600
-SLICE: Final = 250  # samples or rows in one turn of the loop: a few milliseconds
+SLICE: Final = 250  # rows in one turn of the loop: a few milliseconds
 LISTED_BYTES: Final = 64  # of a series' entry, besides its name
 
 
@@ -55,7 +54,6 @@ class History:
         self._clock = clock
         self._storage_failed = storage_failed
         self._bounds = bounds or Bounds()
-        self._arrived: deque[tuple[int, list[Any]]] = deque()
         self._unstored: dict[int, dict[Series, Point]] = {}
         self._sizes: dict[int, int] = {}  # by hour
         self._is_list_stale = False
@@ -71,20 +69,27 @@ class History:
         return sum(self._sizes.values())
 
     def take(self, told: list[Any]) -> None:
-        """Samples as JSON. They can be read after the next `settle`, and a few at once."""
+        """Samples as JSON, which can be read at once."""
         minute = self._minute()
-        if len(told) <= SLICE:
-            self._add(minute, told)
-        else:
-            self._arrived.extend(
-                (minute, told[at : at + SLICE]) for at in range(0, len(told), SLICE)
-            )
+        points = self._unstored.setdefault(minute, {})
+        if len(self._unstored) > self._bounds.unstored_minutes + 1:
+            self.dropped += len(self._unstored.pop(next(iter(self._unstored))))
+        for each in told:
+            try:
+                series, point = samples.from_json(each)
+                if not isfinite(point.total + point.least + point.most):
+                    self.dropped += 1
+                elif series in points:
+                    points[series] = points[series].plus(point)
+                elif len(points) < self._bounds.series:
+                    points[series] = point
+                else:
+                    self.dropped += 1
+            except (ValueError, TypeError):
+                self.dropped += 1
 
     async def settle(self) -> None:
-        """Add up what has arrived, store the minutes that are over, and remove what is too much."""
-        while self._arrived:
-            self._add(*self._arrived.popleft())
-            await asyncio.sleep(0)
+        """Store the minutes that are over, and remove what is too much."""
         try:
             while self._store_some(self._minute()):
                 self._remove_excess()
@@ -99,8 +104,6 @@ class History:
 
     def close(self) -> None:
         """Store the present minute too."""
-        while self._arrived:
-            self._add(*self._arrived.popleft())
         try:
             while self._store_some(None):
                 pass
@@ -147,24 +150,6 @@ class History:
 
     def _minute(self) -> int:
         return int(self._clock.now() // MINUTE) * MINUTE
-
-    def _add(self, minute: int, told: list[Any]) -> None:
-        points = self._unstored.setdefault(minute, {})
-        if len(self._unstored) > self._bounds.unstored_minutes + 1:
-            self.dropped += len(self._unstored.pop(next(iter(self._unstored))))
-        for each in told:
-            try:
-                series, point = samples.from_json(each)
-                if not isfinite(point.total + point.least + point.most):
-                    self.dropped += 1
-                elif series in points:
-                    points[series] = points[series].plus(point)
-                elif len(points) < self._bounds.series:
-                    points[series] = point
-                else:
-                    self.dropped += 1
-            except (ValueError, TypeError):
-                self.dropped += 1
 
     def _stored(self, hour: int, name: bytes) -> list[tuple[int, Point]]:
         key = past_format.points_prefix(hour) + name

@@ -6,7 +6,9 @@ most once. A lost message or process loses a few seconds of figures, and none is
 
 from __future__ import annotations
 
+import asyncio
 import logging
+from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Any, Final, Protocol
 
@@ -18,6 +20,7 @@ logger = logging.getLogger(__name__)
 News = dict[str, list[Any]]
 SAMPLES: Final = "samples"
 ROUND_SECONDS: Final = 5.0
+SAMPLES_AT_ONCE: Final = 500  # in one turn of the loop: a few milliseconds
 
 
 class Past(Protocol):
@@ -53,6 +56,7 @@ class Sinks:
 
     def __init__(self) -> None:
         self._takers: list[tuple[str, Callable[[list[Any]], None]]] = []
+        self._waiting: deque[list[Any]] = deque()
 
     def add(self, topic: str, take: Callable[[list[Any]], None]) -> None:
         self._takers.append((topic, take))
@@ -61,6 +65,25 @@ class Sinks:
         self.add(SAMPLES, lambda told: take([samples.from_json(each) for each in told]))
 
     def take(self, news: News) -> None:
+        """Of many samples, all but the first wait for `settle`."""
+        told, most = news.get(SAMPLES), SAMPLES_AT_ONCE
+        if isinstance(told, list) and len(told) > most:
+            self._waiting.extend(told[at : at + most] for at in range(most, len(told), most))
+            news = news | {SAMPLES: told[:most]}
+        self._hand_out(news)
+
+    def take_waiting(self) -> bool:
+        """Some of the samples that wait. False: there are none."""
+        if not self._waiting:
+            return False
+        self._hand_out({SAMPLES: self._waiting.popleft()})
+        return True
+
+    async def settle(self) -> None:
+        while self.take_waiting():  # noqa: ASYNC110  # It works, and lets others in between.
+            await asyncio.sleep(0)
+
+    def _hand_out(self, news: News) -> None:
         for topic, take in self._takers:
             if topic in news:
                 try:

@@ -202,7 +202,6 @@ def test_ten_thousand_series_are_stored_in_slices_and_without_a_sync():
         return most
 
     world.history.take([to_json((series, events(1))) for series in many])
-    assert world.times(many[0]) == []  # Not even added up in that turn.
     world.clock.advance(60)
 
     assert (run(most_in_one_turn()), world.store.syncs) == (2 * SLICE + 1, 0)

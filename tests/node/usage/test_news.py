@@ -3,7 +3,8 @@
 import orjson
 
 from stator_core.usage import samples
-from stator_node.usage.news import Sinks, Sources
+from stator_node.usage.news import SAMPLES_AT_ONCE, Sinks, Sources
+from support.virtual_time import run
 
 SAMPLE = samples.of_table("ConsumedReadCapacityUnits", "T"), samples.value(2.5)
 
@@ -18,6 +19,17 @@ def test_what_a_source_has_counted_reaches_every_sink_once() -> None:
 
     assert taken == [SAMPLE, SAMPLE]
     assert sources.drain() == {}
+
+
+def test_many_samples_are_taken_a_slice_at_a_time() -> None:
+    sinks, taken = Sinks(), []
+    sinks.add_samples(lambda told: taken.append(len(told)))
+
+    sinks.take({"samples": [samples.to_json(SAMPLE)] * (2 * SAMPLES_AT_ONCE + 1)})
+    assert taken == [SAMPLES_AT_ONCE]
+    run(sinks.settle())
+
+    assert taken == [SAMPLES_AT_ONCE, SAMPLES_AT_ONCE, 1]
 
 
 def test_news_that_cannot_be_read_or_is_unknown_spoils_no_other(caplog) -> None:
