@@ -112,12 +112,15 @@ class Seat:
 
     def state(self) -> JournalState:
         mark, member = self._log.mark if self._log else Mark(), self._member
+        leader = member.leader if member else None
+        # A follower writes to its leader alone: what failed towards the third is old news.
+        used = self._posts if leader in (None, self._region) else (leader,)
         return JournalState(
-            member.leader if member else None,
+            leader,
             mark.last - mark.dropped,
             member.region_of(member.applied.sealed_by) if member else None,
             mark.is_lost,
-            {region: post.trouble for region, post in self._posts.items() if post.trouble},
+            {to: post.trouble for to, post in self._posts.items() if post.trouble and to in used},
         )
 
     async def _take_part(self, log: StoredLog) -> None:
