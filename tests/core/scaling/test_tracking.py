@@ -93,6 +93,7 @@ def units_by_minute(target, units, demands):
 @given(TARGETS, st.integers(1, 2_000), PHASES)
 @example(target_of(1, 2_000, Tracking("p", 70)), 1_000, FALLING)
 @example(target_of(1, 2_000, Tracking("p", 70, 1_800, 200)), 500, [*FALLING[:4], (90, 9), *FALLING])
+@example(target_of(1, 2_000, Tracking("p", 70, 1_800)), 900, [(100, 16), (500, 3), (0, 20)])
 def test_the_units_are_those_of_the_model_in_every_minute(target, units, phases):
     demands = [demand for demand, length in phases for _ in range(length)]
     model = Model(target, target.within(units))
