@@ -47,12 +47,12 @@ def register(asked: Asked) -> Outcome:
     body, before = asked.body, asked.target
     minimum = body.get("MinCapacity", before and before.minimum)
     maximum = body.get("MaxCapacity", before and before.maximum)
-    for name, units in (("Minimum", minimum), ("Maximum", maximum)):
-        if units is None:
-            raise ValidationException(f"{name} capacity must be specified")
+    if minimum is None or maximum is None:
+        name = "Minimum" if minimum is None else "Maximum"
+        raise ValidationException(f"{name} capacity must be specified")
     settings.check_bounds(minimum, maximum)
     table = settings.check_scalable(asked.key, asked.table)
-    setting = Setting(minimum, maximum, before and settings.setting_of(before).tracking)
+    setting = Setting(minimum, maximum, before.tracking if before else None)
     target = settings.with_setting(before, asked.key, table, setting, asked.given)
     suspended = body.get("SuspendedState", {})
     flags = {field: suspended[name] for name, field in SUSPENSIONS.items() if name in suspended}
@@ -67,7 +67,7 @@ def deregister(asked: Asked) -> Outcome:
 
 def put_policy(asked: Asked) -> Outcome:
     body, key, target = asked.body, asked.key, asked.registered()
-    before = settings.setting_of(target).tracking
+    before = target.tracking
     is_new = before is None or before.name != body["PolicyName"]
     if (
         body.get("PolicyType", None if is_new else "TargetTrackingScaling")

@@ -45,7 +45,7 @@ class Setting:
 
 
 def setting_of(target: Target) -> Setting:
-    return Setting(target.minimum, target.maximum, target.policy and target.policy.tracking)
+    return Setting(target.minimum, target.maximum, target.tracking)
 
 
 def check_scalable(key: Key, table: Table | None) -> Table:

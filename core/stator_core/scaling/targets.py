@@ -7,8 +7,8 @@ and its new bounds are one write. It names its table, and outlives it, as at AWS
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import asdict, dataclass
-from typing import Any, NamedTuple
+from dataclasses import asdict, astuple, dataclass
+from typing import Any
 
 from xxhash import xxh3_128_hexdigest
 
@@ -29,7 +29,8 @@ class Given:
     zones: Zones
 
 
-class Key(NamedTuple):
+@dataclass(frozen=True, slots=True, order=True)
+class Key:
     """`index` is empty for the table itself."""
 
     table: str
@@ -158,6 +159,10 @@ class Target:
         return f"arn:aws:{service}:{self.region}:{self.account}:{resource}"
 
     @property
+    def tracking(self) -> Tracking | None:
+        return self.policy.tracking if self.policy else None
+
+    @property
     def arn(self) -> str:
         digits = self.identifier.replace("-", "")
         return self.arn_of("application-autoscaling", f"scalable-target/0d26{digits}")
@@ -212,11 +217,11 @@ def role_arn(account: str) -> str:
 
 
 def to_json(kept: Target | Activity) -> Members:
-    return {**asdict(kept), "key": list(kept.key)}
+    return {**asdict(kept), "key": list(astuple(kept.key))}
 
 
 def target_of(stored: Members) -> Target:
-    members = stored | {"key": Key(*stored["key"])}
+    members: Members = stored | {"key": Key(*stored["key"])}
     if policy := members["policy"]:
         members["policy"] = Policy(**{**policy, "tracking": Tracking(**policy["tracking"])})
     if change := members["under_way"]:
@@ -227,4 +232,5 @@ def target_of(stored: Members) -> Target:
 
 
 def activity_of(stored: Members) -> Activity:
-    return Activity(**stored | {"key": Key(*stored["key"])})
+    members: Members = stored | {"key": Key(*stored["key"])}
+    return Activity(**members)

@@ -120,7 +120,7 @@ def update_of(changes: Mapping[Key, Change], throughput: Throughput) -> Members:
         "ReadCapacityUnits": throughput.read_capacity_units,
         "WriteCapacityUnits": throughput.write_capacity_units,
     } | {key.units_member: change.units for key, change in changes.items()}
-    table, index, _ = next(iter(changes))
+    table, index = min(changes).table, min(changes).index
     if not index:
         return {"TableName": table, "ProvisionedThroughput": units}
     update = {"IndexName": index, "ProvisionedThroughput": units}

@@ -104,11 +104,15 @@ class Book:
         for key in keys:
             self._become(key, table, replicas.said(agreement, key, agreement.own))
 
+    def as_set(self, key: Key, table: Table, setting: Setting | None) -> Target | None:
+        """What the target would be with this setting."""
+        if setting is None:
+            return None
+        return settings.with_setting(self.target(key), key, table, setting, self.given())
+
     def _become(self, key: Key, table: Table, setting: Setting | None) -> None:
-        target = self.target(key)
-        if setting != _setting(target):
-            after = setting and settings.with_setting(target, key, table, setting, self.given())
-            self._write(key, after, ())
+        if setting != _setting(self.target(key)):
+            self._write(key, self.as_set(key, table, setting), ())
 
     def _write(self, key: Key, target: Target | None, activities: Sequence[Activity]) -> None:
         before = self.target(key)
@@ -118,7 +122,8 @@ class Book:
         old = self._old(len(added)) if added else []
         records: dict[str, Members | None] = {_activity_name(each): None for each in old}
         records |= {_activity_name(number): targets.to_json(it) for number, it in added.items()}
-        records["/".join(("target", *key))] = target and targets.to_json(target)
+        name = f"target/{key.table}/{key.index}/{key.direction}"
+        records[name] = targets.to_json(target) if target else None
         self._records.save(records)
         for number in old:
             del self._activities[number]
@@ -146,7 +151,7 @@ class Book:
 
 
 def _setting(target: Target | None) -> Setting | None:
-    return target and settings.setting_of(target)
+    return settings.setting_of(target) if target else None
 
 
 def _activity_name(number: int) -> str:

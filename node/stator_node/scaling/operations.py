@@ -13,7 +13,6 @@ from stator_core.scaling import (
     members,
     replica_requests,
     replicas,
-    settings,
     wishes,
 )
 from stator_core.scaling.targets import Members, Target
@@ -97,9 +96,7 @@ def _update_replicas(book: Book, body: Members, caller: Caller) -> Members:
     asked = replica_requests.updates(body, table, agreement, caller.access_key)
     for (key, member), setting in asked.items():
         if member == agreement.own:
-            before = book.target(key)
-            after = setting and settings.with_setting(before, key, table, setting, given)
-            wishes.check_leaves_alone(before, after)
+            wishes.check_leaves_alone(book.target(key), book.as_set(key, table, setting))
         replicas.say(agreement, key, member, setting, given.now)
     book.agree(name, agreement)
     return _described(book, name)

@@ -81,7 +81,7 @@ def test_activities_go_after_six_weeks_and_are_bounded_in_number():
         scaling.register(WRITES, 7)
         await asyncio.sleep(3)
         kept = [orjson.loads(each)["record"]["key"] for each in stored(scaling).values()]
-        assert kept == [list(WRITES)] * 2
+        assert kept == [["Music", "", "write"]] * 2
 
     run(main())
 
