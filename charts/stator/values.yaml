@@ -65,6 +65,9 @@ pool:
   spec:
     volume:
       size: 10Gi
+    # Whether requests over a table's units are throttled. Unless it is said here, a new pool does,
+    # and one that is there keeps its setting. `helm template` cannot tell, and leaves it off.
+    # enforceCapacity: true
     # Backups need an archive. Make both Secrets yourself, and keep a copy of the keys elsewhere.
     # archive:
     #   url: s3://BUCKET/PREFIX

@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 from stator_node.gateway.access_key_forms import parse_file
-from support.blackbox import boto3_client, wait_for, wait_until_active
+from support.blackbox import boto3_client, surely, wait_for, wait_until_active
 from support.history_doors import Boto3Door, Door, GrpcDoor
 from support.history_load import Load, judged_load
 from testbed.cluster import Cluster
@@ -97,15 +97,28 @@ def access_keys(kubectl: Kubectl, pool: str, namespace: str) -> list[tuple[str, 
     return [(each.access_key_id, each.secret_access_key) for each in found]
 
 
-def create_table(client: Any, name: str = TABLE) -> None:
+def create_table(client: Any, name: str = TABLE, **members: Any) -> None:
     """Make a table, at the first try: so a pool that is Ready has promised."""
     client.create_table(
         TableName=name,
         AttributeDefinitions=[{"AttributeName": "pk", "AttributeType": "S"}],
         KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
-        BillingMode="PAY_PER_REQUEST",
+        **{"BillingMode": "PAY_PER_REQUEST"} | members,
     )
     wait_until_active(client, name)
+
+
+def flood_a_small_table(client: Any, name: str) -> dict[str, Any] | None:
+    """Make a table of one write unit, and write an hour's worth. The first refusal, if any."""
+    units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
+    create_table(client, name, BillingMode="PROVISIONED", ProvisionedThroughput=units)
+    try:
+        for key in range(10):
+            item = {"pk": {"S": str(key)}, "v": {"S": "v" * 370_000}}
+            surely(client.put_item, TableName=name, Item=item)
+    except client.exceptions.ProvisionedThroughputExceededException as refused:
+        return refused.response
+    return None
 
 
 def wait_for_supervisor(client: Any) -> None:

@@ -24,7 +24,7 @@ import pytest
 import yaml
 from cryptography import x509
 
-from gateways import MORE, TABLE, Gateway, access_keys, gateway_of, is_there
+from gateways import MORE, TABLE, Gateway, access_keys, flood_a_small_table, gateway_of, is_there
 from operators import SETTLED_SECONDS
 from pods import secrets_hurried, shown_certificate
 from resource_changes import an_object
@@ -243,6 +243,16 @@ def test_prometheus_scrapes_every_pod_that_the_chart_names(
             f"aws_dynamodb_successful_request_latency_count{{table_name{puts} > 0",
         ):
             wait_for(lambda query=query: ask(query) or None, query, 60)
+
+
+def test_a_new_install_throttles_a_small_table(client: Any) -> None:
+    refusal = flood_a_small_table(client, "Small")
+
+    assert refusal is not None
+    (why,) = refusal["ThrottlingReasons"]
+    assert why["reason"] == "TableWriteProvisionedThroughputExceeded"
+    assert why["resource"].endswith(":table/Small")
+    client.delete_table(TableName="Small")
 
 
 def test_no_pod_and_no_event_says_a_secret(release: Release, client: Any) -> None:
@@ -515,6 +525,7 @@ def test_uninstalling_leaves_what_serves_and_a_deleted_pool_its_volumes(
     release.wait_until_ready()
 
     assert release.access_keys() == keys
+    assert "enforceCapacity" not in kubectl.get("storagepool", "default", release.own)["spec"]
     with release.gateway() as found, found.client() as again:
         wait_for(lambda: _is_found(again), "the table is found again", 60)
         assert is_there(again, "kept")

@@ -13,11 +13,16 @@ import yaml
 
 from released.releases import source
 from resource_changes import table
+from sample_pool import a_pool
+from stator_operator import naming
 from stator_operator.kubernetes.api import FIELD_MANAGER
+from stator_operator.objects.stateful_set import volume_claim
 from support.blackbox import wait_for
 from testbed.chart import CHART, RELEASE, ZONES, Helm, HelmFailed, the_one
 from testbed.control_plane import ControlPlane
 from testbed.kubectl import NUMBERS, KubectlFailed
+
+ENFORCE = "pool.spec.enforceCapacity"
 
 
 @pytest.fixture(scope="module")
@@ -97,6 +102,9 @@ def test_a_pool_that_kubectl_has_changed_stops_no_upgrade(release, older):
     release.put("upgrade", CHART, "1Gi")
 
     assert release.spec() == changed
+    release.run("upgrade", CHART, "1Gi", "--reuse-values")
+    assert "enforceCapacity" not in release.spec()
+    release.run("upgrade", CHART, "1Gi", f"--set={ENFORCE}=true")
     forced = ()
     if release.helm("version", "--short").startswith("v4"):
         with pytest.raises(HelmFailed, match='conflict with "kubectl-patch"'):
@@ -105,6 +113,30 @@ def test_a_pool_that_kubectl_has_changed_stops_no_upgrade(release, older):
     release.run("upgrade", CHART, "3Gi", *forced)
     release.run("upgrade", CHART, "10Gi")
     assert release.spec()["volume"]["size"] == "10Gi"
+    assert release.spec()["enforceCapacity"] is True
+
+
+@pytest.mark.parametrize("release", ["Helm 3", "Helm 4"], indirect=True)
+def test_a_new_pool_enforces_capacity_until_somebody_says_otherwise(release):
+    release.put("install", CHART, "1Gi")
+    release.run("upgrade", CHART, "1Gi", "--reuse-values")
+    assert release.spec()["enforceCapacity"] is True
+
+    release.patch("storagepool/default", enforceCapacity=False)
+    release.run("upgrade", CHART, "1Gi")
+    assert release.spec()["enforceCapacity"] is False
+
+    def made_again(*words):
+        release.kubectl("delete", "storagepool/default", release.own)
+        release.run("upgrade", CHART, "1Gi", *words)
+        return release.spec().get("enforceCapacity")
+
+    assert made_again(f"--set={ENFORCE}=false") is False
+    for pool, enforces in (("another", True), ("default", None)):
+        claim = volume_claim(a_pool(), "1Gi", naming.selector(pool, naming.STORAGE))
+        claim["metadata"]["name"] = pool
+        release.kubectl.apply(claim, namespace=release.namespace)
+        assert made_again() is enforces, f"beside a volume of the pool {pool}"
 
 
 @pytest.mark.parametrize("release", ["rendered"], indirect=True)
@@ -117,6 +149,7 @@ def test_what_is_rendered_is_upgraded_by_its_values(release, older):
     release.put("upgrade", CHART, "3Gi")
 
     assert release.spec()["volume"]["size"] == "3Gi"
+    assert "enforceCapacity" not in release.spec()
 
 
 @pytest.mark.parametrize("release", ["Helm 4"], indirect=True)
@@ -127,6 +160,7 @@ def test_a_pool_that_an_older_release_left_is_taken_over(release, older):
     release.put("install", CHART, "1Gi", "--skip-crds")  # As the install page says.
 
     assert release.spec()["volume"]["size"] == "2Gi"
+    assert "enforceCapacity" not in release.spec()
 
 
 @pytest.mark.parametrize("release", ["Helm 3"], indirect=True)

@@ -12,6 +12,7 @@ from gateways import (
     MORE,
     TABLE,
     create_table,
+    flood_a_small_table,
     gateway_of,
     is_there,
     wait_for_supervisor,
@@ -117,7 +118,7 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
         with gateway.client() as client:
             assert is_there(client, "before")
             wait_for_supervisor(client)
-            create_table(client, "After")
+            assert flood_a_small_table(client, "After") is None, "an upgrade throttles nobody"
     installed.kubectl.wait("condition=Ready", "tables", "--all", installed.own, seconds=60)
     assert len(installed.kubectl.items("tables", installed.own)) == 2
     assert installed.volumes() == volumes

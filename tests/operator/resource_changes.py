@@ -69,6 +69,7 @@ def full_pool() -> Object:
             "tls": {"issuedBy": "CertManager", "issuer": {"name": "inner"}, "certificateDays": 30},
             "replaceAfterSeconds": 3_600,
             "suspend": True,
+            "enforceCapacity": True,
             "region": REGION,
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
             "pricesConfigMapName": "prices",

@@ -500,6 +500,10 @@ spec:
                 minLength: 1
                 maxLength: 253
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+              enforceCapacity:
+                type: boolean
+                description: Whether requests over a table's units are throttled. Without it they are
+                  only counted. A change restarts the pods one by one.
               replaceAfterSeconds:
                 type: integer
                 format: int64

@@ -36,6 +36,8 @@ def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]
         # A folder and not a file in it: only so does a changed Secret reach a running pod.
         mounts.append({"name": TLS, "mountPath": TLS_PATH, "readOnly": True})
         arguments = [*arguments, *_tls_arguments(pool)]
+    if pool.enforces_capacity:
+        arguments = [*arguments, "--enforce-capacity"]
     return {
         "name": name,
         "image": pool.image,

@@ -117,6 +117,7 @@ class Pool:
     replace_after_seconds: int = 1_800
     is_suspended: bool = False
     is_in_maintenance: bool = False
+    enforces_capacity: bool = False
     archive: Archive | None = None
     region: Region | None = None
     telemetry: Telemetry | None = None
@@ -171,6 +172,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         is_in_maintenance=naming.is_asked(
             metadata.get("annotations", {}), naming.MAINTENANCE_ANNOTATION
         ),
+        enforces_capacity=spec.get("enforceCapacity", False),
         archive=_archive(spec["archive"]) if "archive" in spec else None,
         telemetry=_telemetry(spec["telemetry"]) if "telemetry" in spec else None,
         region=_region(spec["region"]) if "region" in spec else None,

@@ -288,6 +288,10 @@ SPEC = Structure(
             "A ConfigMap whose entry prices.toml has the prices for the figures of cost. Without"
             " it, AWS's list prices in us-east-1."
         ),
+        "enforceCapacity": Truth(
+            "Whether requests over a table's units are throttled. Without it they are only"
+            " counted. A change restarts the pods one by one."
+        ),
         "replaceAfterSeconds": Whole(
             "After how long a pod whose machine or volume is out of reach gets another volume.",
             REPLACE_AFTER_SECONDS_MIN,

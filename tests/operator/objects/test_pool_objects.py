@@ -302,6 +302,18 @@ def test_prices_reach_the_supervisor_alone_which_starts_without_them_too() -> No
     assert volume == {"name": mount["name"], "configMap": {"name": "own", "optional": True}}
 
 
+def test_enforcing_capacity_is_one_argument_of_every_pod_and_off_unless_it_is_said() -> None:
+    switched_on = children(a_pool(enforceCapacity=True))
+    with_pods = [each for each in switched_on if each["kind"] in ("Deployment", "StatefulSet")]
+
+    assert len(with_pods) == 5
+    for each in with_pods:
+        arguments = each["spec"]["template"]["spec"]["containers"][0]["args"]
+        assert parse(arguments).enforce_capacity
+        arguments.remove("--enforce-capacity")
+    assert switched_on == children(a_pool()) == children(a_pool(enforceCapacity=False))
+
+
 def test_clients_are_shown_the_certificate_of_a_secret_that_is_named() -> None:
     spec = {"replicas": 1, "resources": {}, "tlsSecretName": "public"}
     template = gateway_deployment(a_pool(gateway=spec))["spec"]["template"]["spec"]
