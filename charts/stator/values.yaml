@@ -97,7 +97,7 @@ prometheusRule:
   labels: {}
 
 dashboards:
-  # A ConfigMap, which Grafana's sidecar finds by its label.
+  # ConfigMaps, which Grafana's sidecar finds by their label.
   enabled: false
   labels:
     grafana_dashboard: "1"

@@ -28,6 +28,7 @@ LANES = {
         "test_chart.py",
         "test_chart_on_a_server.py",
         "test_control_plane.py",
+        "test_dashboards.py",
         "test_operator.py",
         "test_pool_objects.py",
     ),

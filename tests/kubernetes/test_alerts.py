@@ -20,6 +20,8 @@ ENDS = 'stator_operator_certificate_end_timestamp_seconds{namespace="music",name
 REQUESTS = 'stator_gateway_requests_total{namespace="music",operation="PutItem"'
 LINK_UP = 'stator_replication_link_up{namespace="a",region="us-east-1"}'
 SKEW = 'stator_replication_clock_skew_seconds{namespace="a",region="us-east-1"}'
+WEEK_MINUTES = 7 * 24 * 60
+MINUTES = {"StatorCertificateEnds": 119, "StatorTableCostDoubled": WEEK_MINUTES + 120}
 READY = f'stator_operator_condition{{{POOL},type="Ready"}}'
 REPLICATED = f'stator_operator_condition{{{POOL},type="FullyReplicated"}}'
 
@@ -37,6 +39,56 @@ def link_series(name, *pods):
 def journal_series(name, *pods):
     table = 'namespace="a",table="Music"'
     return {f'stator_journal_{name}{{{table},pod="{n}"}}': each for n, each in enumerate(pods)}
+
+
+def of_table(name, values, pool="one", **labels):
+    labels = {"namespace": "a", "stator_dev_pool": pool, "table": "Music", **labels}
+    return {f"stator_{name}{{{','.join(f'{k}={v!r}' for k, v in labels.items())}}}": values}
+
+
+def units(consumed, allowed, **labels):
+    """Two pods consume so much a second each."""
+    labels["direction"] = "write"
+    series = of_table("table_allowed_units", f"{allowed}x60", limit="Any", **labels)
+    for pod in "ab":
+        series |= of_table("table_consumed_units_total", f"0+{consumed * 60}x60", pod=pod, **labels)
+    return series
+
+
+def throttled(values, enforced="true", limit="ProvisionedThroughput"):
+    labels = {"direction": "read", "limit": limit, "enforced": enforced}
+    return of_table("table_throttle_events_total", values, **labels)
+
+
+def hottest(share):
+    return of_table("table_hottest_key_share", f"{share}x60", kind="throttled")
+
+
+def answers(error):
+    done = of_table("table_requests_total", "0+90x60")
+    return done | of_table("table_requests_total", "0+10x60", error=error)
+
+
+def latencies(operation, quick):
+    """Of a thousand requests a minute, so many take 0.1 s at most."""
+    series = {}
+    for bound, count in (("0.1", quick), ("0.25", quick), ("1.0", 1_000), ("+Inf", 1_000)):
+        labels = {"operation": operation, "le": bound}
+        series |= of_table("table_request_seconds_bucket", f"0+{count}x60", **labels)
+    return series
+
+
+def activities(status, values):
+    return of_table("table_scaling_activities_total", values, direction="read", status=status)
+
+
+def cost(before, now, **labels):
+    values = f"{before}x200 _x{WEEK_MINUTES - 201} {now}x120"
+    return of_table("table_cost_dollars_per_month", values, mode="on_demand", **labels)
+
+
+def alarm(name, state="ALARM"):
+    return of_table("alarm_state", "1x60", alarm=name, state=state)
 
 
 # By alert: series under which it fires in the end, and series under which it does not.
@@ -109,6 +161,45 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
         journal_series("kept_entries", "0+5000x60"),
         journal_series("kept_entries", "0x55 900000x5"),
     ),
+    "StatorTableNearItsUnits": (
+        units(48, 100, index="by-a") | units(1, 1_000),
+        units(40, 100) | units(40, 100, index="by-a") | units(40, 100, pool="two"),
+    ),
+    "StatorTableThrottled": (
+        throttled("0+5x60"),
+        throttled("0x55 900x5") | throttled("0+5x60", "false"),
+    ),
+    "StatorTableWouldBeThrottled": (throttled("0+5x60", "false"), throttled("0+5x60")),
+    "StatorKeyIsHot": (
+        hottest(0.9) | throttled("0+5x60", limit="KeyRangeThroughput"),
+        hottest(0.9) | throttled("0+5x60"),
+    ),
+    "StatorTableRequestsFail": (answers("ServiceUnavailable"), answers("ThrottlingException")),
+    "StatorTableSlow": (
+        latencies("GetItem", 900),
+        latencies("GetItem", 995) | latencies("Scan", 0),
+    ),
+    "StatorGatewaysOverloaded": (
+        of_table("gateway_shed_requests_total", "0+5x60"),
+        of_table("gateway_shed_requests_total", "0x55 900x5"),
+    ),
+    "StatorScalingAtMaximum": (
+        of_table("table_scaling_at_maximum", "1x60", direction="read"),
+        of_table("table_scaling_at_maximum", "0x50 1x10", direction="read"),
+    ),
+    "StatorScalingFails": (
+        activities("Failed", "0x39 1x20") | activities("Successful", "3x60"),
+        activities("Failed", "0x39 1x20") | activities("Successful", "3x44 4x15"),
+    ),
+    "StatorTableCostDoubled": (cost(100, 250), cost(100, 190) | cost(1, 50, table="Small")),
+    "StatorAlarmFires": (
+        alarm("orders"),
+        alarm("orders", "OK") | alarm("TargetTracking-table/Music-AlarmLow-1"),
+    ),
+    "StatorMetricsTruncated": (
+        of_table("metrics_truncated", "1x60", family="stator_table_allowed_units"),
+        of_table("metrics_truncated", "_x55 1x5", family="stator_table_allowed_units"),
+    ),
 }
 
 
@@ -134,13 +225,13 @@ def test_an_alert_fires_when_it_should(
     series = CASES[alert][0 if fires else 1]
     # promtool compares all alerts of a name; an empty list says that there are none.
     expected: dict[str, Any] = {
-        "eval_time": "119m" if alert == "StatorCertificateEnds" else "60m",
+        "eval_time": f"{MINUTES.get(alert, 60)}m",
         "alertname": alert,
         "exp_alerts": [],
     }
     test = {
         "rule_files": [str(RULES)],
-        "evaluation_interval": "1m",
+        "evaluation_interval": "1h" if alert == "StatorTableCostDoubled" else "1m",
         "tests": [
             {
                 "interval": "1m",

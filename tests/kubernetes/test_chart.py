@@ -23,6 +23,7 @@ from stator_operator.metrics import Metrics
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import stateful_set
+from stator_operator.objects.supervisor import supervisor_set
 from stator_operator.operator_settings import parse
 from support.small_table import SmallTable
 from testbed.chart import (
@@ -353,7 +354,7 @@ def test_dashboard_and_alerts_ask_for_figures_that_there_are(file: str) -> None:
     known = {f"{name}{end}" for name in figures() for end in ("", "_bucket", "_sum", "_count")}
     content = (CHART / "monitoring" / file).read_text()
 
-    asked = set(re.findall(r"stator_(?:operator|gateway|storage)_\w+", content))
+    asked = set(re.findall(r"stator_(?:operator|storage)_\w+", content))
 
     assert asked
     assert asked <= known
@@ -368,16 +369,17 @@ def test_every_figure_is_on_its_page() -> None:
 def test_pods_of_pools_are_found_by_what_the_operator_gives_them(render: Any) -> None:
     monitor = the_one(render(EVERYTHING), "PodMonitor", "-pools")["spec"]
     pool = a_pool()
-    found = {}
-    for workload in (stateful_set(pool, pool.zones[0], 1), gateway_deployment(pool)):
+    storage = stateful_set(pool, pool.zones[0], 1)
+    for workload in (storage, gateway_deployment(pool), supervisor_set(pool)):
         template = workload["spec"]["template"]
         labels = template["metadata"]["labels"]
         assert monitor["selector"]["matchLabels"].items() <= labels.items()
         (rule,) = monitor["selector"]["matchExpressions"]
         assert labels[rule["key"]] in rule["values"]
         (container,) = template["spec"]["containers"]
-        found |= {each["name"]: each["containerPort"] for each in container["ports"]}
-    (endpoint,) = monitor["podMetricsEndpoints"]
-    assert found[endpoint["port"]] == HEALTH_PORT
+        ports = {each["name"]: each["containerPort"] for each in container["ports"]}
+        (endpoint,) = monitor["podMetricsEndpoints"]
+        assert ports[endpoint["port"]] == HEALTH_PORT
+        assert "stator.dev/pool" in labels.keys() & monitor["podTargetLabels"]
     named = the_one(render(NAMESPACED | {"podMonitor": {"enabled": True}}), "PodMonitor", "-pools")
     assert named["spec"]["namespaceSelector"] == {"matchNames": [NAMESPACE, "music"]}

@@ -190,3 +190,126 @@ groups:
         annotations:
           summary: Strong table {{ $labels.namespace }}/{{ $labels.table }} keeps over 100,000 log entries that a Region lacks.
           description: They take room on the volumes until all three Regions have them.
+      # Two pools of a namespace may have tables of one name. The PodMonitor adds stator_dev_pool.
+      - alert: StatorTableNearItsUnits
+        expr: >-
+          sum by (namespace, stator_dev_pool, table, index, direction)
+          (rate(stator_table_consumed_units_total[5m]))
+          / max by (namespace, stator_dev_pool, table, index, direction) (stator_table_allowed_units) > 0.9
+        for: 15m
+        labels:
+          severity: info
+        annotations:
+          summary: Table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} uses {{ $value | humanizePercentage }} of its {{ $labels.direction }} units.
+          description: Where capacity is enforced, it is throttled once its saved units are spent.
+      - alert: StatorTableThrottled
+        expr: >-
+          sum by (namespace, stator_dev_pool, table, index, direction, limit)
+          (rate(stator_table_throttle_events_total{enforced="true"}[5m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} has {{ $labels.direction }}s throttled by {{ $labels.limit }}.
+          description: SDKs repeat these requests a few times, and then applications see the error.
+      - alert: StatorTableWouldBeThrottled
+        expr: >-
+          sum by (namespace, stator_dev_pool, table, index, direction, limit)
+          (rate(stator_table_throttle_events_total{enforced="false"}[5m])) > 0
+        for: 30m
+        labels:
+          severity: info
+        annotations:
+          summary: Table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} would have {{ $labels.direction }}s throttled by {{ $labels.limit }}.
+          description: All are served, because its pool does not enforce capacity.
+      - alert: StatorKeyIsHot
+        expr: >-
+          max by (namespace, stator_dev_pool, table, index)
+          (stator_table_hottest_key_share{kind="throttled"}) > 0.5
+          and on (namespace, stator_dev_pool, table, index)
+          rate(stator_table_throttle_events_total{limit="KeyRangeThroughput"}[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: One key of table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} has {{ $value | humanizePercentage }} of its throttling.
+          description: More units will not help. `kubectl stator hot` names the key.
+      - alert: StatorTableRequestsFail
+        expr: >-
+          sum by (namespace, stator_dev_pool, table)
+          (rate(stator_table_requests_total{error=~"InternalServerError|ServiceUnavailable"}[5m]))
+          / sum by (namespace, stator_dev_pool, table) (rate(stator_table_requests_total[5m])) > 0.05
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests for table {{ $labels.namespace }}/{{ $labels.table }} fail."
+          description: Clients are answered 500 or 503. Usually one of its partitions has no leader.
+      - alert: StatorTableSlow
+        expr: >-
+          histogram_quantile(0.99, sum by (namespace, stator_dev_pool, table, operation, le)
+          (rate(stator_table_request_seconds_bucket{operation=~"(Get|Put|Update|Delete)Item"}[5m]))) > 0.25
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: One {{ $labels.operation }} in a hundred on table {{ $labels.namespace }}/{{ $labels.table }} takes over 250 ms.
+          description: Usually a disk is slow, or a pod lacks processor time.
+      - alert: StatorGatewaysOverloaded
+        expr: sum by (namespace, stator_dev_pool) (rate(stator_gateway_shed_requests_total[5m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Gateways in namespace {{ $labels.namespace }} refuse requests that would wait too long.
+          description: A table gets more requests than they can take. Its clients get ThrottlingException.
+      - alert: StatorScalingAtMaximum
+        expr: max by (namespace, stator_dev_pool, table, index, direction) (stator_table_scaling_at_maximum) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }},{{ end }} needs more {{ $labels.direction }} units than auto scaling may give.
+          description: Raise the maximum, or find what has made the traffic grow.
+      - alert: StatorScalingFails
+        expr: >-
+          sum by (namespace, stator_dev_pool, table, index, direction)
+          (increase(stator_table_scaling_activities_total{status="Failed"}[30m])) > 0
+          unless sum by (namespace, stator_dev_pool, table, index, direction)
+          (increase(stator_table_scaling_activities_total{status="Successful"}[30m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Auto scaling cannot change the {{ $labels.direction }} units of table {{ $labels.namespace }}/{{ $labels.table }}{{ with $labels.index }}, index {{ . }}{{ end }}.
+          description: Its scaling activities say why.
+      - alert: StatorTableCostDoubled
+        expr: >-
+          max by (namespace, stator_dev_pool, table) (stator_table_cost_dollars_per_month{mode="on_demand"}) > 100
+          > 2 * max by (namespace, stator_dev_pool, table)
+          (stator_table_cost_dollars_per_month{mode="on_demand"} offset 1w)
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: On AWS, table {{ $labels.namespace }}/{{ $labels.table }} would cost ${{ $value | humanize }} a month, over twice as much as a week ago.
+          description: Its traffic or its size has grown that much.
+      # The alarms of auto scaling are in ALARM whenever a table is idle.
+      - alert: StatorAlarmFires
+        expr: >-
+          max by (namespace, stator_dev_pool, alarm)
+          (stator_alarm_state{state="ALARM", alarm!~"TargetTracking-.*"}) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: CloudWatch alarm {{ $labels.alarm }} in namespace {{ $labels.namespace }} is in ALARM.
+          description: Its reason and its description say more.
+      - alert: StatorMetricsTruncated
+        expr: max by (namespace, stator_dev_pool, family) (stator_metrics_truncated) == 1
+        for: 15m
+        labels:
+          severity: info
+        annotations:
+          summary: Pods in namespace {{ $labels.namespace }} leave out series of {{ $labels.family }}.
+          description: Dashboards and alerts miss the tables that are left out.

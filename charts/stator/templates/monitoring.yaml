@@ -67,17 +67,20 @@ spec:
 ---
 {{- end }}
 {{- if .Values.dashboards.enabled }}
+{{- range $ending, $file := dict "" "dashboard" "-pool" "pool" "-table" "table" }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "stator.name" . }}-dashboard
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "stator.name" $ }}-dashboard{{ $ending }}
+  namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "stator.labels" . | nindent 4 }}
-    {{- with .Values.dashboards.labels }}
+    {{- include "stator.labels" $ | nindent 4 }}
+    {{- with $.Values.dashboards.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 data:
-  stator.json: |
-    {{- .Files.Get "monitoring/dashboard.json" | nindent 4 }}
+  stator{{ $ending }}.json: |
+    {{- $.Files.Get (printf "monitoring/%s.json" $file) | nindent 4 }}
+---
+{{- end }}
 {{- end }}
