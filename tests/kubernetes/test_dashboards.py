@@ -28,7 +28,7 @@ UNSCRAPED = (
     "node/stator_node/replication/senders.py",
     "node/stator_node/strong/seats.py",
 )
-LATE = ("stator_table_hottest_key_share", "stator_table_cost_dollars_per_month")
+LATE = ('kind="accessed"', 'kind="throttled"', 'mode="on_demand"')  # hot keys and cost
 
 
 def dashboard(name):
@@ -60,20 +60,7 @@ def use(server):
     client = server.client(REGION)
     flood_a_small_table(client, "Small")
     client.update_contributor_insights(TableName="Small", ContributorInsightsAction="ENABLE")
-    target = {"ServiceNamespace": "dynamodb", "ResourceId": "table/Small"}
-    target["ScalableDimension"] = "dynamodb:table:WriteCapacityUnits"
-    metric = {"PredefinedMetricType": "DynamoDBWriteCapacityUtilization"}
-    scaling = server.client(REGION, "application-autoscaling")
-    scaling.register_scalable_target(**target, MinCapacity=1, MaxCapacity=1)
-    scaling.put_scaling_policy(
-        **target,
-        PolicyName="writes",
-        PolicyType="TargetTrackingScaling",
-        TargetTrackingScalingPolicyConfiguration={
-            "TargetValue": 70,
-            "PredefinedMetricSpecification": metric,
-        },
-    )
+    server.scale_writes("table/Small", REGION)
     watch = server.client(REGION, "cloudwatch")
     watch.put_metric_alarm(
         AlarmName="errors",
@@ -96,7 +83,7 @@ def scrape(server, port):
         client.delete_item(**key)
     with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics") as answer:
         page = answer.read().decode()
-    return page if all(f"\n{name}{{" in page for name in LATE) else None
+    return page if all(label in page for label in LATE) else None
 
 
 @pytest.fixture(scope="module")

@@ -48,6 +48,25 @@ class StrictServer:
         self.client().update_table(TableName=name, **members)
         return self.rested(name)
 
+    def scale_writes(self, resource, region=HOME):
+        """Give `table/NAME`, or an index of it, a target of one unit and a policy."""
+        kind = "index" if "/index/" in resource else "table"
+        target = {"ServiceNamespace": "dynamodb", "ResourceId": resource}
+        target["ScalableDimension"] = f"dynamodb:{kind}:WriteCapacityUnits"
+        metric = {"PredefinedMetricType": "DynamoDBWriteCapacityUtilization"}
+        scaling = self.client(region, "application-autoscaling")
+        scaling.register_scalable_target(**target, MinCapacity=1, MaxCapacity=1)
+        scaling.put_scaling_policy(
+            **target,
+            PolicyName="writes",
+            PolicyType="TargetTrackingScaling",
+            TargetTrackingScalingPolicyConfiguration={
+                "TargetValue": 70,
+                "PredefinedMetricSpecification": metric,
+            },
+        )
+        return target
+
     def rested(self, name, region=HOME):
         def look():
             table = self.client(region).describe_table(TableName=name)["Table"]

@@ -1,4 +1,4 @@
-"""The strict rules that a request and the catalog decide: of backups, batches and old operations.
+"""The strict rules that a request and the catalog decide: of backups, batches and global tables.
 
 It stands behind the forwarding to other Regions, so each Region keeps its own rules. Those that
 change a table's descriptor are applied by `tables/life.py`.
@@ -10,13 +10,22 @@ from collections import deque
 from collections.abc import Mapping
 from typing import Any, Final
 
-from stator_core.errors import ContinuousBackupsUnavailableException, ThrottlingException
+import orjson
+
+from stator_core.errors import (
+    ContinuousBackupsUnavailableException,
+    ThrottlingException,
+    ValidationException,
+)
 from stator_core.requests.items.batch_get_item import BY_PARTITION
 from stator_core.requests.members.constraints import table_name_of
-from stator_core.requests.tables import legacy_global_tables
+from stator_core.requests.tables import legacy_global_tables, update_table
+from stator_core.requests.tables.update_table import UpdateTable
+from stator_core.services import SCALING
 from stator_core.tables.table import Table
 from stator_node.doors import Caller, Clock, Executor
 from stator_node.operations.items import Answer
+from stator_node.pending import as_pending
 from stator_node.tables import no_regions
 
 # AWS: API reference, each of these operations.
@@ -52,6 +61,8 @@ class StrictFront:
             self._count(self._calls[operation])
         if operation in NEED_BACKUPS:
             self._check_backups_ready(body.get("TableName"))
+        elif operation == "UpdateTable" and "ReplicaUpdates" in body:
+            self._check_auto_scaled(update_table.parse(body), caller)
         elif operation == "BatchGetItem":
             body = {**body, BY_PARTITION: True}
         return self._execute(operation, body, caller)
@@ -62,6 +73,26 @@ class StrictFront:
         if len(taken) == taken.maxlen and 0 <= now - taken[0] < 1:
             raise ThrottlingException("Rate exceeded")
         taken.append(now)
+
+    def _check_auto_scaled(self, request: UpdateTable, caller: Caller) -> None:
+        """A provisioned table gets a replica only with a policy for each of its write units."""
+        table, replicas = self._tables.get(request.table_name), request.replicas
+        if table is None or not table.is_served or table.billing_mode != "PROVISIONED":
+            return
+        if replicas is None or replicas.kind != "Create":
+            return
+        indexes = (("GSI", "index", f"/index/{each.name}") for each in table.global_indexes)
+        for word, kind, path in (("Table", "table", ""), *indexes):
+            asked = {
+                "ServiceNamespace": "dynamodb",
+                "ResourceId": f"table/{table.name}{path}",
+                "ScalableDimension": f"dynamodb:{kind}:WriteCapacityUnits",
+            }
+            found = as_pending(self._execute(f"{SCALING}:DescribeScalingPolicies", asked, caller))
+            if not orjson.loads(found.result())["ScalingPolicies"]:  # It is answered from memory.
+                raise ValidationException(
+                    f"{word} write capacity should either be Pay-Per-Request or AutoScaled."
+                )
 
     def _check_backups_ready(self, name: object) -> None:
         table = self._tables.get(table_name_of(name)) if isinstance(name, str) else None

@@ -1,8 +1,9 @@
 """Keeps Regions apart on a server without `--regions`: each sees what its own requests made.
 
-A table's Region is that of its ARN, and so it is with streams, backups, exports and imports. A
-request for another Region's is refused as if there were none. The catalog has one table of a name,
-so a second Region cannot take that name, and is told why. Stator's own operations see all Regions.
+A table's Region is that of its ARN, and so it is with its streams, backups, exports, imports and
+auto scaling. A request for another Region's is refused as if there were none. The catalog has one
+table of a name, so a second Region cannot take that name, and is told why. Stator's own operations
+see all Regions.
 
 Nothing here has been parsed yet: a member of the wrong type is passed on, for the router to refuse.
 """
@@ -25,6 +26,7 @@ from stator_core.requests.members.constraints import table_name_of
 from stator_core.requests.streams import get_records
 from stator_core.requests.tables import list_tables
 from stator_core.requests.transactions import transact_get_items, transact_write_items
+from stator_core.services import SCALING, ServiceError, named
 from stator_core.tables import status
 from stator_core.tables.arn import region_in_arns, region_of
 from stator_core.tables.table import Table
@@ -65,6 +67,15 @@ def _not_taggable(arn: str) -> DynamoDBError:
     return ValidationException(f"Invalid TableArn: Invalid ResourceArn provided as input {arn}")
 
 
+def _not_scalable(resource: str) -> DynamoDBError:
+    return ValidationException(f"DynamoDB table does not exist: {resource}")
+
+
+def _no_target(resource: str) -> DynamoDBError:
+    said = f"No scalable target found for service namespace: dynamodb, resource ID: {resource}"
+    return ServiceError("ObjectNotFoundException", said)
+
+
 # By operation: where it has names or ARNs, and the refusal of one that is another Region's.
 Named = tuple[tuple[str, ...], Callable[[str], DynamoDBError]]
 OTHERWISE: Final[Named] = (("TableName",), _no_table)
@@ -93,6 +104,12 @@ NAMED: Final[dict[str, Named]] = {
     "DescribeImport": (("ImportArn",), _no_import),
     "DescribeStream": (("StreamArn",), stream.not_found),
     "GetShardIterator": (("StreamArn",), lambda _: ResourceNotFoundException(stream.NO_STREAM)),
+    f"{SCALING}:RegisterScalableTarget": (("ResourceId",), _not_scalable),
+    **dict.fromkeys(
+        named(SCALING, "DeregisterScalableTarget", "PutScalingPolicy", "DeleteScalingPolicy")
+        + named(SCALING, "PutScheduledAction", "DeleteScheduledAction"),
+        (("ResourceId",), _no_target),
+    ),
 }
 # Where the name of a new table is.
 NEW_NAMES: Final = {
@@ -108,6 +125,10 @@ LISTS: Final = {
     "ListExports": ("ExportSummaries", "ExportArn"),
     "ListImports": ("ImportSummaryList", "ImportArn"),
     "ListContributorInsights": ("ContributorInsightsSummaries", "TableName"),
+    **{
+        f"{SCALING}:Describe{what}": (what, "ResourceId")
+        for what in ("ScalableTargets", "ScalingPolicies", "ScheduledActions", "ScalingActivities")
+    },
 }
 STATEMENTS: Final[dict[str, tuple[str, ...]]] = {
     "ExecuteStatement": (),
@@ -162,10 +183,11 @@ class RegionsApart:
         return (text for text in _found(body, path) if self._is_foreign(text, region))
 
     def _is_foreign(self, text: object, region: str) -> bool:
-        """Whether this is an ARN of another Region, or the name of a table there."""
+        """Whether this is an ARN of another Region, or the name or ResourceId of a table there."""
         if not isinstance(text, str):
             return False
-        arn = self._tables[text].arn if text in self._tables else text
+        name = text.split("/")[1] if text.startswith("table/") else text
+        arn = self._tables[name].arn if name in self._tables else text
         return arn.startswith("arn:") and arn.count(":") >= 5 and region_of(arn) != region
 
     def _own_entries(self, member: str, owner: str, region: str, answer: bytes) -> bytes:

@@ -11,7 +11,7 @@ from stator_node.strict.front import StrictFront
 from support.blackbox import free_port, surely, wait_for
 from support.one_node import CALLER
 from support.strict_server import AWAY, HOME, QUICK, refusal, serving
-from support.table_bodies import attributes, keys
+from support.table_bodies import attributes, index, keys
 
 RECOVERY = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
 
@@ -147,6 +147,22 @@ def test_two_strict_regions_one_of_them_with_three_zones(tmp_path):
         assert refusal(home.describe_global_table, GlobalTableName="global").startswith(
             "GlobalTableNotFoundException"
         )
+
+        units = {"ProvisionedThroughput": {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}}
+        server.create(
+            "scaled",
+            AttributeDefinitions=attributes(pk="S", a="S"),
+            GlobalSecondaryIndexes=[index("by-a", "a", **units)],
+            BillingMode="PROVISIONED",
+            **units,
+        )
+        for word, resource in (("Table", "table/scaled"), ("GSI", "table/scaled/index/by-a")):
+            assert refusal(server.update, "scaled", ReplicaUpdates=[{"Create": group[1]}]) == (
+                f"ValidationException: {word} write capacity should either be Pay-Per-Request or "
+                "AutoScaled."
+            )
+            server.scale_writes(resource)
+        server.update("scaled", ReplicaUpdates=[{"Create": group[1]}])
 
         # The replica follows a switch that its own clock would not allow yet.
         for enabled, status in ((True, "ENABLED"), (False, "DISABLED")):

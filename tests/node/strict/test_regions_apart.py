@@ -139,6 +139,25 @@ def test_a_backup_is_its_regions(server):
         assert refusal(call, BackupArn=arn) == f"BackupNotFoundException: Backup not found: {arn}"
 
 
+def test_auto_scaling_and_insights_are_their_tables_regions(server):
+    third = "sa-east-1"
+    units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
+    server.create("scaled", third, BillingMode="PROVISIONED", ProvisionedThroughput=units)
+    target, insights = server.scale_writes("table/scaled", third), {"TableName": "scaled"}
+    server.client(third).update_contributor_insights(**insights, ContributorInsightsAction="ENABLE")
+
+    for region, count in ((third, 1), (AWAY, 0)):
+        scaling = server.client(region, "application-autoscaling")
+        policies = scaling.describe_scaling_policies(ServiceNamespace="dynamodb")["ScalingPolicies"]
+        listed = server.client(region).list_contributor_insights()["ContributorInsightsSummaries"]
+        assert (len(policies), len(listed)) == (count, count)
+    assert refusal(server.scale_writes, "table/scaled", AWAY) == (
+        "ValidationException: DynamoDB table does not exist: table/scaled"
+    )
+    assert refusal(scaling.deregister_scalable_target, **target).startswith("ObjectNotFound")
+    assert "not found" in refusal(server.client(AWAY).describe_contributor_insights, **insights)
+
+
 def test_a_name_that_another_region_has_is_refused_with_the_remedy(server):
     assert refusal(server.create, "theirs", AWAY) == (
         f"ValidationException: Table theirs exists in Region {HOME}, and this server has one table "
