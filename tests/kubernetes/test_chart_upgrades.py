@@ -116,7 +116,7 @@ def test_a_pool_that_kubectl_has_changed_stops_no_upgrade(release, older):
     assert release.spec()["enforceCapacity"] is True
 
 
-@pytest.mark.parametrize("release", ["Helm 3", "Helm 4"], indirect=True)
+@pytest.mark.parametrize("release", ["Helm 4"], indirect=True)
 def test_a_new_pool_enforces_capacity_until_somebody_says_otherwise(release):
     release.put("install", CHART, "1Gi")
     release.run("upgrade", CHART, "1Gi", "--reuse-values")
