@@ -7,6 +7,7 @@ import json
 from released import surface
 from released.narrowings import narrowings
 from released.releases import HERE, RELEASES
+from stator_operator.resources.scaling_schema import has_fitting_units
 
 # What the comparison tells -> why no program that worked can notice it.
 HARMLESS: dict[str, str] = {
@@ -14,6 +15,18 @@ HARMLESS: dict[str, str] = {
         "it holds for every object without a region, and the release had no such member"
     )
     for spec in ("StoragePool.spec", "Table.spec.storage")
+}
+HARMLESS |= {
+    f"resource stator.dev/v1alpha1 Table.spec: rules {rule}": (
+        "without autoScaling, which the release lacked, it says what the rule before it said"
+    )
+    for rule in (
+        has_fitting_units("self"),
+        (
+            "!has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index,"
+            f" {has_fitting_units('index')})"
+        ),
+    )
 }
 
 
