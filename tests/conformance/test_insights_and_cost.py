@@ -144,7 +144,7 @@ def test_the_most_throttled_key_has_every_refusal(server):
 
 
 def test_the_cost_is_of_the_units_that_were_consumed(server):
-    doubled = server.folder / "doubled.toml"
+    doubled = server.folder / "doubled"
     doubled.write_text(SHIPPED.read_text().replace("0.625", "1.25"), encoding="utf-8-sig")
 
     answers = [

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from binascii import a2b_base64, b2a_base64
 from collections import defaultdict
+from dataclasses import dataclass
 from typing import Any, Final, Literal, NamedTuple, get_args
 
 from stator_core.insights.sketch import Sketch
@@ -24,7 +25,8 @@ ACCESSED: Final[Weights] = {"read": 1.0, "write": 3.0}
 THROTTLED: Final[Weights] = {"throttled": 1.0}
 
 
-class Subject(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class Subject:
     """A table or a global index that has insights."""
 
     table: Table

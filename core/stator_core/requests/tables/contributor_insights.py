@@ -93,7 +93,7 @@ class UpdateInsights:
                 "operation."
             )
         identifier = (index or table).identifier
-        others = {each.identifier for each in (table, *table.global_indexes)} - {identifier}
+        others = {table.identifier, *(it.identifier for it in table.global_indexes)} - {identifier}
         insights = tuple(each for each in table.insights if each.identifier in others)
         if self.mode is not None:
             insights += (Insight(identifier, self.mode, int(now * 1000)),)

@@ -17,8 +17,8 @@ HOT_PURPOSE = "the keys most accessed and most throttled, where insights are on"
 def add_ranking(parser: argparse.ArgumentParser) -> None:
     """What `hot` takes, here and behind `stator cluster` and `kubectl stator`."""
     parser.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
-    parser.add_argument("--minutes", type=int, help="how far to look back, up to a day (5)")
-    parser.add_argument("--top", type=int, help="how many keys to show, up to 100 (10)")
+    parser.add_argument("--minutes", type=_count, help="how far to look back, up to a day (5)")
+    parser.add_argument("--top", type=_count, help="how many keys to show, up to 100 (10)")
 
 
 def add_hot(parser: argparse.ArgumentParser) -> None:
@@ -50,3 +50,9 @@ def add_cost(parser: argparse.ArgumentParser) -> None:
 
 def cost_settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> CostSettings:
     return CostSettings(**{k: v for k, v in vars(parsed).items() if k != "command"})
+
+
+def _count(text: str) -> int:
+    if not text.isdecimal() or len(text) > 9:
+        raise argparse.ArgumentTypeError(f"{text} is no small whole number")
+    return int(text)
