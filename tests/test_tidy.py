@@ -190,6 +190,7 @@ CITED_ELSEWHERE = {
     "benchmarks/results-regions.md",
     "benchmarks/results-metrics.md",
     "SKILL.md",
+    "opentelemetry.proto",  # a package
 }
 CLOCK_CALLS = re.compile(r"\bdatetime\.(?:now|utcnow|today)\(|\bdate\.today\(")
 

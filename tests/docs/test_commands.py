@@ -2,7 +2,7 @@
 
 The blocks of a page run in order in one shell, in an empty folder, beside a server on free ports
 that keeps its data in `data` there, as `make run` has it. Ports 8000 and 8001 of the page become
-the server's, and those of Regions free ones; nothing else is changed.
+the server's, and those of Regions and collectors free ones; nothing else is changed.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ PAGES = [
     for page in pages()
     if runnable(page)
 ]
+FETCHED = ("grpcurl", "otelcol")
 MARK = "--- block done ---"
 SERVER = "local --folder data --port 8000 --grpc-port 8001"
 OWN_SERVER = "<!-- no server: "  # on pages whose commands start one themselves
@@ -66,7 +67,7 @@ class Machine:
 
     def local(self, text: str) -> str:
         """The text with this machine's ports and programs."""
-        ports = re.sub(r"\b80[01][0-2]\b", lambda port: str(self.ports[port[0]]), text)
+        ports = re.sub(r"\b(80[01][0-2]|4318)\b", lambda port: str(self.ports[port[0]]), text)
         return ports.replace(".venv/bin/", "")
 
     def run(self, page: list[Block]) -> list[str]:
@@ -75,8 +76,9 @@ class Machine:
         for block in page:
             script += [self._shell(block), f"echo '{MARK}'"]
         programs = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
-        if any("grpcurl" in block.text for block in page):
-            programs = f"{program('grpcurl').parent}:{programs}"
+        for name in FETCHED:
+            if any(name in block.text for block in page):
+                programs = f"{program(name).parent}:{programs}"
         environment = {k: v for k, v in os.environ.items() if not k.startswith("AWS_")}
         printed, complaints = self.folder / "printed", self.folder / "complaints"
         # Files, not pipes: a program that the page leaves running keeps them open.
@@ -115,6 +117,7 @@ def machine(tmp_path: Path) -> Iterator[Machine]:
     made.stop()
 
 
+@pytest.mark.timeout(400)  # A program may have to be built first.
 @pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_the_commands_of_a_page_work_as_printed(page: Path, machine: Machine) -> None:
     if OWN_SERVER not in page.read_text(encoding="utf-8"):

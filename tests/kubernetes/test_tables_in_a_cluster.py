@@ -13,10 +13,13 @@ from cluster_pages import run_page
 from docs.pages import ROOT
 from gateways import AnyCluster
 from operators import OperatorProcess, define_resources
-from pools import POOL, STORAGE, Pool
+from pools import POOL, STORAGE, ZONES, Pool
 from resource_changes import an_object
 from support.blackbox import surely, wait_for, wait_until_active
 from support.service_clients import client_of
+from support.traced_cluster import written
+from support.traces import paths, traceparent
+from testbed.collector import Collector, collector
 from testbed.kubectl import Kubectl
 
 Object = dict[str, Any]
@@ -322,12 +325,13 @@ def retained_items_are_adopted(place: Place, client: Any) -> None:
 
 @pytest.mark.timeout(600, func_only=True)
 def test_two_namespaces_have_tables_of_one_name_one_of_them_with_storage_of_its_own(
-    place: Place,
+    place: Place, tmp_path: Path
 ) -> None:
     place.apply("films", pool=POOL)
-    with place.kubectl.namespace("other") as namespace:
+    with place.kubectl.namespace("other") as namespace, collector(place.cluster, tmp_path) as taker:
         other = Place(place.cluster, namespace, "films")
-        other.apply("films", storage=STORAGE)
+        pushing = {"telemetry": {"otlpEndpoint": taker.url}} if taker else {}
+        other.apply("films", storage=STORAGE | pushing)
         place.wait_for("Ready", "films", STARTED_SECONDS)
         other.wait_for("Ready", "films", STARTED_SECONDS)
         (pool,) = other.kubectl.items("storagepools", other.own)
@@ -338,6 +342,8 @@ def test_two_namespaces_have_tables_of_one_name_one_of_them_with_storage_of_its_
             put(there, "Films", "there")
             assert [has(here, "Films", key) for key in ("here", "there")] == [True, False]
             assert [has(there, "Films", key) for key in ("here", "there")] == [False, True]
+            if taker:
+                a_write_is_traced_to_the_disk(there, taker)
         other.kubectl("delete", "table", "films", other.own)
         assert other.kubectl.items("storagepools", other.own) == []
 
@@ -346,3 +352,17 @@ def test_two_namespaces_have_tables_of_one_name_one_of_them_with_storage_of_its_
             return True if left == [] else None
 
         wait_for(nothing_is_left, "pods and volumes are gone", 120)
+
+
+def a_write_is_traced_to_the_disk(client: Any, taker: Collector) -> None:
+    def send_traceparent(request: Any, **_: Any) -> None:
+        request.headers["traceparent"] = traceparent(0xA11)
+
+    client.meta.events.register("before-sign", send_traceparent)
+    surely(put, client, "Films", "traced")
+    whole = written("PutItem Films", "PutItem")
+    wait_for(lambda: whole in paths(taker.spans(), 0xA11) or None, "the whole trace", 60)
+    told = {each.name: each.attributes for each in taker.spans() if each.trace_id == 0xA11}
+    assert told["PutItem Films"]["service.name"] == "stator-gateway"
+    assert told["disk sync"]["service.name"] == "stator-node"
+    assert told["disk sync"]["cloud.availability_zone"] in ZONES

@@ -1,7 +1,7 @@
 """The programs of a cluster, grpcurl and an S3 server, fetched once and kept in the cache folder.
 
-They come ready-made from conda-forge (by `micromamba`) and from Debian. Neither has cert-manager,
-which is built with Go.
+They come ready-made from conda-forge (by `micromamba`) and from Debian. Neither has cert-manager
+or OpenTelemetry's Collector, which are built with Go.
 
 `KUBEBUILDER_ASSETS`, a folder with etcd, kube-apiserver, kubectl and perhaps more, is taken for
 etcd and Kubernetes' own programs where it is set.
@@ -44,7 +44,7 @@ DEBIAN = {
     "prometheus": ("prometheus", "usr/bin/prometheus"),
     "catatonit": ("catatonit", "usr/bin/catatonit"),
 }
-GO = {"cert-manager": Path(__file__).resolve().parent / "cert-manager"}
+GO = {name: Path(__file__).resolve().parent / name for name in ("cert-manager", "otelcol")}
 PROGRAMS = (*GO, *CONDA_FORGE, *DEBIAN)
 GO_ENVIRONMENT = ("CGO_ENABLED=0", "GOGC=400")
 # Not optimised: the programs have little to do, and are built much sooner so.
