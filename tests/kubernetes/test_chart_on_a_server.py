@@ -241,7 +241,8 @@ def test_tables_of_namespaces_that_are_not_served_are_not_this_charts(
     applied(POLICIES, values(operator={"namespaces": [NAMESPACE]}))
     try:
         wait_until_active(kubectl, "table", "kept", f"--namespace={NAMESPACE}")
-        assert refusal(kubectl, "table", "kept", own) is None
+        # The policy of the test before, for all namespaces, may count a moment longer.
+        wait_for(lambda: not refusal(kubectl, "table", "kept", own) or None, "it is not served")
     finally:
         patch = '{"spec":{"deletionProtectionEnabled":false}}'
         words = ("table", "kept", f"--namespace={NAMESPACE}")
