@@ -84,6 +84,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/telemetry/metric_export.py": "test_metrics",
     "node/stator_node/operations/request_counts.py": "test_request_figures",
     "node/stator_node/cluster/figures.py": "between processes: tests/cluster/test_metrics.py",
+    "node/stator_node/commands/guarding.py": "wiring; every black-box test starts it",
     "node/stator_node/commands/local.py": "wiring; every black-box test starts it",
     "node/stator_node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
     "node/stator_node/commands/cluster.py": "tests/cluster/test_cluster_command.py",

@@ -8,7 +8,7 @@ the router; `ItemStore` between the replica and the disk (`storage/rocksdb.py`, 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, Protocol, get_args
 
 from stator_node.pending import Pending
@@ -35,6 +35,14 @@ class TraceParent(NamedTuple):
     span_id: int
 
 
+class Origin(NamedTuple):
+    """The connection that a request came by. `address` is the peer's IP address, or empty."""
+
+    address: str = ""
+    is_secure: bool = False
+    user_agent: str = ""
+
+
 @dataclass(frozen=True, slots=True)
 class Caller:
     """Who signed a request: the access key, and the account and Region that it acts in.
@@ -50,6 +58,7 @@ class Caller:
     endpoint: str = ""
     invocation: str = ""
     trace: TraceParent | None = None
+    origin: Origin = field(default=Origin(), compare=False)
 
 
 class ScalingCaller(Caller):

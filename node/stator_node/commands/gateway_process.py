@@ -20,6 +20,7 @@ from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import process
 from stator_node.commands.front_doors import FrontDoors
+from stator_node.commands.guarding import behind_doors
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import GatewaySettings, Seed
@@ -83,6 +84,7 @@ async def _serve(settings: GatewaySettings) -> int:
     region, take = Region(settings.regions), ClusterReplication(errands).arrivals.take
     try:
         front = await region.listen(counted, settings.account, take, tables)
+        front = behind_doors(front, lambda: view.tables, clock)
         doors = await FrontDoors.open(settings, front, access_keys, clock)
         await pods.look()  # Who has not been met may know of tables that nobody else does.
         await view.first_news(lambda: not stopped.is_set())

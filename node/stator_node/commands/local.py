@@ -22,6 +22,7 @@ from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.front_doors import FrontDoors
+from stator_node.commands.guarding import behind_doors
 from stator_node.commands.local_figures import LocalFigures
 from stator_node.commands.local_rules import guarded, table_life
 from stator_node.commands.oversight import Oversight
@@ -117,6 +118,7 @@ async def _serve_store(
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake
     await figures.open(keeper.families, region.families)
+    front = behind_doors(front, lambda: catalog.tables, clock)
     doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)

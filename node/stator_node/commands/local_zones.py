@@ -31,6 +31,7 @@ from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
 from stator_node.commands.front_doors import FrontDoors
+from stator_node.commands.guarding import behind_doors
 from stator_node.commands.local_figures import LocalFigures
 from stator_node.commands.local_rules import guarded, table_life
 from stator_node.commands.node_processes import HOST, NodeProcesses, folder_of
@@ -296,6 +297,7 @@ async def _serve_clients(
     figures = LocalFigures(settings, ruled, catalog, oversight)
     await figures.open(keeper.families, region.families, view=view)
     front = await region.listen(figures.counted, settings.account, items.arrivals.take)
+    front = behind_doors(front, lambda: catalog.tables, clock)
     doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)

@@ -5,6 +5,7 @@ Both doors put it into the `Caller`; `transactions/repeats.py` then does such a 
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from stator_node.doors import Caller
@@ -18,4 +19,4 @@ def with_invocation(caller: Caller, sent: str | bytes) -> Caller:
     if not 0 < len(sent) <= CHARACTERS_MAX:
         return caller
     invocation = sent if isinstance(sent, str) else sent.decode("latin-1")
-    return Caller(caller.access_key, caller.account, caller.region, caller.endpoint, invocation)
+    return replace(caller, invocation=invocation)

@@ -16,7 +16,7 @@ import asyncio
 import contextlib
 import logging
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NoReturn
 
 import grpc
@@ -46,6 +46,7 @@ from stator_node.gateway.grpc.contract import OPERATIONS, SERVICE, Operation
 from stator_node.gateway.grpc.convert import JSON
 from stator_node.gateway.grpc.values import TooManyValues
 from stator_node.gateway.invocations import INVOCATION_ID, with_invocation
+from stator_node.gateway.origins import USER_AGENT, grpc_origin
 from stator_node.gateway.trace_context import TRACEPARENT, Sample, with_trace
 from stator_node.pending import Pending, wait
 from stator_node.printing import host_and_port
@@ -211,7 +212,8 @@ class GrpcDoor:
         self.requests_under_way += 1
         self._idle.clear()
         try:
-            return await self.answer(operation, request, metadata, context.time_remaining())
+            seconds = context.time_remaining()
+            return await self.answer(operation, request, metadata, seconds, context.peer())
         except DeadlinePassed as passed:
             await context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, str(passed))
             raise AssertionError("abort raises") from passed
@@ -233,6 +235,7 @@ class GrpcDoor:
         request: bytes,
         metadata: Metadata,
         remaining_seconds: float | None,
+        peer: str = "",
     ) -> bytes:
         """Authenticate, execute, and give the serialized answer.
 
@@ -245,6 +248,8 @@ class GrpcDoor:
         if self._stopping:
             raise ServiceUnavailable("This server is stopping; nothing was done")
         caller = self._authenticate(operation, request, metadata)
+        origin = grpc_origin(peer, self._credentials is not None, metadata.get(USER_AGENT, ""))
+        caller = replace(caller, origin=origin)
         if self._deduplicate_retries:
             caller = with_invocation(caller, metadata.get(INVOCATION_ID, ""))
         if self._sample is not None:

@@ -43,6 +43,7 @@ from stator_node.gateway.http.request import (
     NotAnOperation,
     RequestReader,
 )
+from stator_node.gateway.origins import Peer
 from stator_node.gateway.sigv4_claim import Headers
 from stator_node.pending import Pending
 
@@ -77,8 +78,8 @@ class HttpConnection(asyncio.Protocol):
 
     __slots__ = (
         "_busy", "_closing", "_continue_due", "_door", "_drained_bytes", "_headers", "_operation",
-        "_parser", "_paused", "_queue", "_queued_bytes", "_refusal", "_since", "_transport",
-        "_unparsed", "_write_paused", "held_bytes",
+        "_parser", "_paused", "_peer", "_queue", "_queued_bytes", "_refusal", "_since",
+        "_transport", "_unparsed", "_write_paused", "held_bytes",
     )  # fmt: skip
 
     def __init__(self, door: Door) -> None:
@@ -108,6 +109,8 @@ class HttpConnection(asyncio.Protocol):
             stream.abort()
             return
         self._transport = stream
+        address = (stream.get_extra_info("peername") or ("",))[0]
+        self._peer = Peer(address, stream.get_extra_info("sslcontext") is not None)
         bound = self._door.limits.write_buffer_bytes_max
         stream.set_write_buffer_limits(high=bound, low=bound // 4)
         self._parser = RequestParser(self, self._door.limits)
@@ -238,7 +241,7 @@ class HttpConnection(asyncio.Protocol):
         self._headers = headers
         operation = ""
         try:
-            operation, document, caller = door.reader.read(method, url, headers, body)
+            operation, document, caller = door.reader.read(method, url, headers, body, self._peer)
             result = door.executor.execute(operation, document, caller)
             if not isinstance(result, Pending):
                 self._succeed(result)

@@ -31,13 +31,14 @@ from stator_node.gateway.http.answer import (
 from stator_node.gateway.http.codings import InflatedTooLarge, inflate
 from stator_node.gateway.http.limits import VERIFY_FIRST_BODY_BYTES, HttpLimits
 from stator_node.gateway.invocations import INVOCATION_ID, with_invocation
+from stator_node.gateway.origins import Peer
 from stator_node.gateway.sigv4_claim import Headers, split_target
 from stator_node.pending import Pending
 
 Body = bytes | bytearray
 Verify = Callable[[bytes, bytes, Headers, Body], Caller]  # method, url, headers, body
 SideDoor = Callable[[bytes, Body], Answer]  # method, body
-Services = Callable[[bytes, Headers, Body], Pending[Answer] | None]  # url, headers, body
+Services = Callable[[bytes, Headers, Body, Peer], Pending[Answer] | None]  # url, headers, body
 
 CONTENT_TYPES = frozenset({JSON_TYPE, PLAIN_JSON_TYPE})
 TARGET_PREFIX = "DynamoDB_20120810."
@@ -54,6 +55,7 @@ STREAMS_OPERATIONS = frozenset({"DescribeStream", "GetRecords", "GetShardIterato
 NOT_FOUND = Answer(404, b"<UnknownOperationException/>\n", content_type=b"")
 _PREFLIGHT_MAX_AGE = b"Access-Control-Max-Age: 172800\r\n"
 _LINE_ENDS = b"\r\n\0"
+_NOBODY = Peer()
 
 
 class NotAnOperation(Exception):
@@ -98,12 +100,12 @@ class RequestReader:
         }
 
     def read(
-        self, method: bytes, url: bytes, headers: Headers, body: Body
+        self, method: bytes, url: bytes, headers: Headers, body: Body, peer: Peer = _NOBODY
     ) -> tuple[str, dict[str, Any], Caller]:
         """Operation, JSON body and caller of a request."""
         operation = self._operation_of.get(headers.get(b"x-amz-target", b""))
         if operation is None and method == b"POST":
-            if (answer := self._services(url, headers, body)) is not None:
+            if (answer := self._services(url, headers, body, peer)) is not None:
                 raise ForAnotherService(answer)
         if method != b"POST" or (url != b"/" and split_target(url)[0] != b"/"):
             raise NotAnOperation(self._other(method, url, headers, body))
@@ -130,7 +132,7 @@ class RequestReader:
             raise SerializationException
         if operation == DESCRIBE_ENDPOINTS:
             caller = replace(caller, endpoint=headers.get(b"host", b"").decode("latin-1"))
-        return operation, document, caller
+        return operation, document, peer.calling(caller, headers.get(b"user-agent", b""))
 
     def _decoded(self, body: Body, encoding: bytes | None) -> Body:
         if encoding is None:

@@ -28,6 +28,7 @@ from stator_node.gateway.http.services.cbor import CborDialect
 from stator_node.gateway.http.services.dialect import Dialect, JsonDialect
 from stator_node.gateway.http.services.form import FormDialect
 from stator_node.gateway.http.services.known import SERVICES
+from stator_node.gateway.origins import Peer
 from stator_node.gateway.sigv4 import Body, SignatureVerifier
 from stator_node.gateway.sigv4_claim import Headers, split_target
 from stator_node.pending import Pending, Tasks, as_pending, wait
@@ -51,18 +52,20 @@ class ServiceDoor:
         ]
         self._tasks = Tasks()
 
-    def take(self, url: bytes, headers: Headers, body: Body) -> Pending[Answer] | None:
+    def take(self, url: bytes, headers: Headers, body: Body, peer: Peer) -> Pending[Answer] | None:
         """The answer to a POST, which never fails. None: it is for no service here."""
         path, beginning = split_target(url)[0], bytes(body[: BODY_BYTES_MAX + 1])
         for dialect in self._dialects:
             if dialect.is_spoken(path, headers, beginning):
-                return self._tasks.start(self._answer(dialect, url, headers, beginning))
+                return self._tasks.start(self._answer(dialect, url, headers, beginning, peer))
         return None
 
-    async def _answer(self, dialect: Dialect, url: bytes, headers: Headers, body: bytes) -> Answer:
+    async def _answer(
+        self, dialect: Dialect, url: bytes, headers: Headers, body: bytes, peer: Peer
+    ) -> Answer:
         service, request_id = dialect.service, self._request_id()
         try:
-            operation, result = await self._execute(dialect, url, headers, body)
+            operation, result = await self._execute(dialect, url, headers, body, peer)
             answer = dialect.result(operation, result, request_id)
         except DynamoDBError as error:
             answer = dialect.failure(service.error(error), request_id)
@@ -73,12 +76,13 @@ class ServiceDoor:
         return replace(answer, request_id=request_id)
 
     async def _execute(
-        self, dialect: Dialect, url: bytes, headers: Headers, body: bytes
+        self, dialect: Dialect, url: bytes, headers: Headers, body: bytes, peer: Peer
     ) -> tuple[str, bytes]:
         service = dialect.service.name
         if len(body) > BODY_BYTES_MAX:
             raise RequestEntityTooLargeException(f"A request has at most {BODY_BYTES_MAX} bytes")
         caller = self._verifier_of(service).verify(b"POST", url, headers, body)
+        caller = peer.calling(caller, headers.get(b"user-agent", b""))
         operation, members = dialect.read(split_target(url)[0], headers, body)
         name = f"{service}:{operation}"
         if name not in self._executor.operations:
