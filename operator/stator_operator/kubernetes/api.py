@@ -42,6 +42,7 @@ LISTS_BEGUN_MAX = 3
 APPLY_PATCH: Final = "application/apply-patch+yaml"  # JSON is YAML
 MERGE_PATCH: Final = "application/merge-patch+json"
 JSON: Final = "application/json"
+KEY_SET: Final = "application/jwk-set+json"
 METADATA: Final = f"{JSON};as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
 
 
@@ -203,6 +204,14 @@ class KubernetesApi:
         except NotFound:
             return False
         return any(each["name"] == wanted.plural for each in found["resources"])
+
+    async def issuer(self) -> tuple[Object, Object]:
+        """The OpenID configuration of service accounts' tokens, and its key set. Raises ApiError.
+
+        Both come from the API server, wherever the configuration says that the keys are.
+        """
+        configuration = await self._ask("GET", "/.well-known/openid-configuration")
+        return configuration, await self._ask("GET", "/openid/v1/jwks", accept=KEY_SET)
 
     async def _ask(
         self,
