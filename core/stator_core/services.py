@@ -11,6 +11,8 @@ from stator_core.errors import DynamoDBError
 
 MONITORING: Final = "monitoring"  # CloudWatch
 SCALING: Final = "application-autoscaling"
+IAM: Final = "iam"
+STS: Final = "sts"
 
 
 def named(service: str, *operations: str) -> tuple[str, ...]:

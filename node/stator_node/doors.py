@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, Protocol, get_args
 
+from stator_core.policies.principal import Principal
 from stator_node.pending import Pending
 
 Family = Literal["items", "indexes", "changes", "expiries", "transactions", "meta", "log"]
@@ -59,6 +60,7 @@ class Caller:
     invocation: str = ""
     trace: TraceParent | None = None
     origin: Origin = field(default=Origin(), compare=False)
+    principal: Principal | None = field(default=None, compare=False)  # None: an administrator
 
 
 class ScalingCaller(Caller):

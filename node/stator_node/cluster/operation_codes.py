@@ -71,6 +71,7 @@ class OperationCode(IntEnum):
     CLUSTER_MERGE = 70
     CLUSTER_BACKUPS = 71
     CLUSTER_HOT = 72
+    ACCOUNT = 80  # its body: `accounts/fetching.py`
 
 
 NAMES: dict[int, str] = {

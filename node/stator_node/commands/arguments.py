@@ -159,6 +159,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_cluster_id(parser)
     options.add_seeds(parser, required=True)
     options.add_supervisor_address(parser)
+    options.add_account_patience(parser)
     parser.add_argument(
         "--zone",
         default=os.environ.get("STATOR_ZONE", ""),

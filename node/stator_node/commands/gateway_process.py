@@ -15,6 +15,8 @@ import random
 from collections.abc import Callable
 from functools import partial
 
+from stator_node.accounts.directory import Directory
+from stator_node.accounts.fetching import Fetching
 from stator_node.clock import SystemClock
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
@@ -66,7 +68,11 @@ async def _serve(settings: GatewaySettings) -> int:
     tables = RemoteTables(links, view.poll, reading)
     errands = follow_errands(settings.telemetry, Errands(view, clock, chance.random))
     streams = StreamOperations(ClusterStreams(view, errands, view), clock)
-    router = ClusterRouter(view, errands, {**tables.operations(), **streams.operations()})
+    directory = Directory(clock, settings.account_patience_seconds)
+    access_keys.join(directory)
+    fetching = Fetching(directory, tables.ask, clock, settings.account)
+    operations = fetching.following(tables.operations()) | streams.operations()
+    router = ClusterRouter(view, errands, operations)
 
     def seeds(of: tuple[Seed, ...], joined: Callable[[Hello, Address], None]) -> Seeds:
         return Seeds(of, hello, joined, links.is_up, lambda: links.tls)
@@ -75,7 +81,7 @@ async def _serve(settings: GatewaySettings) -> int:
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
     background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view)]
-    background += renewing(settings.tls, links)
+    background += renewing(settings.tls, links) + fetching.begin(bool(settings.supervisor))
     fair, turns = in_turns(router, clock, is_on=settings.enforce_capacity)
     sources, counted = Sources(), CountedExecutor(fair, clock, lambda: view.tables)
     sources.add_samples(counted.samples)
@@ -88,7 +94,9 @@ async def _serve(settings: GatewaySettings) -> int:
         doors = await FrontDoors.open(settings, front, access_keys, clock)
         await pods.look()  # Who has not been met may know of tables that nobody else does.
         await view.first_news(lambda: not stopped.is_set())
-        health.serves(process.nothing_to_hand_over, lambda: (*counted.families(), *turns()))
+        await fetching.first()
+        families = lambda: (*counted.families(), *turns(), *directory.families())
+        health.serves(process.nothing_to_hand_over, families)
         doors.say_ready(f"cluster {settings.cluster_id}")
         await stopped.wait()
         health.ends()

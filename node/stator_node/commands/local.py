@@ -119,6 +119,7 @@ async def _serve_store(
         lasting.on_moved = expiries.wake
     await figures.open(keeper.families, region.families)
     front = behind_doors(front, lambda: catalog.tables, clock)
+    access_keys.join(oversight.accounts.directory)
     doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)

@@ -298,6 +298,7 @@ async def _serve_clients(
     await figures.open(keeper.families, region.families, view=view)
     front = await region.listen(figures.counted, settings.account, items.arrivals.take)
     front = behind_doors(front, lambda: catalog.tables, clock)
+    access_keys.join(oversight.accounts.directory)
     doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)

@@ -221,6 +221,16 @@ def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_account_patience(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--account-patience-seconds",
+        type=_seconds,
+        default=3_600.0,
+        help="how long users and roles are served by what is known while the supervisor is away; "
+        "then only administrators are (3600)",
+    )
+
+
 def add_table_delay_seconds(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--table-delay-seconds",

@@ -13,6 +13,7 @@ from typing import Any
 
 from stator_core.exposition import Family
 from stator_core.usage.totals import Totals
+from stator_node.accounts.book import Book as AccountBook
 from stator_node.clock import SystemClock
 from stator_node.cluster.view import ClusterView
 from stator_node.cost.costs import WATCHED, Costs
@@ -64,6 +65,9 @@ class Oversight:
         self._operations: dict[str, StreamOperation] = {}
         self._runs: list[Callable[[], Coroutine[Any, Any, None]]] = [self._gather_forever]
         self._families: list[Callable[[], Iterable[Family]]] = []
+        self.accounts = AccountBook(store, life.storage_failed, clock, caller.account)
+        self._operations |= self.accounts.operations()
+        self._runs.append(self.accounts.run)
         self._add_totals(catalog, clock)
         self._add_monitoring(store, catalog, life)
         self._add_insights(store, catalog, life)
@@ -157,6 +161,7 @@ class Oversight:
         while self._sinks.take_waiting():
             pass
         self.past.close()
+        self.accounts.save_uses()
 
     async def _gather_forever(self) -> None:
         while True:

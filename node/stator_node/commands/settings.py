@@ -107,6 +107,7 @@ class GatewaySettings:
     regions: RegionSettings | None = None
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
+    account_patience_seconds: float = 3_600.0
 
 
 @dataclass(frozen=True, slots=True)

@@ -158,7 +158,8 @@ async def _steer_on(
     operations |= {**region.operations(), HEAR: region.heard_by_gateway}
     oversight = Oversight(store, catalog, tables, view, clock, caller, settings.prices)
     operations |= {**oversight.operations(), TELL: oversight.told}
-    requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations)
+    tell = oversight.accounts.tell
+    requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations, tell)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     want = region.tables.want if region.tables else None
     asked = OperatorRequests(

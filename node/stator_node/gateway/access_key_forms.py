@@ -16,6 +16,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from stator_core.policies.principal import Principal
+
 ENVIRONMENT_VARIABLE: Final = "STATOR_ACCESS_KEYS"
 
 # Byte-order marks, also of files that were joined, and what comes along from a web page.
@@ -43,12 +45,16 @@ class AccessKeysRefused(Exception):
 
 @dataclass(frozen=True, slots=True)
 class AccessKey:
-    """One key pair; temporary ones also have a token and, maybe, an end."""
+    """One key pair; temporary ones also have a token and, maybe, an end.
+
+    `principal` is whom policies hold it to; None for an administrator's.
+    """
 
     access_key_id: str
     secret_access_key: str = field(repr=False)
     session_token: str | None = field(default=None, repr=False)
     expiration: float | None = None  # seconds since the epoch
+    principal: Principal | None = field(default=None, repr=False, compare=False)
 
 
 def parse_environment(text: str) -> dict[str, AccessKey]:

@@ -2,7 +2,8 @@
 
 Read by `sigv4.py`, wired by `local.py`. The forms of the text are in `access_key_forms.py`. A
 changed file is taken over while running; one that is empty or cannot be read changes nothing.
-Invariant: `generation` grows whenever the set of keys changed, so caches know.
+These keys are administrators'. Those of the account (`accounts/directory.py`) are found after them.
+Invariant: `generation` grows and watchers are called whenever any key changed, so caches know.
 """
 
 from __future__ import annotations
@@ -10,9 +11,9 @@ from __future__ import annotations
 import codecs
 import logging
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Final
+from typing import Final, Protocol
 
 from stator_node.gateway.access_key_forms import (
     ENVIRONMENT_VARIABLE,
@@ -30,6 +31,16 @@ FILE_BYTES_MAX: Final = 16 * 1_048_576
 log = logging.getLogger(__name__)
 
 
+class OtherKeys(Protocol):
+    """The keys of users and sessions. `token` is the session token that was sent, or empty."""
+
+    def find(self, access_key_id: str, token: str) -> AccessKey | None: ...
+    def knows(self, access_key_id: str, token: str) -> bool: ...
+    def used(self, access_key_id: str, service: str, region: str) -> None: ...
+    def watch(self, changed: Callable[[], None]) -> None: ...
+    def review(self) -> None: ...
+
+
 class AccessKeys:
     """The keys known now. Make one with `any_key`, `from_file`, `from_environment` or `load`."""
 
@@ -40,6 +51,8 @@ class AccessKeys:
         self._path = path
         self._stamp = _stamp(path) if path is not None else None
         self._warned = False
+        self._others: OtherKeys | None = None
+        self._watchers: list[Callable[[], None]] = []
         if path is not None:
             self._warn_about_permissions(path)
 
@@ -66,12 +79,36 @@ class AccessKeys:
         text = environment.get(ENVIRONMENT_VARIABLE, "")
         return cls.from_environment(text) if text.strip() else cls.any_key()
 
-    def find(self, access_key_id: str) -> AccessKey | None:
-        """The key of that id, or None."""
-        return self._keys.get(access_key_id)
+    def join(self, others: OtherKeys) -> None:
+        """Find those keys too."""
+        self._others = others
+        others.watch(self._changed)
+        self._changed()
+
+    def watch(self, changed: Callable[[], None]) -> None:
+        self._watchers.append(changed)
+
+    def find(self, access_key_id: str, token: str = "") -> AccessKey | None:
+        """The key of that id, or None. Raises DynamoDBError, but never for an administrator's."""
+        key = self._keys.get(access_key_id)
+        if key is None and self._others is not None:
+            return self._others.find(access_key_id, token)
+        return key
+
+    def takes_unverified(self, access_key_id: str, token: str = "") -> bool:
+        """Without administrators' keys, any that is not the account's is an administrator's."""
+        others = self._others
+        return self.accepts_any and (others is None or not others.knows(access_key_id, token))
+
+    def used(self, key: AccessKey, service: str, region: str) -> None:
+        """It has signed a request."""
+        if key.principal is not None and self._others is not None:
+            self._others.used(key.access_key_id, service, region)
 
     def reload(self) -> None:
         """Take over the file if it changed. Costs one `stat`; callers do it once a second."""
+        if self._others is not None:
+            self._others.review()
         if self._path is None:
             return
         stamp = _stamp(self._path)
@@ -86,10 +123,15 @@ class AccessKeys:
             return
         self._warn_about_permissions(self._path)
         self._keys = keys
-        self.generation += 1
+        self._changed()
         log.info("access keys reloaded from %s: %d", self._path, len(keys))
         if not keys:  # Comments are left, or `[]`: the last key can be revoked like any other.
             log.warning("%s holds no access key: every request is refused", self._path)
+
+    def _changed(self) -> None:
+        self.generation += 1
+        for changed in self._watchers:
+            changed()
 
     def _warn_about_permissions(self, path: Path) -> None:
         mode = path.stat().st_mode if path.exists() else 0

@@ -160,7 +160,8 @@ class SignatureVerifier:
     """Verifies requests against the access keys.
 
     `region` is the only Region taken in a credential scope; None takes any, and so does the mode in
-    which any access key is accepted. There only the form of the signature is checked.
+    which any access key is accepted. There only the form of the signature is checked, unless
+    the key is one of the account's.
     """
 
     def __init__(
@@ -180,8 +181,8 @@ class SignatureVerifier:
         self._region = region.encode() if region is not None else None
         self._prepared: dict[bytes, Prepared] = {}
         self._signing_keys: dict[tuple[str, bytes, bytes], SigningKey] = {}
-        self._generation = access_keys.generation
         self._reload_at = 0.0
+        access_keys.watch(self._forget)
 
     def of_service(self, name: str) -> SignatureVerifier:
         """One that takes the same keys, for signatures of that service alone."""
@@ -208,10 +209,10 @@ class SignatureVerifier:
     def _reload(self, now: float) -> None:
         self._reload_at = now + RELOAD_SECONDS
         self._access_keys.reload()
-        if self._access_keys.generation != self._generation:
-            self._generation = self._access_keys.generation
-            self._prepared.clear()
-            self._signing_keys.clear()
+
+    def _forget(self) -> None:
+        self._prepared.clear()
+        self._signing_keys.clear()
 
     def _verify_in_order(
         self, method: bytes, url: bytes, headers: Headers, body: Body, now: float
@@ -219,10 +220,12 @@ class SignatureVerifier:
         path, query = split_target(url)
         pairs = query_pairs(query)
         claim = read_claim(headers, pairs)
+        token = text(claim.security_token or b"")
         if self._access_keys.accepts_any:
             check_algorithm(claim)
             credential = read_credential(claim)
-            return self._remember(method, url, headers, claim, credential, None, None, 0.0)
+            if self._access_keys.takes_unverified(credential.access_key, token):
+                return self._remember(method, url, headers, claim, credential, None, None, 0.0)
         date, seconds = read_date(claim)
         _check_time(claim, date, seconds, now)
         if b"host" not in claim.signed_headers.lower().split(b";"):
@@ -232,7 +235,7 @@ class SignatureVerifier:
         check_algorithm(claim)
         credential = read_credential(claim)
         self._check_scope(credential, date)
-        access_key = self._access_keys.find(credential.access_key)
+        access_key = self._access_keys.find(credential.access_key, token)
         if access_key is None:
             raise UnrecognizedClientException(f"{_INVALID_TOKEN}.")
         key = self._signing_key(access_key, credential)
@@ -243,9 +246,8 @@ class SignatureVerifier:
         if not compare_digest(key.sign(to_sign), claim.signature):
             raise InvalidSignatureException(_MISMATCH)
         _check_token(access_key, claim, now)
-        return self._remember(
-            method, url, headers, claim, credential, key, access_key.expiration, seconds
-        )
+        self._access_keys.used(access_key, text(self._service), text(credential.region))
+        return self._remember(method, url, headers, claim, credential, key, access_key, seconds)
 
     def _check_scope(self, credential: Credential, date: bytes) -> None:
         message = ""
@@ -267,7 +269,7 @@ class SignatureVerifier:
             raise InvalidSignatureException(message)
 
     def _signing_key(self, access_key: AccessKey, credential: Credential) -> SigningKey:
-        cached = (access_key.access_key_id, credential.day, credential.region)
+        cached = (access_key.secret_access_key, credential.day, credential.region)
         key = self._signing_keys.get(cached)
         if key is None:
             if len(self._signing_keys) >= SIGNING_KEYS_MAX:
@@ -283,11 +285,14 @@ class SignatureVerifier:
         claim: Claim,
         credential: Credential,
         key: SigningKey | None,
-        expiration: float | None,
+        access_key: AccessKey | None,
         seconds: float,
     ) -> Caller:
         """Prepare the quick lane for the requests that follow; the caller of this one."""
-        caller = Caller(credential.access_key, self._account, text(credential.region))
+        principal = None if access_key is None else access_key.principal
+        expiration = None if access_key is None else access_key.expiration
+        region = text(credential.region)
+        caller = Caller(credential.access_key, self._account, region, principal=principal)
         authorization = headers.get(b"authorization", b"")
         if (
             method != b"POST"

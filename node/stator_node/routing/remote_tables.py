@@ -17,6 +17,7 @@ from typing import Any
 
 import orjson
 
+from stator_core.accounts import actions
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
@@ -74,7 +75,7 @@ class RemoteTables:
         def operation(name: str) -> StreamOperation:
             return lambda body, caller: self._tasks.start(self.answer(name, body, caller))
 
-        names = (*OPERATIONS, *service.OPERATIONS, *operation_names.OPERATIONS)
+        names = (*OPERATIONS, *service.OPERATIONS, *operation_names.OPERATIONS, *actions.OPERATIONS)
         return {name: operation(name) for name in names}
 
     async def answer(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
@@ -97,9 +98,13 @@ class RemoteTables:
             await self._look()
         return answer.body
 
-    async def _asked(self, name: str, body: dict[str, Any], caller: Caller) -> Answer:
+    async def ask(self, code: OperationCode, asked: bytes, seconds: float) -> Answer:
+        """One frame to the supervisor, and its answer."""
         if self._supervisor is None:
             return Answer(Status.UNAVAILABLE, b"")
+        return await wait(self._links.request(self._supervisor, 0, code, 0, asked, seconds))
+
+    async def _asked(self, name: str, body: dict[str, Any], caller: Caller) -> Answer:
         asked = orjson.dumps(
             {
                 "operation": name,
@@ -110,11 +115,7 @@ class RemoteTables:
         seconds = READ_SECONDS_MAX if name in READS else REQUEST_SECONDS_MAX
         if name == "DescribeTable":
             seconds += SETTLING_SECONDS_AFTER  # The supervisor may wait for the next state.
-        return await wait(
-            self._links.request(
-                self._supervisor, 0, OperationCode.TABLE_OPERATION, 0, asked, seconds
-            )
-        )
+        return await self.ask(OperationCode.TABLE_OPERATION, asked, seconds)
 
 
 def _error(answer: Answer) -> DynamoDBError:

@@ -58,8 +58,10 @@ class SupervisorRequests:
         supervisor: Supervisor,
         clock: Clock,
         tables: Mapping[str, StreamOperation],
+        account: Callable[[Members], bytes] | None = None,
     ) -> None:
-        """`tables`: the operations on tables by name, for gateways of other processes."""
+        """For gateways of other processes: the operations on `tables`, and `Book.tell`."""
+        self._account = account
         self._tables = tables
         self._cluster_id = cluster_id
         self._view = view
@@ -111,6 +113,9 @@ class SupervisorRequests:
             await self._table_operation(request)
             return
         try:
+            if request.operation == OperationCode.ACCOUNT and self._account is not None:
+                request.answer(Status.RESULT, self._account(orjson.loads(request.body)))
+                return
             handler = self._handlers.get(request.operation)
             if handler is None:
                 raise NotPossible(f"a supervisor does not know operation {request.operation}")

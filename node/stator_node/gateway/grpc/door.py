@@ -273,12 +273,14 @@ class GrpcDoor:
         if self._clock.monotonic() >= self._reload_at:
             self._reload_at = self._clock.monotonic() + RELOAD_SECONDS
             keys.reload()
-        if keys.accepts_any:
+        if grpc_signature.is_taken_unverified(metadata, keys):
             access_key = grpc_signature.claimed_access_key(metadata) or ANONYMOUS
-        else:
-            now = self._clock.now()
-            access_key = grpc_signature.verify(operation.method, request, metadata, keys, now)
-        return Caller(access_key, self._account, self._region, self._address)
+            return Caller(access_key, self._account, self._region, self._address)
+        key = grpc_signature.verify(operation.method, request, metadata, keys, self._clock.now())
+        keys.used(key, "dynamodb", self._region)
+        return Caller(
+            key.access_key_id, self._account, self._region, self._address, principal=key.principal
+        )
 
     def _wait_seconds(self, remaining_seconds: float | None) -> float:
         longest = self._limits.wait_seconds_max

@@ -67,9 +67,16 @@ def claimed_access_key(metadata: Mapping[str, str | bytes]) -> str | None:
     return _text(claimed) if claimed else None
 
 
+def is_taken_unverified(metadata: Mapping[str, str | bytes], keys: AccessKeys) -> bool:
+    """Whether any key is taken, and this is none of the account's. Raises DynamoDBError."""
+    return keys.accepts_any and keys.takes_unverified(
+        claimed_access_key(metadata) or "", _text(metadata.get(SESSION_TOKEN, ""))
+    )
+
+
 def verify(
     method: str, request: bytes, metadata: Mapping[str, str | bytes], keys: AccessKeys, now: float
-) -> str:
+) -> AccessKey:
     """The access key that signed the request.
 
     `now` is in seconds since the epoch. Raises the errors of the HTTP door in DynamoDB's words:
@@ -85,7 +92,7 @@ def verify(
     access_key, date, signature = (_text(metadata[name]) for name in (ACCESS_KEY, DATE, SIGNATURE))
     token = _text(metadata.get(SESSION_TOKEN, ""))
     _check_date(date, now)
-    key = keys.find(access_key)
+    key = keys.find(access_key, token)
     if key is None or not hmac.compare_digest((key.session_token or "").encode(), token.encode()):
         raise UnrecognizedClientException("The security token included in the request is invalid.")
     text = string_to_sign(method, date, access_key, token, request)
@@ -98,7 +105,7 @@ def verify(
         )
     if key.expiration is not None and key.expiration <= now:
         raise ExpiredTokenException("The security token included in the request is expired")
-    return access_key
+    return key
 
 
 def _check_date(date: str, now: float) -> None:

@@ -50,7 +50,7 @@ def test_the_scheme_is_what_the_decision_says() -> None:
 
 @pytest.mark.parametrize("key", [KEY, TEMPORARY], ids=lambda key: key.access_key_id)
 def test_what_was_signed_is_accepted(key: AccessKey) -> None:
-    assert verify(METHOD, b"request", signed(key), KEYS, NOW) == key.access_key_id
+    assert verify(METHOD, b"request", signed(key), KEYS, NOW) == key
 
 
 @pytest.mark.parametrize("method,request_bytes", [(METHOD, b"other"), (METHOD + "s", b"request")])
@@ -102,7 +102,7 @@ def test_a_temporary_key_ends() -> None:
 
 @pytest.mark.parametrize("seconds", [-900, 900])
 def test_fifteen_minutes_are_tolerated(seconds: int) -> None:
-    assert verify(METHOD, b"request", signed(now=NOW + seconds), KEYS, NOW) == "AKID"
+    assert verify(METHOD, b"request", signed(now=NOW + seconds), KEYS, NOW).access_key_id == "AKID"
 
 
 def test_an_older_signature_has_expired() -> None:

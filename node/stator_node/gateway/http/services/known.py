@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from stator_core.errors import DynamoDBError
-from stator_core.services import MONITORING, SCALING, ServiceError
+from stator_core.services import IAM, MONITORING, SCALING, STS, ServiceError
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +91,21 @@ MONITORING_SHAPES: Final = Shapes(
     maps=_words("ExtendedStatistics"),
 )
 
+IAM_SHAPES: Final = Shapes(
+    times=_words("CreateDate UpdateDate LastUsedDate"),
+    integers=_words("MaxItems MaxSessionDuration"),
+    booleans=_words("SetAsDefault OnlyAttached"),
+    lists=_words(
+        "Tags TagKeys ClientIDList ThumbprintList ActionNames ResourceArns PolicyInputList "
+        "PermissionsBoundaryPolicyInputList ContextEntries ContextKeyValues"
+    ),
+)
+STS_SHAPES: Final = Shapes(
+    times=_words("Expiration"),
+    integers=_words("DurationSeconds"),
+    lists=_words("PolicyArns Tags TransitiveTagKeys ProvidedContexts"),
+)
+
 SERVICES: Final = (
     Service(
         MONITORING,
@@ -109,5 +124,19 @@ SERVICES: Final = (
         target="AnyScaleFrontendService",
         json_type=b"application/x-amz-json-1.1",
         message_member="Message",
+    ),
+    Service(
+        IAM,
+        FORM_ERRORS | {"InternalServerError": ("ServiceFailureException", "ServiceFailure", 500)},
+        version="2010-05-08",
+        namespace="https://iam.amazonaws.com/doc/2010-05-08/",
+        shapes=IAM_SHAPES,
+    ),
+    Service(
+        STS,
+        FORM_ERRORS | {"InternalServerError": ("InternalFailure", "InternalFailure", 500)},
+        version="2011-06-15",
+        namespace="https://sts.amazonaws.com/doc/2011-06-15/",
+        shapes=STS_SHAPES,
     ),
 )

@@ -1,0 +1,130 @@
+"""An account at one moment: what IAM's API has made, merged with what is declared.
+
+Invariants: a snapshot never changes, so what is derived from it is kept with it. A name belongs
+to what the API made, if both want it. What is declared names only what is declared, so the API
+cannot change it by a detour.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any, Final, TypeVar, cast
+
+from stator_core.accounts.built_in import built_in
+from stator_core.accounts.entities import (
+    BUILT_IN,
+    KINDS,
+    Entity,
+    Group,
+    Holder,
+    Key,
+    ManagedPolicy,
+    Members,
+    Provider,
+    Role,
+    User,
+    entity_of,
+)
+from stator_core.accounts.principals import principal_of
+from stator_core.policies.principal import Principal
+
+FORMAT: Final = 1
+BYTES_MAX: Final = 4 * 1024 * 1024  # of the JSON of what the API made, and of what is declared
+
+E = TypeVar("E", bound=Entity)
+
+
+@dataclass(frozen=True, eq=False)
+class Account:
+    """`number`: its 12 digits. `version` differs between snapshots. `secret` seals sessions."""
+
+    number: str
+    version: str = ""
+    secret: bytes = field(default=b"", repr=False)
+    users: Mapping[str, User] = field(default_factory=dict)
+    groups: Mapping[str, Group] = field(default_factory=dict)
+    roles: Mapping[str, Role] = field(default_factory=dict)
+    policies: Mapping[str, ManagedPolicy] = field(default_factory=dict)
+    keys: Mapping[str, Key] = field(default_factory=dict)
+    providers: Mapping[str, Provider] = field(default_factory=dict)
+
+    @classmethod
+    def of(
+        cls,
+        number: str,
+        made: Iterable[Entity] = (),
+        declared: Iterable[Entity] = (),
+        version: str = "",
+        secret: bytes = b"",
+    ) -> Account:
+        parts: dict[str, Any] = {kind: {} for kind in KINDS}
+        taken: set[tuple[str, str]] = set()
+        for entity in (*made, *declared):
+            if (folded := (entity.KIND, entity.name.lower())) not in taken:
+                taken.add(folded)
+                parts[entity.KIND][entity.name] = entity
+        return cls(number, version, secret, **parts)
+
+    @classmethod
+    def from_members(cls, members: Members) -> Account:
+        """Of `members()`. Raises KeyError, TypeError or ValueError."""
+        if members["format"] != FORMAT:
+            raise ValueError(f"it is of format {members['format']}, not {FORMAT}")
+        entities = (
+            entity_of(kind, name, each) for kind in KINDS for name, each in members[kind].items()
+        )
+        secret = bytes.fromhex(members["secret"])
+        return cls.of(members["number"], entities, (), members["version"], secret)
+
+    def members(self) -> Members:
+        """Its JSON, with all secrets."""
+        head = {"number": self.number, "version": self.version, "secret": self.secret.hex()}
+        parts = {
+            kind: {each.name: each.members() for each in self.every(of)}
+            for kind, of in KINDS.items()
+        }
+        return {"format": FORMAT, **head, **parts}
+
+    def every(self, kind: type[E]) -> Iterable[E]:
+        return cast(Mapping[str, E], getattr(self, kind.KIND)).values()
+
+    def find(self, kind: type[E], name: str) -> E | None:
+        """By its name in any case, as IAM does."""
+        return cast(E | None, self._folded.get((kind.KIND, name.lower())))
+
+    def at(self, kind: type[E], arn: str) -> E | None:
+        """By its ARN, path included."""
+        name = arn.partition("/")[2] if kind is Provider else arn.rpartition("/")[2]
+        found = self.find(kind, BUILT_IN + name if arn.startswith("arn:aws:iam::aws:") else name)
+        return found if found is not None and found.arn(self.number) == arn else None
+
+    def named_by(self, entity: Entity, kind: type[E], name: str) -> E | None:
+        """What that name in an entity stands for."""
+        found = self.find(kind, name)
+        return None if found is None or entity.is_declared > found.is_declared else found
+
+    def user_of(self, key: Key) -> User | None:
+        user = self.named_by(key, User, key.user)
+        return user if user is not None and user.id == key.user_id else None
+
+    def holders(self) -> Iterator[Holder]:
+        for part in (self.users, self.groups, self.roles):
+            yield from part.values()
+
+    def principal_of(self, who: User | Role) -> Principal:
+        """The same object each time. A role's has no session's name yet: see `principals.py`."""
+        principal = self._principals.get(who.id)
+        if principal is None:
+            principal = self._principals[who.id] = principal_of(self, who)
+        return principal
+
+    @cached_property
+    def _principals(self) -> dict[str, Principal]:
+        return {}
+
+    @cached_property
+    def _folded(self) -> dict[tuple[str, str], Entity]:
+        entities = (each for kind in KINDS.values() for each in self.every(kind))
+        return {(each.KIND, each.name.lower()): each for each in (*entities, *built_in())}

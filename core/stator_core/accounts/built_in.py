@@ -1,0 +1,26 @@
+"""The managed policies that every account has, as entities that nobody can change."""
+
+from __future__ import annotations
+
+from functools import cache
+from hashlib import sha256
+from typing import Final
+
+from stator_core.accounts.entities import BUILT_IN, ManagedPolicy, identifier
+from stator_core.policies.managed import ARN_PREFIX, managed_policies
+
+_SINCE: Final = 1_423_247_940  # 2015-02-06
+
+
+@cache
+def built_in() -> tuple[ManagedPolicy, ...]:
+    return tuple(
+        ManagedPolicy(
+            name=BUILT_IN + arn.removeprefix(ARN_PREFIX),
+            id=identifier(ManagedPolicy.PREFIX, sha256(arn.encode()).digest()),
+            created=_SINCE,
+            is_declared=True,
+            versions={"v1": {"document": policy.text, "created": _SINCE}},
+        )
+        for arn, policy in managed_policies().items()
+    )

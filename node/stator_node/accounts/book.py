@@ -1,0 +1,176 @@
+"""The account where the catalog is: IAM's requests change it, and declarations are handed in.
+
+    account/KIND/NAME   an entity that the API made (`stator_core/accounts/entities.py`)
+    account/secret      what seals sessions; written with the first of the others
+    account/declared    the last declaration, if it was to be kept
+    account/uses/KEY    when a key was last used
+
+These are `usage/records.py`. Secrets of keys are in them as they are. Invariant: a change is synced
+before a gateway or its client hears of it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import secrets
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from functools import partial
+from typing import Final
+
+import orjson
+
+from stator_core.accounts import declared
+from stator_core.accounts.account import BYTES_MAX, Account
+from stator_core.accounts.actions import OPERATIONS
+from stator_core.accounts.declared import Problem
+from stator_core.accounts.entities import KINDS, Entity, Key, Members, entity_of
+from stator_core.errors import InternalServerError
+from stator_core.services import ServiceError
+from stator_node.accounts.directory import Directory, Use
+from stator_node.doors import Caller, Clock, ItemStore, StorageFailed
+from stator_node.operations.streams import StreamOperation
+from stator_node.usage.records import Record, Records
+
+logger = logging.getLogger(__name__)
+
+USES_SECONDS: Final = 300.0  # between two savings of when keys were used
+_SECRET, _DECLARED, _USES = "secret", "declared", "uses/"
+
+
+class Book:
+    """`directory` is that of this process' doors: it has each change at once."""
+
+    def __init__(
+        self,
+        store: ItemStore,
+        storage_failed: Callable[[StorageFailed], None],
+        clock: Clock,
+        number: str,
+        noise: Callable[[int], bytes] = secrets.token_bytes,
+    ) -> None:
+        """`number`: the 12 digits of the account. Raises StorageFailed."""
+        self._records = records = Records(store, "account", storage_failed)
+        self._clock, self._number, self._noise = clock, number, noise
+        self._secret = (
+            bytes.fromhex(records[_SECRET]["secret"]) if _SECRET in records else noise(32)
+        )
+        self._made = _entities(records)
+        self._declaration: Members = records.get(_DECLARED, {})
+        self._declared, self._refused = declared.read(self._declaration, number)
+        self.directory = Directory(clock)
+        self._publish()
+
+    def declare(self, declaration: Members, *, keep: bool = False) -> list[Problem]:
+        """All that is declared now, in the form of `stator_core/accounts/declared.py`.
+
+        Returns `problems()`. With `keep` it holds after a restart too. The same again costs little
+        and changes nothing. Raises DeclarationRefused, and with `keep` StorageFailed.
+        """
+        if declaration != self._declaration:
+            read = declared.read(declaration, self._number)
+            copy = orjson.loads(orjson.dumps(declaration))
+            if keep:
+                self._save({_DECLARED: copy})
+            self._declaration, (self._declared, self._refused) = copy, read
+            self._publish()
+        return self.problems()
+
+    def problems(self) -> list[Problem]:
+        """What of the declaration does not hold. IAM's requests may free a name."""
+        return [*self._refused, *declared.conflicts(self.account, self._declared)]
+
+    def operations(self) -> dict[str, StreamOperation]:
+        return {name: partial(self._answer, name.partition(":")[2]) for name in OPERATIONS}
+
+    def tell(self, asked: Members) -> bytes:
+        """The answer to `fetching.py`. Raises KeyError, TypeError."""
+        for key, told in asked["uses"].items():
+            use = Use(*told)
+            self.directory.uses[key] = max(use, self.directory.uses.get(key, use))
+        if asked["version"] == self.account.version:
+            return b"{}"
+        self._told = self._told or orjson.dumps(self.account.members())
+        return self._told
+
+    async def run(self) -> None:
+        while True:
+            await asyncio.sleep(USES_SECONDS)
+            self.save_uses()
+
+    def save_uses(self) -> None:
+        uses: dict[str, Record | None] = {
+            name: None
+            for name in self._records
+            if name.startswith(_USES) and name.removeprefix(_USES) not in self.account.keys
+        }
+        for key in self.directory.uses.keys() & self.account.keys.keys():
+            uses[_USES + key] = self._last_use(key)
+        with suppress(StorageFailed):  # It has been told, and the next round tries again.
+            self._records.save(uses)
+            self.directory.uses.clear()
+
+    def _last_use(self, key: str) -> Record | None:
+        known = [Use(**self._records[_USES + key])] if _USES + key in self._records else []
+        known += [self.directory.uses[key]] if key in self.directory.uses else []
+        return max(known)._asdict() if known else None
+
+    def _answer(self, operation: str, body: Members, caller: Caller) -> bytes:
+        from stator_core.accounts.calls import Call
+        from stator_core.accounts.operations import perform
+
+        now = int(self._clock.now())
+        call = Call(self.account, caller.access_key, now, self._noise(64), self._last_use)
+        answer = perform(operation, body, call)
+        if call.changes:
+            self._change(call.changes)
+        return orjson.dumps(answer)
+
+    def _change(self, changes: Mapping[tuple[str, str], Entity | None]) -> None:
+        named = {f"{kind}/{name}": entity for (kind, name), entity in changes.items()}
+        made = {name: each for name, each in (self._made | named).items() if each is not None}
+        records = {name: each.members() if each else None for name, each in named.items()}
+        self._check_room(records)
+        try:
+            self._save(records)
+        except StorageFailed as error:
+            logger.error("the account cannot be changed: %s", error)
+            raise InternalServerError("Internal server error") from error
+        self._made = made
+        self._publish()
+
+    def _check_room(self, records: Mapping[str, Record | None]) -> None:
+        """What makes nothing larger is always taken, and so is the disabling of a key."""
+        before = {name: self._records[name] for name in self._made}
+        size = len(orjson.dumps(before))
+        after = len(
+            orjson.dumps({name: each for name, each in {**before, **records}.items() if each})
+        )
+        is_of_keys = all(name in before and name.startswith(Key.KIND) for name in records)
+        if after > max(size, BYTES_MAX) and not is_of_keys and all(records.values()):
+            message = f"Cannot exceed quota for the size of an account: {BYTES_MAX} bytes"
+            raise ServiceError("LimitExceededException", message, "LimitExceeded", 409)
+
+    def _save(self, records: Mapping[str, Record | None]) -> None:
+        secret = {} if _SECRET in self._records else {_SECRET: {"secret": self._secret.hex()}}
+        self._records.save({**records, **secret})
+
+    def _publish(self) -> None:
+        version, made = self._noise(12).hex(), self._made.values()
+        self.account = Account.of(self._number, made, self._declared, version, self._secret)
+        self._told = b""
+        self.directory.take(self.account)
+
+
+def _entities(records: Records) -> dict[str, Entity]:
+    """One that cannot be read is missing, and who names it is refused everything."""
+    made = {}
+    for place, record in records.items():
+        kind, _, name = place.partition("/")
+        try:
+            if kind in KINDS:
+                made[place] = entity_of(kind, name, record)
+        except TypeError as error:
+            logger.error("the record of %s is passed over: %s", place, error)
+    return made
