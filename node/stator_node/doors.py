@@ -9,10 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, NamedTuple, Protocol, get_args
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, get_args
 
-from stator_core.policies.principal import Principal
 from stator_node.pending import Pending
+
+if TYPE_CHECKING:
+    from stator_core.policies.principal import Principal
 
 Family = Literal["items", "indexes", "changes", "expiries", "transactions", "meta", "log"]
 FAMILIES: tuple[Family, ...] = get_args(Family)

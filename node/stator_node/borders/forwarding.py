@@ -2,7 +2,8 @@
 
 It stands between the doors and the router, so the door that a request came to has checked its key.
 On the link a request is {"operation", "body", "access_key", "endpoint", "invocation"}.
-Invariants: a request is sent once, and never passed on again.
+Invariants: a request is sent once, and never passed on again. Each Region has its own account, so
+IAM and STS are answered by the Region whose door was asked, whatever the signature names.
 """
 
 from __future__ import annotations
@@ -18,10 +19,13 @@ from stator_core.errors import (
     InvalidSignatureException,
     ValidationException,
 )
+from stator_core.services import IAM, STS
 from stator_node.borders.calls import RegionCalls, RegionUnreachable
 from stator_node.borders.words import Call, Members, members_of
 from stator_node.doors import Caller, Executor
 from stator_node.pending import Pending, Tasks, as_pending, wait
+
+_OF_THE_ACCOUNT = (f"{IAM}:", f"{STS}:")
 
 
 class Forwarding:
@@ -50,6 +54,8 @@ class Forwarding:
     def execute(self, operation: str, body: Members, caller: Caller) -> bytes | Pending[bytes]:
         if caller.region == self._region:
             return self._execute(operation, body, caller)
+        if operation.startswith(_OF_THE_ACCOUNT):
+            return self._execute(operation, body, replace(caller, region=self._region))
         if caller.region in self._endpoints:
             return self._tasks.start(self._forward(operation, body, caller))
         if self._is_strict and not operation.startswith("Stator"):
@@ -67,7 +73,7 @@ class Forwarding:
                 "access_key": str(key),
                 "endpoint": str(endpoint),
                 "invocation": str(invocation),
-            }:
+            } if not operation.startswith(_OF_THE_ACCOUNT):
                 caller = Caller(key, self._account, self._region, endpoint, invocation)
                 return await wait(as_pending(self._execute(operation, body, caller)))
         raise ValidationException("The forwarded request cannot be read")

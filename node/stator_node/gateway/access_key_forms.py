@@ -14,9 +14,10 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from stator_core.policies.principal import Principal
+if TYPE_CHECKING:
+    from stator_core.policies.principal import Principal
 
 ENVIRONMENT_VARIABLE: Final = "STATOR_ACCESS_KEYS"
 
