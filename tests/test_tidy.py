@@ -54,6 +54,7 @@ ENTRANCES: dict[str, str] = {
 # Modules that need no test file of their own name, and why; a folder stands for all in it.
 TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
+    "core/stator_core/policies/": "one evaluation: test_documents, test_decisions and test_model",
     "core/stator_core/throttling/meter.py": "by what clients get: node/throttling/test_meters",
     "core/stator_core/throttling/bill.py": "likewise",
     "core/stator_core/journal/": "one machine: tests/node/strong, and the simulator",

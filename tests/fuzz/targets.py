@@ -16,7 +16,7 @@ from typing import Any
 import orjson
 from google.protobuf.message import DecodeError
 
-from fuzz import seeds, statements
+from fuzz import policies, seeds, statements
 from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, ITEMS, World, run
 from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
@@ -358,6 +358,7 @@ TARGETS: dict[str, Target] = {
         update,
         projection,
         statements.statement,
+        policies.policy,
         requests,
         message,
         members,
@@ -423,6 +424,7 @@ SEEDS: dict[str, list[bytes]] = {
     "update": [text.encode() for text in seeds.UPDATES],
     "projection": [text.encode() for text in seeds.PROJECTIONS],
     "statement": statements.SEEDS,
+    "policy": policies.SEEDS,
     "requests": [orjson.dumps(sequence) for sequence in seeds.SEQUENCES],
     "message": [_message(operation, body) for operation, body in _ALL],
     "members": [_choice(operation) + orjson.dumps(body) for operation, body in _ALL],

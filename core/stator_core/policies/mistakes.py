@@ -45,14 +45,14 @@ def hint(word: str, known: Iterable[str]) -> str:
 
 
 def unknown_action(action: str, kind: Kind) -> str | None:
-    service = action.lower().partition(":")[0]
+    service, _, name = action.lower().partition(":")
     if kind is Kind.TRUST and service not in ("sts", "*"):
         return f"a trust policy has only actions of sts, not {quoted(action)}"
     known = vocabulary.actions()
     if service not in vocabulary.SERVICES or action.lower() in known:
         return None
-    [pattern] = wildcards.filled([wildcards.template(action.lower())], {})
-    if any(map(wildcards.matcher(pattern), known)):
+    [pattern] = wildcards.filled([wildcards.template(name)], {})
+    if any(map(wildcards.matcher(pattern), vocabulary.names(service))):
         return None
     return f"there is no action {quoted(action)}{hint(action, known.values())}"
 

@@ -189,3 +189,9 @@ KEYS: Final = _spellings(_KEYS)  # from small letters to AWS's spelling
 def actions() -> dict[str, str]:
     """From small letters to AWS's spelling."""
     return _spellings(_ACTIONS) | _spellings({"dynamodb": _OWN})
+
+
+@functools.cache
+def names(service: str) -> list[str]:
+    """A service's actions in small letters, without the service."""
+    return [name.partition(":")[2] for name in actions() if name.startswith(f"{service}:")]

@@ -106,23 +106,30 @@ def matcher(pattern: Pattern) -> Matcher:
             runs.append([])
         else:
             runs[-1].extend(piece if isinstance(piece, str) else [None])
-    first, last = runs[0], runs[-1]
+    begins, ends = _fitter(runs[0]), _fitter(runs[-1])
+    head, tail, least = len(runs[0]), len(runs[-1]), sum(map(len, runs))
     if len(runs) == 1:
-        return lambda text: len(text) == len(first) and _begins(text, first)
+        return lambda text: len(text) == least and begins(text)
     finders = [_finder(run) for run in runs[1:-1] if run]
-    least = sum(map(len, runs))
 
     def matches(text: str) -> bool:
-        at, end = len(first), len(text) - len(last)
-        if len(text) < least or not _begins(text, first) or not _begins(text[end:], last):
+        at, end = head, len(text) - tail
+        if len(text) < least or not begins(text[:at]) or not ends(text[end:]):
             return False
-        return all((at := find(text, at, end)) >= 0 for find in finders)
+        for find in finders:
+            at = find(text, at, end)
+            if at < 0:
+                return False
+        return True
 
     return matches
 
 
-def _begins(text: str, run: _Run) -> bool:
-    return all(wanted in (None, found) for wanted, found in zip(run, text, strict=False))
+def _fitter(run: _Run) -> Matcher:
+    """Whether a text of the run's length is the run."""
+    if None not in run:
+        return "".join(filter(None, run)).__eq__
+    return lambda text: all(one in (None, found) for one, found in zip(run, text, strict=True))
 
 
 def _finder(run: _Run) -> Callable[[str, int, int], int]:
@@ -161,7 +168,8 @@ def arn_fields(pattern: Pattern) -> list[Pattern] | None:
             fields[-1].append(piece)
     if len(fields) < ARN_FIELDS and pattern[-1:] != (Wild.ANY,):
         return None
-    return [*map(tuple, fields), *[(Wild.ANY,)] * (ARN_FIELDS - len(fields))]
+    whole = [tuple(piece for piece in field if piece != "") for field in fields]
+    return [*whole, *[(Wild.ANY,)] * (ARN_FIELDS - len(fields))]
 
 
 def arn_matcher(pattern: Pattern) -> Matcher:
