@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Protocol
 
+from stator_node.accounts.directory import Directory
 from stator_node.commands.process import CannotStart
 from stator_node.commands.tracing import Tracing
 from stator_node.doors import Clock, Executor
@@ -22,6 +23,7 @@ from stator_node.gateway.http.door import HttpDoor
 from stator_node.gateway.http.request import SideDoor
 from stator_node.gateway.sigv4 import SignatureVerifier
 from stator_node.printing import announce, host_and_port
+from stator_node.sessions.bearers import Bearers
 from stator_node.telemetry.settings import TelemetrySettings
 
 DRAIN_SECONDS = 10.0
@@ -69,6 +71,7 @@ class FrontDoors:
         access_keys: AccessKeys,
         clock: Clock,
         side_doors: Mapping[bytes, SideDoor] | None = None,
+        directory: Directory | None = None,
     ) -> FrontDoors:
         """Listen on both ports. Raises CannotStart."""
         certificate = _certificate(settings.https)
@@ -95,6 +98,7 @@ class FrontDoors:
             credentials=credentials,
             deduplicate_retries=settings.deduplicate_retries,
             sample=tracing.sample,
+            bearers=None if directory is None else Bearers(directory, clock),
         )
         tls = None if certificate is None else certificate.context
         try:

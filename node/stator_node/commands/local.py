@@ -118,9 +118,11 @@ async def _serve_store(
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake
     await figures.open(keeper.families, region.families)
-    front = behind_doors(front, lambda: catalog.tables, clock)
-    access_keys.join(oversight.accounts.directory)
-    doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
+    access_keys.join(directory := oversight.accounts.directory)
+    front = behind_doors(front, lambda: catalog.tables, clock, access_keys, directory)
+    doors = await FrontDoors.open(
+        settings, front, access_keys, clock, side_doors(lasting), directory
+    )
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
     tables.resume()

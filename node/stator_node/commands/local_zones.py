@@ -297,9 +297,11 @@ async def _serve_clients(
     figures = LocalFigures(settings, ruled, catalog, oversight)
     await figures.open(keeper.families, region.families, view=view)
     front = await region.listen(figures.counted, settings.account, items.arrivals.take)
-    front = behind_doors(front, lambda: catalog.tables, clock)
-    access_keys.join(oversight.accounts.directory)
-    doors = await FrontDoors.open(settings, front, access_keys, clock, side_doors(lasting))
+    access_keys.join(directory := oversight.accounts.directory)
+    front = behind_doors(front, lambda: catalog.tables, clock, access_keys, directory)
+    doors = await FrontDoors.open(
+        settings, front, access_keys, clock, side_doors(lasting), directory
+    )
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
     background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]

@@ -6,9 +6,11 @@ The address is the connection's. No header can name another, so behind a proxy i
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import UTC, datetime
 from typing import Final
 from urllib.parse import unquote
 
+from stator_core.policies import context as keys
 from stator_node.doors import Caller, Origin
 
 USER_AGENT: Final = "user-agent"  # an HTTP header, or gRPC metadata
@@ -32,6 +34,19 @@ class Peer:
             self._caller = replace(signer, origin=Origin(self._address, self._is_secure, text))
             self._signer, self._agent = signer, agent
         return self._caller
+
+
+def connection_keys(caller: Caller, now: float) -> dict[str, str | None]:
+    """What conditions may read of any request."""
+    origin = caller.origin
+    return {
+        keys.SOURCE_IP: origin.address or None,
+        keys.SECURE_TRANSPORT: str(origin.is_secure).lower(),
+        keys.USER_AGENT: origin.user_agent or None,
+        keys.REQUESTED_REGION: caller.region,
+        keys.CURRENT_TIME: datetime.fromtimestamp(now, UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+        keys.EPOCH_TIME: str(int(now)),
+    }
 
 
 def grpc_origin(peer: str, is_secure: bool, agent: str | bytes) -> Origin:

@@ -177,7 +177,7 @@ class SignatureVerifier:
         self._clock = clock
         self._service = service
         self._now = clock.now
-        self._account = account
+        self.account = account
         self._region = region.encode() if region is not None else None
         self._prepared: dict[bytes, Prepared] = {}
         self._signing_keys: dict[tuple[str, bytes, bytes], SigningKey] = {}
@@ -187,7 +187,7 @@ class SignatureVerifier:
     def of_service(self, name: str) -> SignatureVerifier:
         """One that takes the same keys, for signatures of that service alone."""
         region = None if self._region is None else self._region.decode()
-        keys, account = self._access_keys, self._account
+        keys, account = self._access_keys, self.account
         return SignatureVerifier(
             keys, self._clock, account=account, region=region, service=name.encode()
         )
@@ -207,6 +207,8 @@ class SignatureVerifier:
         return self._verify_in_order(method, url, headers, body, now)
 
     def _reload(self, now: float) -> None:
+        if self._reload_at - now > RELOAD_SECONDS:
+            self._forget()  # The clock was set back: a session that has ended must not return.
         self._reload_at = now + RELOAD_SECONDS
         self._access_keys.reload()
 
@@ -292,7 +294,7 @@ class SignatureVerifier:
         principal = None if access_key is None else access_key.principal
         expiration = None if access_key is None else access_key.expiration
         region = text(credential.region)
-        caller = Caller(credential.access_key, self._account, region, principal=principal)
+        caller = Caller(credential.access_key, self.account, region, principal=principal)
         authorization = headers.get(b"authorization", b"")
         if (
             method != b"POST"

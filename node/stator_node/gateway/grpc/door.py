@@ -17,7 +17,7 @@ import contextlib
 import logging
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import Any, NoReturn
+from typing import Any, NoReturn, Protocol
 
 import grpc
 import grpc.aio
@@ -38,7 +38,7 @@ from stator_core.errors import (
 from stator_core.limits import REQUEST_BYTES_MAX
 from stator_core.values.rules import NESTING
 from stator_node import open_files
-from stator_node.doors import Caller, Clock, Executor
+from stator_node.doors import Caller, Clock, Executor, Origin
 from stator_node.gateway.access_keys import RELOAD_SECONDS, AccessKeys
 from stator_node.gateway.grpc import errors as grpc_errors
 from stator_node.gateway.grpc import signature as grpc_signature
@@ -47,6 +47,7 @@ from stator_node.gateway.grpc.convert import JSON
 from stator_node.gateway.grpc.values import TooManyValues
 from stator_node.gateway.invocations import INVOCATION_ID, with_invocation
 from stator_node.gateway.origins import USER_AGENT, grpc_origin
+from stator_node.gateway.strangers import NOBODY
 from stator_node.gateway.trace_context import TRACEPARENT, Sample, with_trace
 from stator_node.pending import Pending, wait
 from stator_node.printing import host_and_port
@@ -54,6 +55,8 @@ from stator_node.printing import host_and_port
 # For answers that have left our hands and not yet the machine, when the door stops.
 FLUSH_SECONDS = 0.2
 ANONYMOUS = "anonymous"  # the access key of unsigned calls, where any key is accepted
+AUTHORIZATION = "authorization"
+ROLE = "x-stator-role"  # that a bearer token is to be a session of
 
 TOO_MANY_VALUES = "The request holds too many attribute values."
 
@@ -105,6 +108,13 @@ class GrpcLimits:
         ]
 
 
+class Bearers(Protocol):
+    """Those who show a token instead of a signature: `sessions/bearers.py`."""
+
+    def has_providers(self) -> bool: ...
+    def caller(self, token: str, role: str, nobody: Caller) -> Caller: ...
+
+
 class DeadlinePassed(Exception):
     """The caller's deadline, or ours, came before the answer. The text says if work had begun."""
 
@@ -124,6 +134,7 @@ class GrpcDoor:
         credentials: grpc.ServerCredentials | None = None,
         deduplicate_retries: bool = False,
         sample: Sample | None = None,
+        bearers: Bearers | None = None,
     ) -> None:
         self.requests_under_way = 0
         self._executor = executor
@@ -136,6 +147,7 @@ class GrpcDoor:
         self._credentials = credentials
         self._deduplicate_retries = deduplicate_retries
         self._sample = sample
+        self._bearers = bearers
         self._reload_at = 0.0  # monotonic seconds
         self._stopping = False
         self._idle = asyncio.Event()
@@ -247,9 +259,10 @@ class GrpcDoor:
             raise DeadlinePassed("The deadline had passed before the request was begun")
         if self._stopping:
             raise ServiceUnavailable("This server is stopping; nothing was done")
-        caller = self._authenticate(operation, request, metadata)
         origin = grpc_origin(peer, self._credentials is not None, metadata.get(USER_AGENT, ""))
-        caller = replace(caller, origin=origin)
+        caller = self._bearer(metadata, origin)
+        if caller is None:
+            caller = replace(self._authenticate(operation, request, metadata), origin=origin)
         if self._deduplicate_retries:
             caller = with_invocation(caller, metadata.get(INVOCATION_ID, ""))
         if self._sample is not None:
@@ -267,6 +280,20 @@ class GrpcDoor:
         JSON.into_message(response, orjson.loads(result) if result else {})
         serialized: bytes = response.SerializeToString()
         return serialized
+
+    def _bearer(self, metadata: Metadata, origin: Origin) -> Caller | None:
+        """None: it shows no token, or one that is meant for a proxy."""
+        shown, bearers = metadata.get(AUTHORIZATION), self._bearers
+        if shown is None or bearers is None or grpc_signature.ACCESS_KEY in metadata:
+            return None
+        scheme, _, token = str(shown).partition(" ")
+        is_open = self._access_keys.accepts_any and not bearers.has_providers()
+        if scheme.lower() != "bearer" or is_open:
+            return None
+        nobody = Caller(
+            "", self._account, self._region, self._address, origin=origin, principal=NOBODY
+        )
+        return bearers.caller(token.strip(), str(metadata.get(ROLE, "")), nobody)
 
     def _authenticate(self, operation: Operation, request: bytes, metadata: Metadata) -> Caller:
         keys = self._access_keys

@@ -21,6 +21,7 @@ from stator_node.gateway.http.request import RequestReader, SideDoor, noting_inv
 from stator_node.gateway.http.services.door import ServiceDoor
 from stator_node.gateway.request_ids import RequestIds
 from stator_node.gateway.sigv4 import SignatureVerifier
+from stator_node.gateway.strangers import Strangers
 from stator_node.gateway.trace_context import Sample, noting_traces
 
 BACKLOG = 1_024  # connections that the kernel has accepted and the loop has not seen
@@ -47,7 +48,8 @@ class HttpDoor:
         self.answers = Answers(RequestIds(random_bytes).next)
         verify = noting_invocations(verifier.verify) if deduplicate_retries else verifier.verify
         verify = verify if sample is None else noting_traces(verify, sample)
-        services = ServiceDoor(executor, verifier, self.answers.new_request_id)
+        strangers = Strangers(clock.monotonic)
+        services = ServiceDoor(executor, verifier, self.answers.new_request_id, strangers, region)
         self.reader = RequestReader(
             executor.operations, verify, region, self.limits, side_doors, services.take
         )

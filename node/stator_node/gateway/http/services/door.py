@@ -1,8 +1,9 @@
 """From a request for another service to its answer: size, signature, body, operation.
 
 Asked by `request.py` about what names no operation of DynamoDB. Invariants: nothing is parsed
-before its signature is verified; each service has a verifier of its own, so a signature for one
-opens no other; an executor gets plain JSON, whatever the protocol.
+before its signature is verified, or, for the one operation without, before `Strangers` admit it;
+each service has a verifier of its own, so a signature for one opens no other; an executor gets
+plain JSON, whatever the protocol.
 """
 
 from __future__ import annotations
@@ -18,11 +19,12 @@ import orjson
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
+    MissingAuthenticationTokenException,
     RequestEntityTooLargeException,
     SerializationException,
     UnknownOperationException,
 )
-from stator_node.doors import Executor
+from stator_node.doors import Caller, Executor
 from stator_node.gateway.http.answer import Answer
 from stator_node.gateway.http.services.cbor import CborDialect
 from stator_node.gateway.http.services.dialect import Dialect, JsonDialect
@@ -31,17 +33,27 @@ from stator_node.gateway.http.services.known import SERVICES
 from stator_node.gateway.origins import Peer
 from stator_node.gateway.sigv4 import Body, SignatureVerifier
 from stator_node.gateway.sigv4_claim import Headers, split_target
+from stator_node.gateway.strangers import NOBODY, Strangers
 from stator_node.pending import Pending, Tasks, as_pending, wait
 
 log = logging.getLogger(__name__)
 
 BODY_BYTES_MAX: Final = 1024 * 1024
+UNSIGNED_BYTES_MAX: Final = 48 * 1024
+UNSIGNED_FIELDS_MAX: Final = 32
 
 
 class ServiceDoor:
     def __init__(
-        self, executor: Executor, verifier: SignatureVerifier, request_id: Callable[[], bytes]
+        self,
+        executor: Executor,
+        verifier: SignatureVerifier,
+        request_id: Callable[[], bytes],
+        strangers: Strangers,
+        region: str,
     ) -> None:
+        self._strangers = strangers
+        self._nobody = Caller("", verifier.account, region, principal=NOBODY)
         self._executor = executor
         self._request_id = request_id
         self._verifier_of = cache(lambda name: verifier.of_service(name))
@@ -81,14 +93,29 @@ class ServiceDoor:
         service = dialect.service.name
         if len(body) > BODY_BYTES_MAX:
             raise RequestEntityTooLargeException(f"A request has at most {BODY_BYTES_MAX} bytes")
-        caller = self._verifier_of(service).verify(b"POST", url, headers, body)
+        unsigned = dialect.service.unsigned
+        is_unsigned = unsigned and f"&Action={unsigned}&".encode() in b"&%b&" % body
+        verify = self._verifier_of(service).verify
+        caller = self._nobody if is_unsigned else verify(b"POST", url, headers, body)
         caller = peer.calling(caller, headers.get(b"user-agent", b""))
+        if is_unsigned:
+            self._admit(caller, body)
         operation, members = dialect.read(split_target(url)[0], headers, body)
+        if is_unsigned and operation != unsigned:
+            raise MissingAuthenticationTokenException("Request is missing Authentication Token")
         name = f"{service}:{operation}"
         if name not in self._executor.operations:
             raise UnknownOperationException(f"Stator does not serve {name[:200]}")
         answer = self._executor.execute(name, _plain(members), caller)
         return operation, await wait(as_pending(answer))
+
+    def _admit(self, caller: Caller, body: bytes) -> None:
+        if len(body) > UNSIGNED_BYTES_MAX or body.count(b"&") >= UNSIGNED_FIELDS_MAX:
+            raise RequestEntityTooLargeException(
+                f"This request has at most {UNSIGNED_BYTES_MAX} bytes and "
+                f"{UNSIGNED_FIELDS_MAX} fields"
+            )
+        self._strangers.admit(caller.origin.address, len(body))
 
 
 def _plain(members: Any) -> dict[str, Any]:

@@ -35,6 +35,7 @@ class Service:
     version: str = ""  # the form: its Version
     namespace: str = ""  # of the XML
     speaks_cbor: bool = False
+    unsigned: str = ""  # the form's Action that needs no signature
     shapes: Shapes = field(default_factory=Shapes)
 
     def error(self, error: DynamoDBError) -> ServiceError:
@@ -134,9 +135,12 @@ SERVICES: Final = (
     ),
     Service(
         STS,
-        FORM_ERRORS | {"InternalServerError": ("InternalFailure", "InternalFailure", 500)},
+        FORM_ERRORS
+        | {"InternalServerError": ("InternalFailure", "InternalFailure", 500)}
+        | {"ThrottlingException": ("Throttling", "Throttling", 400)},
         version="2011-06-15",
         namespace="https://sts.amazonaws.com/doc/2011-06-15/",
+        unsigned="AssumeRoleWithWebIdentity",
         shapes=STS_SHAPES,
     ),
 )
