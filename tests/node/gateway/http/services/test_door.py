@@ -228,6 +228,6 @@ def test_a_body_over_the_limit_is_not_read():
 
 
 def test_a_form_of_an_unknown_service_is_not_found():
-    body = b"Action=GetCallerIdentity&Version=2011-06-15"
+    body = b"Action=ListQueues&Version=2012-11-05"
 
     assert replies_to(request(body=body, **FORM))[0][0].status == 404
