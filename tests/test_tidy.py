@@ -57,6 +57,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/policies/": "one evaluation: test_documents, test_decisions and test_model",
     "core/stator_core/throttling/meter.py": "by what clients get: node/throttling/test_meters",
     "core/stator_core/throttling/bill.py": "likewise",
+    "core/stator_core/accounts/": "through IAM and declarations: tests/core/accounts",
     "core/stator_core/journal/": "one machine: tests/node/strong, and the simulator",
     "node/stator_node/strong/": "three Regions together: test_items, and the simulator",
     "node/stator_node/replication/journals.py": "tests/node/strong",

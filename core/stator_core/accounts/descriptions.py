@@ -1,0 +1,83 @@
+"""Entities as IAM's answers show them. A list leaves out what only a Get shows, as at AWS."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Final
+
+from stator_core.accounts.account import Account
+from stator_core.accounts.actions import TITLES
+from stator_core.accounts.entities import BUILT_IN, Entity, Holder, ManagedPolicy, Members, Role
+
+_UNRESERVED: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
+_ENCODED: Final = [chr(byte) if byte in _UNRESERVED else f"%{byte:02X}" for byte in range(256)]
+
+
+def encoded(document: str) -> str:
+    """IAM answers with documents in the encoding of RFC 3986."""
+    return "".join(_ENCODED[byte] for byte in document.encode())
+
+
+def listed(account: Account, entity: Entity) -> Members:
+    title = TITLES[type(entity)]
+    members: Members = {
+        "Path": entity.path,
+        f"{title}Name": entity.name.removeprefix(BUILT_IN),
+        f"{title}Id": entity.id,
+        "Arn": entity.arn(account.number),
+        "CreateDate": entity.created,
+    }
+    if isinstance(entity, Role):
+        members["AssumeRolePolicyDocument"] = encoded(entity.trust)
+        members["MaxSessionDuration"] = entity.max_session_seconds
+        members |= {"Description": entity.description} if entity.description else {}
+    return members
+
+
+def whole(account: Account, entity: Entity) -> Members:
+    members = listed(account, entity)
+    if isinstance(entity, ManagedPolicy):
+        members |= Usage(account).of(entity)
+        members |= {"Description": entity.description} if entity.description else {}
+    if isinstance(entity, Holder) and entity.boundary:
+        members["PermissionsBoundary"] = {
+            "PermissionsBoundaryType": "Policy",
+            "PermissionsBoundaryArn": policy_arn(account, entity, entity.boundary),
+        }
+    return members | ({"Tags": tags_of(entity)} if entity.tags else {})
+
+
+def tags_of(entity: Entity) -> list[Members]:
+    return [{"Key": key, "Value": value} for key, value in sorted(entity.tags.items())]
+
+
+def policy_arn(account: Account, holder: Holder, name: str) -> str:
+    """Also of a declared policy that is gone, so that it can be seen and detached."""
+    policy = account.named_by(holder, ManagedPolicy, name) or ManagedPolicy(name=name, versions={})
+    return policy.arn(account.number)
+
+
+class Usage:
+    """How many users, groups and roles have each managed policy, by its id."""
+
+    def __init__(self, account: Account) -> None:
+        self.attached: Counter[str] = Counter()
+        self.bounding: Counter[str] = Counter()
+        for holder in account.holders():
+            self.attached.update(ids_of(account, holder, *holder.attached))
+            self.bounding.update(ids_of(account, holder, holder.boundary))
+
+    def of(self, policy: ManagedPolicy) -> Members:
+        return {
+            "DefaultVersionId": policy.default,
+            "AttachmentCount": self.attached[policy.id],
+            "PermissionsBoundaryUsageCount": self.bounding[policy.id],
+            "IsAttachable": True,
+            "UpdateDate": max(each["created"] for each in policy.versions.values()),
+        }
+
+
+def ids_of(account: Account, holder: Holder, *names: str) -> set[str]:
+    """Of the managed policies that a holder calls so."""
+    policies = (account.named_by(holder, ManagedPolicy, name) for name in names)
+    return {each.id for each in policies if each is not None}
