@@ -61,6 +61,10 @@ pool:
   name: default
   # `helm uninstall` leaves the pool, and its pods go on serving.
   keep: true
+  # Its AccessPolicies and AccessRoles by name: a policy's document, a role's spec.
+  policies: {}
+  roles: {}
+  #   shop: {serviceAccounts: [shop/web], policies: [AmazonDynamoDBReadOnlyAccess]}
   # The rest is a StoragePool's spec. Without `zones`, the first three that nodes stand in.
   spec:
     volume:

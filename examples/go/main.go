@@ -1,5 +1,6 @@
 // A client of Stator's gRPC API: it creates a table, puts an item and reads it back.
-// Calls are signed with the key in AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.
+// Calls are signed with the key in AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN,
+// or carry the service account token in the file of -token.
 package main
 
 import (
@@ -24,8 +25,11 @@ const table = "Greetings"
 func main() {
 	address := flag.String("address", "127.0.0.1:8001", "the server's gRPC address")
 	ca := flag.String("ca", "", "use TLS, and trust the certificate authority in this file")
+	var token Token
+	flag.StringVar(&token.File, "token", "", "send the token in this file instead of signing")
+	flag.StringVar(&token.Role, "role", "", "the token's role, if several trust it")
 	flag.Parse()
-	if err := run(*address, *ca); err != nil {
+	if err := run(*address, *ca, token); err != nil {
 		if name := errorName(err); name != "" {
 			err = fmt.Errorf("%s: %s", name, status.Convert(err).Message())
 		}
@@ -34,8 +38,8 @@ func main() {
 	}
 }
 
-func run(address, ca string) error {
-	conn, err := connect(address, ca)
+func run(address, ca string, token Token) error {
+	conn, err := connect(address, ca, token)
 	if err != nil {
 		return err
 	}
@@ -50,13 +54,17 @@ func run(address, ca string) error {
 	return putAndGet(ctx, client)
 }
 
-func connect(address, ca string) (*grpc.ClientConn, error) {
+func connect(address, ca string, token Token) (*grpc.ClientConn, error) {
 	transport := insecure.NewCredentials()
 	if ca != "" {
 		var err error
 		if transport, err = credentials.NewClientTLSFromFile(ca, ""); err != nil {
 			return nil, err
 		}
+	}
+	if token.File != "" {
+		return grpc.NewClient(address,
+			grpc.WithTransportCredentials(transport), grpc.WithPerRPCCredentials(token))
 	}
 	key := AccessKey{
 		ID:           os.Getenv("AWS_ACCESS_KEY_ID"),

@@ -13,6 +13,7 @@ import pytest
 import yaml
 
 from sample_pool import a_pool
+from service_account_pods import page_values
 from stator_core.sdk_metrics import page as page_of
 from stator_node.clock import SystemClock
 from stator_node.doors import Caller
@@ -108,6 +109,17 @@ def test_the_operator_starts_by_a_command_that_it_takes(render: Any, given: Obje
     assert settings.port == container["ports"][0]["containerPort"]
     assert settings.pods.image == container["image"]
     assert settings.namespaces == (None if given is not NAMESPACED else (NAMESPACE, "music"))
+
+
+def test_the_page_of_pods_access_gives_the_pool_a_role_and_its_policy(render: Any) -> None:
+    given = page_values()
+    objects = render(values(pool=given))
+
+    for kind, spec in (
+        ("AccessRole", given["roles"]["shop"]),
+        ("AccessPolicy", {"document": given["policies"]["read-orders"]}),
+    ):
+        assert the_one(objects, kind)["spec"] == {"pool": "default", **spec}
 
 
 def test_values_reach_the_operators_pods(render: Any) -> None:
