@@ -323,6 +323,11 @@ def test_a_resource_policy_refuses_nobody(client: Any, create_table: Any) -> Non
     client.put_item(TableName=table, Item={"pk": {"S": "a"}})
 
 
+def test_iam_has_no_instance_profiles(url: str) -> None:
+    with pytest.raises(blackbox.ClientError, match="InvalidAction"):
+        client_of("iam", url, "query").create_instance_profile(InstanceProfileName="it")
+
+
 def test_every_region_has_the_same_tables(connection: Connection, create_table: Any) -> None:
     table = create_table()
     elsewhere = blackbox.AUTHORIZATION.replace(blackbox.REGION, "eu-central-1")

@@ -127,6 +127,10 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
             f'{REQUESTS},error="ConditionalCheckFailedException"}}': "0+900x60",
         },
     ),
+    "StatorAccountStale": (
+        of_table("account_age_seconds", "0+60x60") | of_table("account_signers", "3x60"),
+        of_table("account_age_seconds", "0+60x60") | of_table("account_signers", "0x60"),
+    ),
     "StatorVolumeNearlyFull": (
         {
             f"kubelet_volume_stats_available_bytes{{{VOLUME}}}": "10x60",

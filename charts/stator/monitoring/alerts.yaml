@@ -89,6 +89,16 @@ groups:
         annotations:
           summary: More than one request in a hundred fails in namespace {{ $labels.namespace }}.
           description: Clients are answered 500 or 503. Usually a partition has no leader, or a disk is full.
+      - alert: StatorAccountStale
+        expr: >-
+          max by (namespace, stator_dev_pool)
+          (stator_account_age_seconds and stator_account_signers > 0) > 120
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: Gateways in namespace {{ $labels.namespace }} do not hear of changes to keys and policies.
+          description: A disabled key still works there. After an hour they serve only administrators.
       - alert: StatorVolumeNearlyFull
         expr: >-
           kubelet_volume_stats_available_bytes{persistentvolumeclaim=~"data-.+-[0-9]+"}

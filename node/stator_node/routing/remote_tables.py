@@ -43,6 +43,7 @@ COMING_SECONDS_MAX = 4.0
 AGAIN_SECONDS = 0.1
 AWAY_STATUSES = (Status.UNAVAILABLE, Status.UNKNOWN)
 AWAY = "Tables cannot be changed or described at this moment: their supervisor is away."
+IAM_AWAY = "IAM cannot be answered at this moment: the supervisor is away."
 UNKNOWN_OUTCOME = "The request may or may not have taken effect: the supervisor did not answer."
 
 
@@ -89,7 +90,7 @@ class RemoteTables:
             elif answer.status is not Status.UNAVAILABLE:
                 break
             if loop.time() >= deadline:
-                raise ServiceUnavailable(AWAY)
+                raise ServiceUnavailable(IAM_AWAY if name in actions.OPERATIONS else AWAY)
             await asyncio.sleep(AGAIN_SECONDS)
         if answer.status is not Status.RESULT:
             raise _error(answer)

@@ -2,8 +2,11 @@
 
 import botocore.session
 
+from stator_core.accounts.actions import SUBJECTS
+from stator_node.gateway.http.services.known import IAM_SHAPES
 from stator_node.gateway.http.services.known import MONITORING_SHAPES as SHAPES
 from stator_node.usage.operation_names import OPERATIONS
+from support.accounts import iam_model
 
 # Kinds of alarms, and their settings, that are refused.
 NOT_SERVED = {
@@ -44,3 +47,14 @@ def test_every_member_has_its_type():
     assert texts & converted == set()
     assert {name for name, kind in asked if kind == "list"} <= SHAPES.lists
     assert {name for name, kind in asked | told if kind == "map"} == SHAPES.maps
+
+
+def test_every_member_that_iam_is_sent_has_its_type():
+    shapes = [iam_model().operation_model(name).input_shape for name in SUBJECTS]
+    asked = {each for shape in shapes for each in members("", shape)}
+    of = lambda kind: {name for name, its in asked if its == kind}
+    ignored = {"AllUsers", "MaxSigninSessionDuration"}  # of what is not there
+
+    assert of("integer") - ignored == IAM_SHAPES.integers
+    assert of("boolean") - ignored == IAM_SHAPES.booleans
+    assert of("list") <= IAM_SHAPES.lists
