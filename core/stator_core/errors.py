@@ -166,6 +166,10 @@ class TrimmedDataAccessException(DynamoDBError):
     """The records asked for are older than a stream keeps them."""
 
 
+class PolicyNotFoundException(DynamoDBError):
+    pass
+
+
 class TableNotFoundException(DynamoDBError):
     pass
 

@@ -26,6 +26,7 @@ from stator_core.requests.members.shapes import Structure
 from stator_node.backups import service
 from stator_node.usage import operation_names
 from support import blackbox, virtual_time
+from support.access_policies import deny, document
 from support.blackbox import Connection, Start
 from support.file_rows import BOATS
 from support.past_minutes import alarm
@@ -316,11 +317,24 @@ def test_any_signature_is_taken_where_there_are_no_access_keys(
         strict.list_tables()
 
 
-def test_a_resource_policy_refuses_nobody(client: Any, create_table: Any) -> None:
-    policy = '{"Statement": [{"Effect": "Deny", "Principal": "*", "Action": "dynamodb:*"}]}'
-    table = create_table(ResourcePolicy=policy)
+def hiding(key: str) -> str:
+    hidden = {"ForAnyValue:StringEquals": {"dynamodb:LeadingKeys": key}}
+    return document(deny(Principal="*", Condition=hidden))
 
-    client.put_item(TableName=table, Item={"pk": {"S": "a"}})
+
+def test_a_number_has_one_form_in_leading_keys(client: Any, create_table: Any) -> None:
+    table = create_table("N", ResourcePolicy=hiding("10"))
+    write = {"PutRequest": {"Item": {"pk": {"N": "10.0"}}}}
+
+    with pytest.raises(client.exceptions.ClientError, match="explicit deny"):
+        client.batch_write_item(RequestItems={table: [write]})
+
+
+def test_a_select_with_one_refused_key_is_refused_whole(client: Any, create_table: Any) -> None:
+    table = create_table(ResourcePolicy=hiding("b"))
+
+    with pytest.raises(client.exceptions.ClientError, match="explicit deny"):
+        client.execute_statement(Statement=f"SELECT * FROM \"{table}\" WHERE pk IN ['a', 'b']")
 
 
 def test_iam_has_no_instance_profiles(url: str) -> None:

@@ -9,7 +9,16 @@ from __future__ import annotations
 from typing import Any
 
 from fuzz import statements
-from fuzz.world import ACCOUNT, FEED, ITEMS, REGION, SIMPLE_TABLE, key_schema, table_body
+from fuzz.world import (
+    ACCOUNT,
+    FEED,
+    FEED_TABLE,
+    ITEMS,
+    REGION,
+    SIMPLE_TABLE,
+    key_schema,
+    table_body,
+)
 
 ARN = f"arn:aws:dynamodb:{REGION}:{ACCOUNT}:table/Music"
 SHARD = {name: FEED[name] for name in ("StreamArn", "ShardId")}
@@ -304,6 +313,9 @@ BODIES: dict[str, list[dict[str, Any]]] = {
     "TagResource": [{"ResourceArn": ARN, "Tags": [{"Key": "k", "Value": "v"}]}],
     "UntagResource": [{"ResourceArn": ARN, "TagKeys": ["k"]}],
     "ListTagsOfResource": [{"ResourceArn": ARN}],
+    "PutResourcePolicy": [{"ResourceArn": ARN, "Policy": FEED_TABLE["ResourcePolicy"]}],
+    "GetResourcePolicy": [{"ResourceArn": ARN.replace("Music", "Feed")}],
+    "DeleteResourcePolicy": [{"ResourceArn": ARN.replace("Music", "Feed")}],
     "UpdateTimeToLive": [
         {
             "TableName": "Music",

@@ -38,6 +38,7 @@ from stator_node.single.table_work import LocalTableWork
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 from stator_node.tables.statistics import TableCounter
+from support.access_policies import deny, document
 
 ACCOUNT = "000000000000"
 REGION = "us-east-1"
@@ -94,6 +95,7 @@ FEED_TABLE = {
     **SIMPLE_TABLE,
     "TableName": "Feed",
     "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"},
+    "ResourcePolicy": document(deny("dynamodb:CreateBackup", Principal="*")),
 }
 
 ITEMS: tuple[dict[str, Any], ...] = (

@@ -28,6 +28,7 @@ REPLICATION_TAG = "aws:replication"  # likewise
 PARTED_TAG = "aws:parted"  # likewise
 HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
 INSIGHTS_TAG = "aws:insights"  # likewise
+POLICIES_TAG = "aws:policies"  # likewise
 ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
 
 
@@ -139,6 +140,15 @@ class Insight:
     since: int  # milliseconds since 1970
 
 
+@dataclass(frozen=True, slots=True)
+class ResourcePolicy:
+    """A checked policy: of the table and its indexes, or of the stream of this label."""
+
+    document: str
+    revision: str
+    stream_label: str | None = None
+
+
 @dataclass(frozen=True)
 class Table:
     """Everything known of a table but its items. Times are epoch seconds with a fraction of ms."""
@@ -170,7 +180,8 @@ class Table:
     time_to_live: TimeToLive | None = None
     tags: tuple[tuple[str, str], ...] = ()
     stream_tags: tuple[tuple[str, str], ...] = ()  # of the stream of `latest_stream_label`
-    resource_policy: str | None = None
+    resource_policy: str | None = None  # as earlier releases stored it, unchecked: never in force
+    policies: tuple[ResourcePolicy, ...] = ()
     fill: Fill | None = None
     change_under_way: ChangeUnderWay | None = None
     archive_line: str | None = None  # the line of the archive that its changes go to
@@ -249,6 +260,17 @@ class Table:
         identifier = (index or self).identifier
         return next((each for each in self.insights if each.identifier == identifier), None)
 
+    def policy_of(self, stream_label: str | None) -> ResourcePolicy | None:
+        """That of a stream, or with None the table's own."""
+        for each in self.policies:
+            if each.stream_label == stream_label:
+                return each
+        return None
+
+    def policy_text(self, stream_label: str | None) -> str | None:
+        policy = self.policy_of(stream_label)
+        return None if policy is None else policy.document
+
     def changed(self, **changes: Any) -> Table:
         """A copy with these fields changed."""
         return replace(self, **changes)
@@ -279,6 +301,8 @@ def to_json(table: Table) -> dict[str, Any]:
         stored["tags"].append([HISTORY_TAG, orjson.dumps(history).decode()])
     if insights := stored.pop("insights"):
         stored["tags"].append([INSIGHTS_TAG, orjson.dumps(insights).decode()])
+    if policies := stored.pop("policies"):
+        stored["tags"].append([POLICIES_TAG, orjson.dumps(policies).decode()])
     line, days = stored.pop("archive_line"), stored.pop("recovery_days")
     if line is not None:
         stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
@@ -326,6 +350,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if insights := dict(tags).get(INSIGHTS_TAG):
         members["insights"] = tuple(Insight(**each) for each in orjson.loads(insights))
         tags = [each for each in tags if each[0] != INSIGHTS_TAG]
+    if policies := dict(tags).get(POLICIES_TAG):
+        members["policies"] = tuple(ResourcePolicy(**each) for each in orjson.loads(policies))
+        tags = [each for each in tags if each[0] != POLICIES_TAG]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

@@ -1,21 +1,116 @@
 """The executor in front of everything: it passes on what the caller may do, and refuses the rest.
 
-Only the doors ask it, so what processes and Regions ask of each other is not judged again.
+Only the doors ask it, and Regions for what they forward, so what processes ask of each other is not
+judged again. The usual request on items takes a lane (`lanes.py`), which can only let through.
+Whatever it does not goes to `hearing.py`, which is not even imported until it is needed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Container, Mapping, Set
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
+from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE, UNUSUAL
 from stator_core.tables.table import Table
-from stator_node.doors import Clock, Executor
+from stator_node.accounts.directory import Directory
+from stator_node.doors import Caller, Clock, Executor
+from stator_node.pending import Pending
+
+if TYPE_CHECKING:
+    from stator_core.policies.principal import Principal
+    from stator_node.access.hearing import Hearing
+    from stator_node.access.lanes import Lane
+
+LANES_MAX: Final = 8_192
+POLICY_MEMBERS: Final = {"CreateTable": "ResourcePolicy", "PutResourcePolicy": "Policy"}
+
+
+class KnownTables(Protocol):
+    """The catalog, or a gateway's view."""
+
+    @property
+    def tables(self) -> Mapping[str, Table]: ...
+    @property
+    def with_policies(self) -> Set[str]: ...
+    def check_informed(self) -> None:
+        """Raises ServiceUnavailable while a table that is not among `tables` may exist."""
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """`others`: the Regions that requests are forwarded to. None: all Regions are one."""
+
+    account: str
+    region: str
+    others: Container[str] | None = None
 
 
 class Guard:
     """A `doors.Executor`."""
 
     def __init__(
-        self, executor: Executor, tables: Callable[[], Mapping[str, Table]], clock: Clock
+        self,
+        executor: Executor,
+        known: KnownTables,
+        directory: Directory,
+        place: Place,
+        clock: Clock,
     ) -> None:
         self.operations = executor.operations
-        self.execute = executor.execute
+        self._execute = executor.execute
+        self._known = known
+        self._directory = directory
+        self._place = place
+        self._others = place.others or ()
+        self._clock = clock
+        self._lanes: dict[tuple[Principal | None, str, str], Lane] = {}
+        directory.watch(self._lanes.clear)
+
+    def execute(
+        self, operation: str, body: dict[str, Any], caller: Caller
+    ) -> bytes | Pending[bytes]:
+        principal = caller.principal
+        if principal is None and not self._known.with_policies:
+            if operation not in POLICY_MEMBERS or POLICY_MEMBERS[operation] not in body:
+                return self._execute(operation, body, caller)
+        try:
+            if caller.region in self._others:
+                passes = False
+            elif operation in OF_ONE_TABLE:
+                name = body["TableName"]
+                lane = self._lanes.get((principal, operation, name))
+                if lane is None or lane.table is not self._known.tables[name]:
+                    lane = self._lane(principal, operation, name)
+                passes = "IndexName" not in body and lane.passes(body, caller)
+            else:
+                passes = operation in OF_BATCHES and self._batch_passes(operation, body, caller)
+        except UNUSUAL:
+            passes = False
+        if passes:
+            return self._execute(operation, body, caller)
+        return self._hearing.execute(operation, body, caller)
+
+    def _batch_passes(self, operation: str, body: dict[str, Any], caller: Caller) -> bool:
+        parts = body["RequestItems"].items()
+        return bool(parts) and all(
+            self._lane(caller.principal, operation, name).passes(part, caller)
+            for name, part in parts
+        )
+
+    def _lane(self, principal: Principal | None, operation: str, name: str) -> Lane:
+        """Raises KeyError for what is not the name of a table."""
+        table, lane = self._known.tables[name], self._lanes.get((principal, operation, name))
+        if lane is None or lane.table is not table:
+            if len(self._lanes) >= LANES_MAX:
+                del self._lanes[next(iter(self._lanes))]
+            lane = self._hearing.lane(principal, operation, table)
+            self._lanes[principal, operation, name] = lane
+        return lane
+
+    @cached_property
+    def _hearing(self) -> Hearing:
+        from stator_node.access.hearing import Hearing
+
+        return Hearing(self._execute, self._known, self._directory, self._place, self._clock)

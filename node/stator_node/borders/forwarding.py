@@ -1,7 +1,8 @@
 """Has each request answered by the Region that its signature names.
 
 It stands between the doors and the router, so the door that a request came to has checked its key.
-On the link a request is {"operation", "body", "access_key", "endpoint", "invocation"}.
+On the link a request is {"operation", "body", "access_key", "endpoint", "invocation"},
+and what `callers.py` adds.
 Invariants: a request is sent once, and never passed on again. Each Region has its own account, so
 IAM and STS are answered by the Region whose door was asked, whatever the signature names.
 """
@@ -20,6 +21,7 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.services import IAM, STS
+from stator_node.borders import callers
 from stator_node.borders.calls import RegionCalls, RegionUnreachable
 from stator_node.borders.words import Call, Members, members_of
 from stator_node.doors import Caller, Executor
@@ -45,28 +47,30 @@ class Forwarding:
         self._is_strict = is_strict
         self.operations = executor.operations
         self._execute = executor.execute
-        self._region = region
+        self.arrive = executor.execute  # for what is forwarded here: the guard takes its place
+        self.region = region
+        self.others = frozenset(endpoints) - {region}
         self._account = account
         self._endpoints = endpoints
         self._calls = calls
         self._tasks = Tasks()
 
     def execute(self, operation: str, body: Members, caller: Caller) -> bytes | Pending[bytes]:
-        if caller.region == self._region:
+        if caller.region == self.region:
             return self._execute(operation, body, caller)
         if operation.startswith(_OF_THE_ACCOUNT):
-            return self._execute(operation, body, replace(caller, region=self._region))
+            return self._execute(operation, body, replace(caller, region=self.region))
         if caller.region in self._endpoints:
             return self._tasks.start(self._forward(operation, body, caller))
         if self._is_strict and not operation.startswith("Stator"):
             raise InvalidSignatureException("Credential should be scoped to a valid region. ")
-        return self._execute(operation, body, replace(caller, region=self._region))
+        return self._execute(operation, body, replace(caller, region=self.region))
 
     async def serve(self, sender: str, request: bytes) -> bytes:
         """Answer what another Region has forwarded."""
         if sender not in self._endpoints:
-            raise AccessDeniedException(f"The --regions of {self._region} do not name {sender}")
-        match members_of(request):
+            raise AccessDeniedException(f"The --regions of {self.region} do not name {sender}")
+        match members := members_of(request):
             case {
                 "operation": str(operation),
                 "body": dict(body),
@@ -74,8 +78,10 @@ class Forwarding:
                 "endpoint": str(endpoint),
                 "invocation": str(invocation),
             } if not operation.startswith(_OF_THE_ACCOUNT):
-                caller = Caller(key, self._account, self._region, endpoint, invocation)
-                return await wait(as_pending(self._execute(operation, body, caller)))
+                caller = Caller(key, self._account, self.region, endpoint, invocation)
+                return await wait(
+                    as_pending(self.arrive(operation, body, callers.heard(members, caller)))
+                )
         raise ValidationException("The forwarded request cannot be read")
 
     async def _forward(self, operation: str, body: Members, caller: Caller) -> bytes:
@@ -85,6 +91,7 @@ class Forwarding:
             "access_key": caller.access_key,
             "endpoint": caller.endpoint,
             "invocation": caller.invocation,
+            **callers.told(caller),
         }
         try:
             request = orjson.dumps(members)

@@ -84,6 +84,7 @@ class ClusterView:
         self.links = links
         self.nodes: dict[str, NodeView] = {}
         self.tables: dict[str, Table] = {}
+        self.with_policies: set[str] = set()  # the names of tables that have resource policies
         self.maps: dict[int, PartitionMap] = {}
         self.hints = LeaderHints()
         self.feeds: dict[int, FeedView] = {}  # by partition
@@ -372,6 +373,7 @@ class ClusterView:
             if known is None or (leads, described.identifier) > (known[0], known[1].identifier):
                 by_name[described.name] = leads, described
         self.tables = {name: described for name, (_, described) in by_name.items()}
+        self.with_policies = {name for name, each in self.tables.items() if each.policies}
 
     def _combine_table(self, identifier: int) -> None:
         """The same for one table, or one global index."""

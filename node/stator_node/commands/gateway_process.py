@@ -90,7 +90,7 @@ async def _serve(settings: GatewaySettings) -> int:
     region, take = Region(settings.regions), ClusterReplication(errands).arrivals.take
     try:
         front = await region.listen(counted, settings.account, take, tables)
-        front = behind_doors(front, lambda: view.tables, clock, access_keys, directory)
+        front = behind_doors(front, view, clock, access_keys, directory, settings)
         doors = await FrontDoors.open(settings, front, access_keys, clock, directory=directory)
         await pods.look()  # Who has not been met may know of tables that nobody else does.
         await view.first_news(lambda: not stopped.is_set())

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-
-from stator_core.tables.table import Table
-from stator_node.access.guard import Guard
+from stator_node.access.guard import Guard, KnownTables, Place
 from stator_node.accounts.directory import Directory
+from stator_node.borders.forwarding import Forwarding
+from stator_node.commands.front_doors import DoorSettings
 from stator_node.doors import Clock, Executor
 from stator_node.gateway.access_keys import AccessKeys
 from stator_node.sessions.keys import SessionKeys
@@ -15,13 +14,28 @@ from stator_node.sessions.service import TokenService
 
 def behind_doors(
     executor: Executor,
-    tables: Callable[[], Mapping[str, Table]],
+    known: KnownTables,
     clock: Clock,
     access_keys: AccessKeys,
     directory: Directory,
+    settings: DoorSettings,
 ) -> Executor:
-    """What the doors ask. `executor` forwards to other Regions; `tables` are this one's."""
+    """What the doors ask. Call it as soon as `executor` listens to other Regions, if it does."""
     sessions = SessionKeys(access_keys, clock)
     directory.sessions = sessions.find
-    executor = Guard(executor, tables, clock)
+    executor = guard_before(
+        executor, known, directory, Place(settings.account, settings.region), clock
+    )
     return TokenService(executor, directory.account, sessions, clock)
+
+
+def guard_before(
+    executor: Executor, known: KnownTables, directory: Directory, place: Place, clock: Clock
+) -> Guard:
+    """It judges what other Regions forward too."""
+    if not isinstance(executor, Forwarding):
+        return Guard(executor, known, directory, place, clock)
+    place = Place(place.account, executor.region, executor.others)
+    guard = Guard(executor, known, directory, place, clock)
+    executor.arrive = guard.execute
+    return guard

@@ -117,9 +117,9 @@ async def _serve_store(
     expiries = LocalExpiries(catalog, replica, lasting, round_seconds=settings.ttl_round_seconds)
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake
-    await figures.open(keeper.families, region.families)
     access_keys.join(directory := oversight.accounts.directory)
-    front = behind_doors(front, lambda: catalog.tables, clock, access_keys, directory)
+    front = behind_doors(front, catalog, clock, access_keys, directory, settings)
+    await figures.open(keeper.families, region.families)
     doors = await FrontDoors.open(
         settings, front, access_keys, clock, side_doors(lasting), directory
     )

@@ -298,7 +298,7 @@ async def _serve_clients(
     await figures.open(keeper.families, region.families, view=view)
     front = await region.listen(figures.counted, settings.account, items.arrivals.take)
     access_keys.join(directory := oversight.accounts.directory)
-    front = behind_doors(front, lambda: catalog.tables, clock, access_keys, directory)
+    front = behind_doors(front, catalog, clock, access_keys, directory, settings)
     doors = await FrontDoors.open(
         settings, front, access_keys, clock, side_doors(lasting), directory
     )

@@ -93,6 +93,10 @@ NAMED: Final[dict[str, Named]] = {
         ("TagResource", "UntagResource", "ListTagsOfResource"), (("ResourceArn",), _not_taggable)
     ),
     **dict.fromkeys(
+        ("PutResourcePolicy", "GetResourcePolicy", "DeleteResourcePolicy"),
+        (("ResourceArn",), _no_table),
+    ),
+    **dict.fromkeys(
         ("CreateBackup", "DescribeContinuousBackups", "UpdateContinuousBackups"),
         (("TableName",), _no_source),
     ),

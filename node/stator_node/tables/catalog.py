@@ -73,6 +73,7 @@ class Catalog:
         self.tables: dict[str, Table] = {}
         self.deleted: dict[int, Table] = {}  # by identifier
         self._serving: dict[str, Table] = {}
+        self.with_policies: set[str] = set()  # the names of tables that have resource policies
         for _, descriptor in read_descriptors(store):
             if not isinstance(descriptor, Table):
                 raise descriptor
@@ -101,6 +102,9 @@ class Catalog:
                     return found
             raise ResourceNotFoundException("Requested resource not found")
         return found
+
+    def check_informed(self) -> None:
+        """A catalog knows all its tables, unlike a gateway's view."""
 
     def visible(self, name: str) -> Table | None:
         found = self.tables.get(name)
@@ -141,6 +145,7 @@ class Catalog:
         """Forget a table durably. Its items must be gone already. Raises StorageFailed."""
         self._write([("meta", TABLE_PREFIX + name.encode(), None)], self.tables[name], gone=True)
         del self.tables[name]
+        self.with_policies.discard(name)
         self._serving.pop(name, None)
 
     def save_deleted(self, descriptor: Table) -> None:
@@ -154,6 +159,7 @@ class Catalog:
         self.deleted[descriptor.identifier] = descriptor
         if is_named:
             del self.tables[descriptor.name]
+            self.with_policies.discard(descriptor.name)
             self._serving.pop(descriptor.name, None)
 
     def remove_deleted(self, descriptor: Table) -> None:
@@ -187,6 +193,8 @@ class Catalog:
 
     def _remember(self, descriptor: Table) -> None:
         self.tables[descriptor.name] = descriptor
+        note = self.with_policies.add if descriptor.policies else self.with_policies.discard
+        note(descriptor.name)
         # One that is found in DELETING at the start is not served: some items may be gone.
         goes_on = descriptor.status == "DELETING" and descriptor.name in self._serving
         if descriptor.is_served or goes_on:

@@ -29,6 +29,7 @@ from stator_core.requests.tables import (
     create_table,
     delete_table,
     describe_table,
+    resource_policies,
     tags,
     time_to_live,
     update_table,
@@ -61,6 +62,8 @@ CHANGES = (
     "TagResource",
     "UntagResource",
     "UpdateTimeToLive",
+    "PutResourcePolicy",
+    "DeleteResourcePolicy",
 )
 OPERATIONS = (*CHANGES, *READS, *no_regions.OPERATIONS)
 
@@ -187,6 +190,8 @@ class TableLife:
             "TagResource": self._tagging,
             "UntagResource": self._untagging,
             "UpdateTimeToLive": self._time_to_live,
+            "PutResourcePolicy": self._policy_put,
+            "DeleteResourcePolicy": self._policy_deletion,
         }
 
         def prepared(body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
@@ -280,6 +285,18 @@ class TableLife:
         request = tags.parse_untag_resource(body)
         before = self._reading.tagged(request.resource)
         return Change(before, request.apply(before), b"")
+
+    def _policy_put(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
+        request = resource_policies.parse_put(body)
+        before = self._reading.with_policy(request.resource)
+        after, answer = request.put(before, self._clock.now())
+        return Change(before, after, orjson.dumps(answer))
+
+    def _policy_deletion(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
+        request = resource_policies.parse_delete(body)
+        before = self._reading.with_policy(request.resource)
+        after, answer = request.delete(before)
+        return Change(before, after, orjson.dumps(answer))
 
     def _time_to_live(self, body: dict[str, Any], caller: Caller, _ids: Iterator[int]) -> Change:
         request = time_to_live.parse_update_time_to_live(body)

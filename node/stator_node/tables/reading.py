@@ -12,10 +12,12 @@ from typing import Any
 
 import orjson
 
+from stator_core.errors import ResourceNotFoundException
 from stator_core.requests.tables import (
     describe_table,
     limits_and_endpoints,
     list_tables,
+    resource_policies,
     tags,
     time_to_live,
 )
@@ -30,6 +32,7 @@ READS = (
     "DescribeTable",
     "ListTables",
     "ListTagsOfResource",
+    "GetResourcePolicy",
     "DescribeTimeToLive",
     "DescribeLimits",
     "DescribeEndpoints",
@@ -58,6 +61,7 @@ class TableReading:
             "DescribeTable": self.describe_table,
             "ListTables": self._list_tables,
             "ListTagsOfResource": self._list_tags_of_resource,
+            "GetResourcePolicy": self._get_resource_policy,
             "DescribeTimeToLive": self._describe_time_to_live,
             "DescribeLimits": lambda _body, _caller: orjson.dumps(
                 limits_and_endpoints.describe_limits()
@@ -87,6 +91,13 @@ class TableReading:
             raise tags.resource_not_found(resource)
         return found
 
+    def with_policy(self, resource: ResourceArn) -> Table:
+        """The same for the operations on policies, which have other words for a missing table."""
+        try:
+            return self.tagged(resource)
+        except ResourceNotFoundException:
+            raise table_status.not_found(resource.table_name) from None
+
     def describe_table(self, body: dict[str, Any], _caller: Caller) -> bytes:
         """DescribeTable, of the table as it is at this moment."""
         request = describe_table.parse(body)
@@ -100,6 +111,10 @@ class TableReading:
     def _list_tags_of_resource(self, body: dict[str, Any], _caller: Caller) -> bytes:
         request = tags.parse_list_tags_of_resource(body)
         return orjson.dumps(request.answer(self.tagged(request.resource)))
+
+    def _get_resource_policy(self, body: dict[str, Any], _caller: Caller) -> bytes:
+        request = resource_policies.parse_get(body)
+        return orjson.dumps(request.get(self.with_policy(request.resource)))
 
     def _describe_time_to_live(self, body: dict[str, Any], _caller: Caller) -> bytes:
         request = time_to_live.parse_describe_time_to_live(body)

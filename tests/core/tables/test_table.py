@@ -9,7 +9,15 @@ import orjson
 import pytest
 
 from stator_core.tables.replication import Peer, Replication
-from stator_core.tables.table import Fill, Insight, Table, TimeToLive, from_json, to_json
+from stator_core.tables.table import (
+    Fill,
+    Insight,
+    ResourcePolicy,
+    Table,
+    TimeToLive,
+    from_json,
+    to_json,
+)
 from support.table_bodies import (
     NOW,
     UNITS,
@@ -24,6 +32,7 @@ from support.table_bodies import (
     updated,
 )
 
+POLICY = '{"Statement":{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*"}}'
 FULL = ranged_body(
     LocalSecondaryIndexes=[index("local", "pk", "a")],
     GlobalSecondaryIndexes=[
@@ -43,7 +52,7 @@ FULL = ranged_body(
     OnDemandThroughput={"MaxWriteRequestUnits": 2},
     WarmThroughput={"WriteUnitsPerSecond": 5_000},
     Tags=[{"Key": "team", "Value": "x"}],
-    ResourcePolicy="{}",
+    ResourcePolicy=POLICY,
 )
 
 
@@ -84,6 +93,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         fill=Fill({"RestoreInProgress": True}),
         replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),
         parted="Alone",
+        resource_policy="{}",
         history=(("class", 1.5),),
         insights=(Insight(1, "THROTTLED_KEYS", 5),),
     )
@@ -120,6 +130,16 @@ def test_a_field_added_later_may_be_missing_in_what_was_stored() -> None:
     del stored["change_under_way"]
 
     assert from_json(stored).change_under_way is None
+
+
+def test_policies_are_stored_in_no_member_that_an_older_process_would_refuse() -> None:
+    stored = to_json(active(create_body()).changed(policies=(ResourcePolicy("{}", "7", "label"),)))
+
+    assert "policies" not in stored
+    assert stored["resource_policy"] is None
+    assert stored["tags"] == [
+        ["aws:policies", '[{"document":"{}","revision":"7","stream_label":"label"}]']
+    ]
 
 
 def test_indexes_are_found_by_name() -> None:

@@ -20,7 +20,7 @@ def test_a_connection_remembers_its_caller_until_the_key_or_the_agent_changes() 
 
 
 @pytest.mark.parametrize(
-    ("peer", "address"),
+    "peer, address",
     [("ipv4:10.0.0.1:4711", "10.0.0.1"), ("ipv6:%5B::1%5D:4711", "::1"), ("", "")],
 )
 def test_grpc_tells_the_address_with_its_family_and_port(peer: str, address: str) -> None:

@@ -79,6 +79,7 @@ from stator_core.tables.table import (
     KeyAttribute,
     KeySchema,
     OnDemandThroughput,
+    ResourcePolicy,
     StreamSpecification,
     Table,
     Throughput,
@@ -124,7 +125,7 @@ class CreateTable:
         `identifiers` gives numbers that no table or index ever had: one for the table, one for each
         index. `table_id` is a new UUID, `now` epoch seconds, `account` twelve digits.
         """
-        units = self.throughput or Units(0, 0)
+        units, policy = self.throughput or Units(0, 0), self.resource_policy
         identifier = next(identifiers)
         local = tuple(one.index(next(identifiers)) for one in self.local_indexes)
         others = tuple(self._global_index(one, next(identifiers)) for one in self.global_indexes)
@@ -149,7 +150,7 @@ class CreateTable:
             deletion_protection=self.deletion_protection,
             sse=self.sse,
             tags=self.tags,
-            resource_policy=self.resource_policy,
+            policies=() if policy is None else (ResourcePolicy(policy, str(int(now * 1000))),),
         )
 
     def answer(self, table: Table) -> dict[str, Any]:

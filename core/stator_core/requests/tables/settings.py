@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import Any
 
-import orjson
-
 from stator_core.errors import ValidationException
 from stator_core.limits import RESOURCE_POLICY_BYTES_MAX
+from stator_core.policies import documents
+from stator_core.policies.policy import Kind, PolicyRefused
 from stator_core.requests.members.constraints import TABLE_CLASS
 from stator_core.tables.arn import kms_key_arn
 from stator_core.tables.table import StreamSpecification, Table
@@ -122,7 +122,7 @@ def check_table_class(table_class: str | None) -> str | None:
 
 
 def policy_of(text: str | None) -> str | None:
-    """ResourcePolicy, checked to be a JSON object; its statements are judged where it is used."""
+    """A resource policy, refused with the place and the reason where it is none."""
     if text is None:
         return None
     if len(text.encode("utf-8", "surrogatepass")) > RESOURCE_POLICY_BYTES_MAX:
@@ -130,11 +130,7 @@ def policy_of(text: str | None) -> str | None:
             f"{INVALID}Maximum policy size of {RESOURCE_POLICY_BYTES_MAX} bytes exceeded"
         )
     try:
-        policy = orjson.loads(text)
-    except orjson.JSONDecodeError:
-        policy = None
-    if not isinstance(policy, dict):
-        raise ValidationException(
-            f"{INVALID}Invalid policy document: This policy contains invalid Json"
-        )
+        documents.parse(text, Kind.RESOURCE)
+    except PolicyRefused as refused:
+        raise ValidationException(f"{INVALID}Invalid policy document: {refused}") from None
     return text

@@ -11,6 +11,7 @@ from stator_core.errors import SerializationException, ValidationException
 from stator_core.requests.tables import create_table
 from stator_core.requests.tables.create_table import parse
 from stator_core.tables.table import KeyAttribute, KeySchema
+from support.access_policies import deny, document
 from support.table_bodies import (
     ACCOUNT,
     NOW,
@@ -373,7 +374,7 @@ def test_each_rule_of_a_new_table_has_its_own_refusal(body: dict[str, Any], mess
         ),
         pytest.param(
             create_body(ResourcePolicy="[]"),
-            P + "Invalid policy document: This policy contains invalid Json",
+            P + "Invalid policy document: the policy: it must be a JSON object",
             id="a policy is a JSON object",
         ),
         pytest.param(
@@ -492,7 +493,7 @@ def test_a_request_with_everything_makes_the_table_it_asks_for() -> None:
             OnDemandThroughput={"MaxReadRequestUnits": 10, "MaxWriteRequestUnits": 5},
             WarmThroughput={"WriteUnitsPerSecond": 5_000},
             Tags=[{"Key": "team", "Value": ""}],
-            ResourcePolicy='{"Statement": []}',
+            ResourcePolicy=document(deny(Principal="*")),
         )
     )
     table = request.table(count(40), TABLE_ID, NOW, REGION, ACCOUNT)
@@ -515,7 +516,7 @@ def test_a_request_with_everything_makes_the_table_it_asks_for() -> None:
     assert table.table_class == "STANDARD_INFREQUENT_ACCESS"
     assert table.deletion_protection
     assert table.tags == (("team", ""),)
-    assert table.resource_policy == '{"Statement": []}'
+    assert table.policy_text(None) == document(deny(Principal="*"))
 
 
 def test_a_provisioned_table_remembers_its_units_and_says_nothing_of_its_mode() -> None:

@@ -1,0 +1,65 @@
+"""The partition keys of the usual request, seen without parsing it: the fast lane of the guard.
+
+A glance takes only a value that is one string, which no parser rewrites. It raises one of
+`UNUSUAL` for anything else, and the request is then read in full. A property test holds the two
+lanes together.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final, TypeAlias
+
+from stator_core.expressions.key_condition import known_equality
+
+# A request's part for one table, and the name of that table's partition key -> LeadingKeys.
+Glance: TypeAlias = Callable[[Any, str], tuple[str, ...]]
+UNUSUAL: Final = (LookupError, TypeError, ValueError, AttributeError)
+
+
+def _text(value: Any) -> str:
+    text = value["S"]
+    if type(text) is not str or len(value) != 1:
+        raise ValueError
+    return text
+
+
+def _in(member: str) -> Glance:
+    def glance(body: Any, name: str) -> tuple[str, ...]:
+        value = body[member][name]
+        text = value["S"]
+        if type(text) is not str or len(value) != 1:  # `_text`, without its call
+            raise ValueError
+        return (text,)
+
+    return glance
+
+
+def _query(body: Any, name: str) -> tuple[str, ...]:
+    ((placeholder, value),) = body["ExpressionAttributeValues"].items()
+    if len(body) != 3 or known_equality(body["KeyConditionExpression"], placeholder) != name:
+        raise ValueError
+    return (_text(value),)
+
+
+def _gets(wanted: Any, name: str) -> tuple[str, ...]:
+    return tuple({_text(key[name]) for key in wanted["Keys"]})
+
+
+def _writes(writes: Any, name: str) -> tuple[str, ...]:
+    texts = set()
+    for write in writes:
+        ((kind, request),) = write.items()
+        texts.add(_text(request["Item" if kind == "PutRequest" else "Key"][name]))
+    return tuple(texts)
+
+
+OF_ONE_TABLE: Final[dict[str, Glance]] = {
+    "GetItem": _in("Key"),
+    "PutItem": _in("Item"),
+    "UpdateItem": _in("Key"),
+    "DeleteItem": _in("Key"),
+    "Query": _query,
+    "Scan": lambda _body, _name: (),
+}
+OF_BATCHES: Final[dict[str, Glance]] = {"BatchGetItem": _gets, "BatchWriteItem": _writes}

@@ -1,0 +1,182 @@
+"""What requests on items need: single ones, pages, batches, and transactions by their members.
+
+Values are canonical once parsed, so a number has one form in LeadingKeys however it was written.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from stator_core.expressions.evaluate import Condition
+from stator_core.expressions.projection import Projection
+from stator_core.permissions.needs import Body, Ground, Keys, Need, Reader, copied, key_texts
+from stator_core.policies.context import (
+    ATTRIBUTES,
+    ENCLOSING_OPERATION,
+    LEADING_KEYS,
+    RETURN_CONSUMED_CAPACITY,
+    RETURN_VALUES,
+    SELECT,
+)
+from stator_core.requests.items import (
+    batch_get_item,
+    batch_write_item,
+    delete_item,
+    get_item,
+    put_item,
+    update_item,
+)
+from stator_core.requests.items.get_item import GetItem
+from stator_core.requests.items.update_item import UpdateItem
+from stator_core.requests.members.return_values import ALL_OLD, NONE
+from stator_core.requests.ranges import query, scan
+from stator_core.requests.transactions import transact_get_items, transact_write_items
+from stator_core.requests.transactions.action_parsing import Write
+from stator_core.values.item import Item
+
+_ACTIONS: Final = {
+    "Put": "PutItem",
+    "Update": "UpdateItem",
+    "Delete": "DeleteItem",
+    "ConditionCheck": "ConditionCheckItem",
+}
+
+
+def name_items(need: Need, items: Iterable[Item], names: Iterable[str] = ()) -> Need:
+    """Give it the partition keys and the attributes of these items or keys, and more names."""
+    items, table = list(items), need.table
+    if table is not None:
+        if texts := key_texts(*(item.get(table.hash_key.name) for item in items)):
+            need.keys[LEADING_KEYS] = texts
+        names = (*names, *table.key_names)
+    need.keys[ATTRIBUTES] = tuple(set(names).union(*items))
+    return need
+
+
+def returning(need: Need, return_values: str, on_failure: str) -> list[Need]:
+    """A failed condition that hands back the item tells as much as ReturnValues ALL_OLD."""
+    asked = {return_values: None} | ({ALL_OLD: None} if on_failure == ALL_OLD else {})
+    if len(asked) > 1:
+        asked.pop(NONE, None)
+    return [need.having(RETURN_VALUES, each) for each in asked]
+
+
+def selection(is_specific: bool, index: str | None = None) -> str:
+    """The Select of a read that sends none."""
+    if is_specific:
+        return "SPECIFIC_ATTRIBUTES"
+    return "ALL_ATTRIBUTES" if index is None else "ALL_PROJECTED_ATTRIBUTES"
+
+
+def _names(*parts: Condition | Projection | None) -> list[str]:
+    return [name for part in parts if part is not None for name in part.top_level_names]
+
+
+def _of_get(request: GetItem, ground: Ground, keys: Keys) -> Need:
+    keys = {SELECT: selection(request.projection is not None), **keys}
+    need = ground.on_table("GetItem", request.table_name, keys)
+    return name_items(need, [request.key], _names(request.projection))
+
+
+def _of_write(action: str, request: Write, ground: Ground, keys: Keys) -> list[Need]:
+    names = _names(request.condition)
+    if isinstance(request, UpdateItem) and request.update is not None:
+        names += request.update.target_names
+    need = ground.on_table(action, request.table_name, dict(keys))
+    name_items(need, [request.key_item()], names)
+    return returning(need, request.return_values, request.return_values_on_condition_check_failure)
+
+
+def _get(body: Body, ground: Ground) -> list[Need]:
+    request = get_item.parse(body)
+    return [_of_get(request, ground, {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity})]
+
+
+def _single(action: str, request: Write, ground: Ground) -> list[Need]:
+    return _of_write(
+        action, request, ground, {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
+    )
+
+
+def _of_page(action: str, request: query.Query | scan.Scan, ground: Ground) -> Need:
+    select = request.select or selection(request.projection is not None, request.index_name)
+    keys: Keys = {SELECT: select, RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
+    return ground.on_table(action, request.table_name, keys, request.index_name)
+
+
+def _query(body: Body, ground: Ground) -> list[Need]:
+    request = query.parse(body)
+    if isinstance(request, query.PartitionQuery):
+        keys: Keys = {SELECT: selection(False), RETURN_CONSUMED_CAPACITY: NONE}
+        need = ground.on_table("Query", request.table_name, keys)
+        return [name_items(need, [{request.attribute: request.value}])]
+    need, clauses = _of_page("Query", request, ground), request.key_condition.clauses
+    names = [*clauses, *_names(request.filter, request.projection)]
+    names += request.exclusive_start_key or ()
+    if (table := need.table) is not None:
+        read = table if request.index_name is None else table.index(request.index_name)
+        if read is not None:
+            names += read.key_schema.names
+            clause = clauses.get(read.key_schema.hash[0].name)
+            if clause is not None and (texts := key_texts(*clause.operands)):
+                need.keys[LEADING_KEYS] = texts
+    return [name_items(need, (), names)]
+
+
+def _scan(body: Body, ground: Ground) -> list[Need]:
+    request = scan.parse(body)
+    names = [*_names(request.filter, request.projection), *(request.exclusive_start_key or ())]
+    return [name_items(_of_page("Scan", request, ground), (), names)]
+
+
+def _batch_get(body: Body, ground: Ground) -> list[Need]:
+    request, needs = batch_get_item.parse(copied(body)), []
+    for each in request.tables:
+        select = selection(each.projection is not None)
+        keys: Keys = {SELECT: select, RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
+        need = ground.on_table("BatchGetItem", each.table_name, keys)
+        needs.append(name_items(need, each.keys, _names(each.projection)))
+    return needs
+
+
+def _batch_write(body: Body, ground: Ground) -> list[Need]:
+    request, needs = batch_write_item.parse(copied(body)), []
+    for each in request.tables:
+        keys: Keys = {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
+        need = ground.on_table("BatchWriteItem", each.table_name, keys)
+        needs.append(name_items(need, (write.key_item() for write in each.writes)))
+    return needs
+
+
+def _transact_get(body: Body, ground: Ground) -> list[Need]:
+    request = transact_get_items.parse(body, ground.is_foreign)
+    keys: Keys = {
+        ENCLOSING_OPERATION: "TransactGetItems",
+        RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity,
+    }
+    return [_of_get(get, ground, keys) for get in request.gets]
+
+
+def _transact_write(body: Body, ground: Ground) -> list[Need]:
+    request = transact_write_items.parse(body, ground.is_foreign)
+    keys: Keys = {
+        ENCLOSING_OPERATION: "TransactWriteItems",
+        RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity,
+    }
+    members = zip(request.writes, request.sent, strict=True)
+    return [n for write, sent in members for n in _of_write(_ACTIONS[sent[0]], write, ground, keys)]
+
+
+READERS: Final[dict[str, Reader]] = {
+    "GetItem": _get,
+    "PutItem": lambda body, ground: _single("PutItem", put_item.parse(body), ground),
+    "UpdateItem": lambda body, ground: _single("UpdateItem", update_item.parse(body), ground),
+    "DeleteItem": lambda body, ground: _single("DeleteItem", delete_item.parse(body), ground),
+    "Query": _query,
+    "Scan": _scan,
+    "BatchGetItem": _batch_get,
+    "BatchWriteItem": _batch_write,
+    "TransactGetItems": _transact_get,
+    "TransactWriteItems": _transact_write,
+}

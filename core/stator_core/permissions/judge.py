@@ -1,0 +1,110 @@
+"""Holding a need against policies, with a plan that is made once for all needs like it.
+
+Invariants: a plan is found by everything that it was made of, so none outlives a change; a key that
+cannot be known refuses whom it could matter to; only a resource policy's Deny binds an
+administrator, and none keeps them from deleting it.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import Final
+
+from stator_core.accounts.account import Account
+from stator_core.accounts.entities import Role, User
+from stator_core.errors import AccessDeniedException, ValidationException
+from stator_core.permissions.needs import Need, Tags
+from stator_core.policies import context as keys
+from stator_core.policies.context import Context
+from stator_core.policies.decisions import IN_DOUBT, Ask, Decision, decide
+from stator_core.policies.documents import parse
+from stator_core.policies.plans import Plan, plan
+from stator_core.policies.policy import Kind, Policy, PolicyRefused
+from stator_core.policies.principal import Principal, PrincipalType, root_arn
+from stator_core.requests.tables.members import INVALID
+
+PLANS_MAX: Final = 8_192
+SHUTS_OUT: Final = (
+    "The new resource policy will not allow you to update the resource policy in the future."
+)
+_OF_SCHEMA: Final = frozenset((keys.LEADING_KEYS, keys.ATTRIBUTES, keys.FULL_TABLE_SCAN))
+_UNKNOWN: Final = Decision(
+    False, "because its policies ask about a table that only the other Region knows"
+)
+_NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*"}}'
+
+
+@lru_cache(maxsize=8)
+def administrator(account: str) -> Principal:
+    return Principal(PrincipalType.ROOT, root_arn(account), account, account)
+
+
+@lru_cache(maxsize=1_024)
+def stored_policy(text: str) -> Policy:
+    """One that only a later release can read refuses everybody."""
+    try:
+        return parse(text, Kind.RESOURCE, stored=True)
+    except PolicyRefused:
+        return parse(_NOBODY, Kind.RESOURCE)
+
+
+class Judge:
+    def __init__(self) -> None:
+        self.plans: dict[tuple[Principal, str, str, Tags, str | None], Plan] = {}
+
+    def plan_of(self, principal: Principal, need: Need) -> Plan:
+        name = principal, need.action, need.resource, need.tags, need.policy
+        made = self.plans.get(name)
+        if made is None:
+            if len(self.plans) >= PLANS_MAX:
+                del self.plans[next(iter(self.plans))]
+            policy = None if need.policy is None else stored_policy(need.policy)
+            fixed = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
+            made = self.plans[name] = plan(principal, need.action, need.resource, policy, fixed)
+        return made
+
+    def refusal(
+        self, principal: Principal, need: Need, setting: Context, *, is_remote: bool = False
+    ) -> AccessDeniedException | None:
+        """`setting` has the keys of the connection, the Region and the time."""
+        is_root = principal.type is PrincipalType.ROOT and principal.session_policies is None
+        if is_root and (need.policy is None or need.action == "dynamodb:DeleteResourcePolicy"):
+            return None
+        made = self.plan_of(principal, need)
+        if made.always:
+            return None
+        context = {**setting, **need.keys}
+        if is_remote and _asks_the_unknown(made, need):
+            decision = _UNKNOWN
+        elif made.allows(context):
+            return None
+        elif (decision := made.decision(context)).allowed:
+            decision = IN_DOUBT
+        elif is_root and not decision.denied and decision is not IN_DOUBT:
+            return None  # A table keeps its ARN where the server is started with another account.
+        return AccessDeniedException(decision.message(principal, made.ask))
+
+
+def _asks_the_unknown(made: Plan, need: Need) -> bool:
+    lacks_schema = need.table is None and keys.ATTRIBUTES in need.keys
+    return any(
+        key.startswith(keys.RESOURCE_TAG) or (lacks_schema and key in _OF_SCHEMA)
+        for key in made.needs
+    )
+
+
+def check_principals(document: str, account: Account) -> None:
+    """Raises ValidationException if a policy names a user or role that this account lacks."""
+    head = f"arn:aws:iam::{account.number}:"
+    for arn in stored_policy(document).principal_arns:
+        kind = {"user": User, "role": Role}.get(arn.removeprefix(head).partition("/")[0])
+        if kind is not None and account.at(kind, arn) is None:
+            raise ValidationException(f"{INVALID}Invalid principal in policy document.")
+
+
+def check_not_shut_out(principal: Principal, need: Need, document: str, setting: Context) -> None:
+    """Raises ValidationException if this PutResourcePolicy could not be made under its policy."""
+    context = {**setting, **keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))}
+    decision = decide(principal, Ask(need.action, need.resource, context), stored_policy(document))
+    if decision.denied or not (decision.allowed or principal.type is PrincipalType.ROOT):
+        raise ValidationException(INVALID + SHUTS_OUT)

@@ -1,0 +1,36 @@
+"""Every operation by its name, and how its needs are read. A new operation must be added here.
+
+One that is missing is refused to all but administrators, and tests/node/access/test_guard.py fails.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_core.accounts import actions
+from stator_core.accounts.account import Account
+from stator_core.permissions import backups, items, services, statements, tables
+from stator_core.permissions.needs import Body, Need, Reader
+from stator_core.services import STS, named
+
+# A role's trust policy decides these, where sessions are granted. The others need no permission.
+_OF_SESSIONS: Final = named(
+    STS, "AssumeRole", "AssumeRoleWithWebIdentity", "GetCallerIdentity", "GetSessionToken"
+)
+READERS: Final[dict[str, Reader]] = {
+    **items.READERS,
+    **statements.READERS,
+    **tables.READERS,
+    **backups.READERS,
+    **services.READERS,
+    **dict.fromkeys(_OF_SESSIONS, lambda _body, _ground: []),
+}
+OF_THE_ACCOUNT: Final = frozenset(actions.OPERATIONS)
+
+
+def needs_in_account(operation: str, body: Body, account: Account, access_key: str) -> list[Need]:
+    """Of one of IAM's operations, whose resources are the account's entities."""
+    return [
+        Need(ask.action, ask.resource, {k: v for k, v in ask.context.items() if v is not None})
+        for ask in actions.asks_of(operation, body, account, access_key)
+    ]

@@ -1,0 +1,126 @@
+"""PutResourcePolicy, GetResourcePolicy and DeleteResourcePolicy: of a table, or of its stream.
+
+In: a request body. Out: the table with its policies changed, and the answer. Whom a policy names,
+and whether it shuts its writer out, is asked where the caller is known: `permissions/judge.py`.
+AWS: API reference of the three operations.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, Final
+
+from stator_core.errors import PolicyNotFoundException, ValidationException
+from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.shapes import BOOLEAN, STRING, Shape, Structure, check
+from stator_core.requests.tables.members import INVALID
+from stator_core.requests.tables.settings import policy_of
+from stator_core.requests.tables.tags import resource_not_found
+from stator_core.tables.arn import ResourceArn, parse_resource_arn
+from stator_core.tables.status import check_changeable
+from stator_core.tables.table import ResourcePolicy, Table
+
+NO_POLICY: Final = "NO_POLICY"
+CONFIRM: Final = "ConfirmRemoveSelfResourceAccess"
+# A stream is read for a day after it was switched off, and keeps its policy meanwhile.
+STREAM_POLICIES_MAX: Final = 3
+_NOT_FOUND: Final = "Resource-based policy not found for the provided ResourceArn: "
+_EXPECTING: Final[dict[str, Shape]] = {"ResourceArn": STRING, "ExpectedRevisionId": STRING}
+PUT_SHAPE = Structure("PutResourcePolicyInput", {**_EXPECTING, "Policy": STRING, CONFIRM: BOOLEAN})
+GET_SHAPE = Structure("GetResourcePolicyInput", {"ResourceArn": STRING})
+DELETE_SHAPE = Structure("DeleteResourcePolicyInput", _EXPECTING)
+
+
+@dataclass(frozen=True, slots=True)
+class PolicyRequest:
+    """Any of the three. `document` is a Put's."""
+
+    resource: ResourceArn
+    expected: str | None = None
+    document: str = ""
+    is_confirmed: bool = False
+
+    def get(self, table: Table) -> dict[str, Any]:
+        if (present := self._present(table)) is None:
+            raise PolicyNotFoundException(_NOT_FOUND + self.resource.text)
+        return {"Policy": present.document, "RevisionId": present.revision}
+
+    def put(self, table: Table, now: float) -> tuple[Table, dict[str, Any]]:
+        """The same document keeps its revision. Others get the time in milliseconds, or more."""
+        present = self._expected(table)
+        check_changeable(table)
+        if present is not None and present.document == self.document:
+            return table, {"RevisionId": present.revision}
+        revision = str(max(int(now * 1000), int(present.revision) + 1 if present else 0))
+        new = ResourcePolicy(self.document, revision, self.resource.stream_label)
+        policies = [*(each for each in table.policies if each is not present), new]
+        policies.sort(key=lambda each: each.stream_label or "~")  # The table's is the last.
+        kept = STREAM_POLICIES_MAX + (policies[-1].stream_label is None)
+        return table.changed(policies=tuple(policies[-kept:])), {"RevisionId": revision}
+
+    def delete(self, table: Table) -> tuple[Table, dict[str, Any]]:
+        if (present := self._expected(table)) is None:
+            return table, {}
+        if table.status == "DELETING":
+            check_changeable(table)
+        rest = tuple(each for each in table.policies if each is not present)
+        return table.changed(policies=rest), {"RevisionId": present.revision}
+
+    def _present(self, table: Table) -> ResourcePolicy | None:
+        label = self.resource.stream_label
+        present = table.policy_of(label)
+        if present is None and label not in (None, table.latest_stream_label):
+            raise resource_not_found(self.resource)
+        return present
+
+    def _expected(self, table: Table) -> ResourcePolicy | None:
+        """The present policy, if it is the one that the request expects."""
+        present, expected, name = self._present(table), self.expected, table.name
+        if expected in (None, NO_POLICY if present is None else present.revision):
+            return present
+        asked = f"Requested update for policy with revision id {expected}, but"
+        if present is None:
+            why = f"{asked} table {name} has no associated policy."
+        elif expected == NO_POLICY:
+            why = (
+                f"Requested policy update expecting none to be present for table {name}, but a "
+                f"policy exists with revision id {present.revision}."
+            )
+        else:
+            why = (
+                f"{asked} the policy associated to target table {name} has revision id "
+                f"{present.revision}."
+            )
+        raise PolicyNotFoundException(_NOT_FOUND + why)
+
+
+def parse_put(body: dict[str, Any]) -> PolicyRequest:
+    resource = _resource(body, PUT_SHAPE)
+    document = policy_of(body["Policy"]) or ""
+    return PolicyRequest(
+        resource, body.get("ExpectedRevisionId"), document, body.get(CONFIRM, False)
+    )
+
+
+def parse_get(body: dict[str, Any]) -> PolicyRequest:
+    return PolicyRequest(_resource(body, GET_SHAPE))
+
+
+def parse_delete(body: dict[str, Any]) -> PolicyRequest:
+    return PolicyRequest(_resource(body, DELETE_SHAPE), body.get("ExpectedRevisionId"))
+
+
+def _resource(body: dict[str, Any], shape: Structure) -> ResourceArn:
+    check(body, shape)
+    violations, text = Violations(), body.get("ResourceArn")
+    violations.require("resourceArn", text)
+    violations.length("resourceArn", text, 1, 1283)
+    if shape is PUT_SHAPE:
+        violations.require("policy", body.get("Policy"))
+    if shape is not GET_SHAPE:
+        violations.length("expectedRevisionId", body.get("ExpectedRevisionId"), 1, 255)
+    violations.raise_any()
+    parts = body["ResourceArn"].split(":", 5)
+    if parts[0] == "arn" and len(parts) == 6 and parts[2] != "dynamodb":
+        raise ValidationException(f"{INVALID}Invalid resource Arn: {text}")
+    return parse_resource_arn(body["ResourceArn"])

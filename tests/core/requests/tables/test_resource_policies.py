@@ -1,0 +1,101 @@
+"""The policies of a table and its streams: revisions, and every refusal."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from stator_core.errors import (
+    PolicyNotFoundException,
+    ResourceInUseException,
+    ResourceNotFoundException,
+    ValidationException,
+)
+from stator_core.requests.tables.resource_policies import parse_delete, parse_get, parse_put
+from stator_core.tables.table import Table
+from support.access_policies import allow, deny, document
+from support.table_bodies import active, create_body, created
+
+TABLE = active(create_body()).changed(latest_stream_label="2")
+ONE, OTHER = document(allow(Principal="*")), document(deny("dynamodb:Scan", Principal="*"))
+NOT_FOUND = "Resource-based policy not found for the provided ResourceArn: "
+
+
+def put(table: Table, policy: str = ONE, path: str = "", **members: Any) -> tuple[Table, str]:
+    request = parse_put({"ResourceArn": table.arn + path, "Policy": policy, **members})
+    after, answer = request.put(table, 5.0)
+    return after, answer["RevisionId"]
+
+
+def test_only_another_document_gets_another_revision_though_the_clock_stands() -> None:
+    table, first = put(TABLE, ExpectedRevisionId="NO_POLICY")
+    assert put(table) == (table, first)
+
+    table, second = put(table, OTHER, ExpectedRevisionId=first)
+
+    assert (first, second) == ("5000", "5001")
+    assert parse_get({"ResourceArn": TABLE.arn}).get(table) == {
+        "Policy": OTHER,
+        "RevisionId": second,
+    }
+    deletion = parse_delete({"ResourceArn": TABLE.arn})
+    assert deletion.delete(table) == (TABLE, {"RevisionId": second})
+    assert deletion.delete(TABLE) == (TABLE, {})
+
+
+@pytest.mark.parametrize(
+    "has_one, expected, why",
+    [
+        (False, "1", "with revision id 1, but table Music has no associated policy."),
+        (True, "1", "id 1, but the policy associated to target table Music has revision id 5000."),
+        (True, "NO_POLICY", "for table Music, but a policy exists with revision id 5000."),
+    ],
+)
+def test_a_revision_that_is_not_the_present_one_changes_nothing(
+    has_one: bool, expected: str, why: str
+) -> None:
+    table = put(TABLE)[0] if has_one else TABLE
+
+    with pytest.raises(PolicyNotFoundException, match=f"^{NOT_FOUND}Requested .*{why}$"):
+        put(table, OTHER, ExpectedRevisionId=expected)
+    with pytest.raises(PolicyNotFoundException, match=why):
+        parse_delete({"ResourceArn": TABLE.arn, "ExpectedRevisionId": expected}).delete(table)
+
+
+@pytest.mark.parametrize(
+    "members, why",
+    [
+        ({"ResourceArn": "Music"}, "ARNs must start with 'arn:': Music"),
+        ({"ResourceArn": "arn:aws:s3:::b"}, "Invalid resource Arn: arn:aws:s3:::b"),
+        ({"ResourceArn": TABLE.arn + "/index/i"}, "only table or stream is accepted"),
+        ({"Policy": None}, "Value null at 'policy'"),
+        ({"Policy": ONE + " " * 20_480}, "Maximum policy size of 20480 bytes exceeded"),
+        ({"Policy": "{"}, "Invalid policy document: line 1, column 2"),
+        ({"Policy": document(allow())}, "either Principal or NotPrincipal"),
+    ],
+)
+def test_a_wrong_request_is_told_why(members: dict[str, Any], why: str) -> None:
+    with pytest.raises(ValidationException, match=why):
+        parse_put({"ResourceArn": TABLE.arn, "Policy": ONE, **members})
+
+
+def test_the_last_streams_keep_their_policies_beside_the_tables() -> None:
+    table = put(TABLE, OTHER)[0]
+    with pytest.raises(ResourceNotFoundException):
+        put(table, path="/stream/1")
+
+    for label in "2345":
+        table = put(table.changed(latest_stream_label=label), path=f"/stream/{label}")[0]
+
+    assert [table.policy_text(label) for label in (None, *"2345")] == [OTHER, None, ONE, ONE, ONE]
+
+
+def test_what_an_earlier_release_stored_is_no_policy() -> None:
+    with pytest.raises(PolicyNotFoundException, match=f"^{NOT_FOUND}{TABLE.arn}$"):
+        parse_get({"ResourceArn": TABLE.arn}).get(TABLE.changed(resource_policy=ONE))
+
+
+def test_a_table_that_is_being_made_takes_no_other_policy() -> None:
+    with pytest.raises(ResourceInUseException):
+        put(created(create_body()))
