@@ -24,7 +24,10 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import boto3
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
 from botocore.config import Config
+from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -200,16 +203,25 @@ class Answer:
 
 
 class Connection:
-    """One keep-alive connection that sends requests no SDK has looked at."""
+    """One keep-alive connection that sends requests no SDK has looked at.
 
-    def __init__(self, url: str) -> None:
+    With `key`, an id and its secret, `call` signs what brings no headers of its own.
+    """
+
+    def __init__(self, url: str, key: tuple[str, str] | None = None) -> None:
+        self.signer = key and SigV4Auth(Credentials(*key), "dynamodb", REGION)
         self.address = urlsplit(url).netloc
         self.connection = http.client.HTTPConnection(self.address, timeout=ANSWER_SECONDS)
 
     def call(self, operation: str, body: Any, **headers: str) -> Answer:
         """Send `body` (bytes as they are, anything else as JSON) as this operation."""
         text = body if isinstance(body, bytes) else json.dumps(body).encode()
-        return self.send("POST", "/", text, standard_headers(operation) | headers)
+        sent = standard_headers(operation) | headers
+        if self.signer and not headers:
+            request = AWSRequest("POST", f"http://{self.address}/", sent, text)
+            self.signer.add_auth(request)
+            sent = dict(request.headers)
+        return self.send("POST", "/", text, sent)
 
     def surely(self, operation: str, body: Any) -> Answer:
         """A call that is safe to repeat, repeated while it gets a 5xx: leaders may change."""

@@ -23,7 +23,6 @@ from stator_core.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.policies.principal import Principal, PrincipalType, root_arn
 from stator_core.requests.tables.members import INVALID
 
-PLANS_MAX: Final = 8_192
 SHUTS_OUT: Final = (
     "The new resource policy will not allow you to update the resource policy in the future."
 )
@@ -49,14 +48,15 @@ def stored_policy(text: str) -> Policy:
 
 
 class Judge:
-    def __init__(self) -> None:
+    def __init__(self, plans_max: int) -> None:
+        self._plans_max = plans_max
         self.plans: dict[tuple[Principal, str, str, Tags, str | None], Plan] = {}
 
     def plan_of(self, principal: Principal, need: Need) -> Plan:
         name = principal, need.action, need.resource, need.tags, need.policy
         made = self.plans.get(name)
         if made is None:
-            if len(self.plans) >= PLANS_MAX:
+            if len(self.plans) >= self._plans_max:
                 del self.plans[next(iter(self.plans))]
             policy = None if need.policy is None else stored_policy(need.policy)
             fixed = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from stator_node.access.hearing import Hearing
     from stator_node.access.lanes import Lane
 
-LANES_MAX: Final = 8_192
+KEPT_MAX: Final = 8_192  # lanes, and as many plans
 POLICY_MEMBERS: Final = {"CreateTable": "ResourcePolicy", "PutResourcePolicy": "Policy"}
 
 
@@ -57,7 +57,9 @@ class Guard:
         directory: Directory,
         place: Place,
         clock: Clock,
+        kept_max: int = KEPT_MAX,
     ) -> None:
+        self._kept_max = kept_max
         self.operations = executor.operations
         self._execute = executor.execute
         self._known = known
@@ -103,7 +105,7 @@ class Guard:
         """Raises KeyError for what is not the name of a table."""
         table, lane = self._known.tables[name], self._lanes.get((principal, operation, name))
         if lane is None or lane.table is not table:
-            if len(self._lanes) >= LANES_MAX:
+            if len(self._lanes) >= self._kept_max:
                 del self._lanes[next(iter(self._lanes))]
             lane = self._hearing.lane(principal, operation, table)
             self._lanes[principal, operation, name] = lane
@@ -113,4 +115,5 @@ class Guard:
     def _hearing(self) -> Hearing:
         from stator_node.access.hearing import Hearing
 
-        return Hearing(self._execute, self._known, self._directory, self._place, self._clock)
+        parts = self._known, self._directory, self._place, self._clock
+        return Hearing(self._execute, *parts, self._kept_max)

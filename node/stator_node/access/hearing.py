@@ -25,9 +25,10 @@ from stator_core.requests.transactions.actions import cancelled, reason_of
 from stator_core.tables.arn import region_in_arns, table_arn
 from stator_core.tables.table import Table
 from stator_node.access.guard import POLICY_MEMBERS, KnownTables, Place
-from stator_node.access.lanes import Lane, lane_of, setting
+from stator_node.access.lanes import Lane, lane_of
 from stator_node.accounts.directory import Directory
 from stator_node.doors import Caller, Clock
+from stator_node.gateway.origins import connection_keys
 from stator_node.operations.items import Answer
 from stator_node.pending import as_pending, then
 
@@ -43,13 +44,14 @@ class Hearing:
         directory: Directory,
         place: Place,
         clock: Clock,
+        plans_max: int,
     ) -> None:
         self._execute = execute
         self._known = known
         self._directory = directory
         self._place = place
         self._clock = clock
-        self._judge = judge.Judge()
+        self._judge = judge.Judge(plans_max)
         self._administrator = judge.administrator(place.account)
         self._ground = lru_cache(GROUNDS_MAX)(self._new_ground)
         directory.watch(self._judge.plans.clear)
@@ -73,7 +75,7 @@ class Hearing:
         for need in needs:
             region = need.region or ground.region  # A client can sign for any Region.
             if region not in settings:
-                settings[region] = setting(caller, region, now)
+                settings[region] = connection_keys(caller, now, region)
             error = self._judge.refusal(
                 principal, need, settings[region], is_remote=ground.is_remote
             )

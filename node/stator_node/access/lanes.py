@@ -8,17 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import UTC, datetime
-from functools import lru_cache
 from typing import Any, Final
 
 from stator_core.permissions.glances import Glance
 from stator_core.policies import context as keys
-from stator_core.policies.context import LEADING_KEYS, Value
+from stator_core.policies.context import LEADING_KEYS
 from stator_core.policies.plans import Plan
 from stator_core.tables.arn import region_of
 from stator_core.tables.table import Table
 from stator_node.doors import Caller, Clock
+from stator_node.gateway.origins import connection_keys
 
 Passes = Callable[[Any, Caller], bool]  # may raise one of `glances.UNUSUAL`
 _OF_PARSERS: Final = frozenset(
@@ -38,27 +37,6 @@ class Lane:
     passes: Passes  # False is no verdict yet
 
 
-def setting(caller: Caller, region: str, now: float) -> dict[str, Value]:
-    """The keys that every request has."""
-    address, is_secure, agent = caller.origin
-    seconds = str(int(now))
-    found: dict[str, Value] = {
-        keys.SECURE_TRANSPORT: "true" if is_secure else "false",
-        keys.USER_AGENT: agent,
-        keys.REQUESTED_REGION: region,
-        keys.CURRENT_TIME: _iso(seconds),
-        keys.EPOCH_TIME: seconds,
-    }
-    if address:
-        found[keys.SOURCE_IP] = address
-    return found
-
-
-@lru_cache(maxsize=1)
-def _iso(seconds: str) -> str:
-    return f"{datetime.fromtimestamp(int(seconds), UTC):%Y-%m-%dT%H:%M:%SZ}"
-
-
 def lane_of(plan: Plan, table: Table, glance: Glance, clock: Clock) -> Lane:
     allows, name, region = plan.allows, table.hash_key.name, region_of(table.arn)
     if plan.always is not None or plan.needs & _OF_PARSERS:
@@ -69,7 +47,7 @@ def lane_of(plan: Plan, table: Table, glance: Glance, clock: Clock) -> Lane:
     needs_keys = LEADING_KEYS in plan.needs
 
     def passes(part: Any, caller: Caller) -> bool:
-        context = setting(caller, region, clock.now())
+        context = connection_keys(caller, clock.now(), region)
         if needs_keys:
             context[LEADING_KEYS] = glance(part, name)
         return allows(context)

@@ -7,10 +7,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import lru_cache
 from typing import Final
 from urllib.parse import unquote
 
 from stator_core.policies import context as keys
+from stator_core.policies.context import Value
 from stator_node.doors import Caller, Origin
 
 USER_AGENT: Final = "user-agent"  # an HTTP header, or gRPC metadata
@@ -36,17 +38,22 @@ class Peer:
         return self._caller
 
 
-def connection_keys(caller: Caller, now: float) -> dict[str, str | None]:
-    """What conditions may read of any request."""
+def connection_keys(caller: Caller, now: float, region: str = "") -> dict[str, Value | None]:
+    """What conditions may read of any request. `region` is its resource's, where that has one."""
     origin = caller.origin
     return {
         keys.SOURCE_IP: origin.address or None,
-        keys.SECURE_TRANSPORT: str(origin.is_secure).lower(),
+        keys.SECURE_TRANSPORT: "true" if origin.is_secure else "false",
         keys.USER_AGENT: origin.user_agent or None,
-        keys.REQUESTED_REGION: caller.region,
-        keys.CURRENT_TIME: datetime.fromtimestamp(now, UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+        keys.REQUESTED_REGION: region or caller.region,
+        keys.CURRENT_TIME: _iso(int(now)),
         keys.EPOCH_TIME: str(int(now)),
     }
+
+
+@lru_cache(maxsize=1)
+def _iso(seconds: int) -> str:
+    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def grpc_origin(peer: str, is_secure: bool, agent: str | bytes) -> Origin:

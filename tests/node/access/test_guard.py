@@ -48,7 +48,7 @@ class Front:
             self.catalog.save(MUSIC.changed(**table))
         self.directory = Directory(self.clock)
         self.directory.take(Account(ACCOUNT))
-        parts = self.catalog, self.directory, guard.Place(ACCOUNT, REGION), self.clock
+        self.parts = parts = self.catalog, self.directory, guard.Place(ACCOUNT, REGION), self.clock
         self.guard = guard_before(executor or Served(), *parts)
 
     def ask(self, who: Any, operation: str, body: Any, **caller: Any) -> Any:
@@ -155,10 +155,11 @@ def test_a_change_of_the_table_holds_at_once() -> None:
 
 def test_what_is_kept_is_bounded_and_goes_with_the_account() -> None:
     front, ann = Front(), user(ACCOUNT, allow())
-    for _ in range(guard.LANES_MAX + 1):
+    front.guard = guard.Guard(Served(), *front.parts, kept_max=3)
+    for _ in range(5):
         front.get(replace(ann))
     kept = front.guard
-    assert len(kept._lanes) == len(kept._hearing._judge.plans) == guard.LANES_MAX
+    assert len(kept._lanes) == len(kept._hearing._judge.plans) == 3
 
     front.directory.take(Account(ACCOUNT, "next"))
     assert not kept._lanes
@@ -233,7 +234,7 @@ def test_another_regions_table_is_judged_by_the_callers_policies_here_and_its_ow
 
         front = two_regions(replica, not_ann)
         assert await wait(front.get(None, region="far")) == b"{}"
-        with pytest.raises(AccessDeniedException, match="ann .* in a resource-based policy"):
+        with pytest.raises(AccessDeniedException, match=r"ann .* in a resource-based policy"):
             await wait(as_pending(front.get(own_keys, region="far")))
 
     run(play())

@@ -22,7 +22,7 @@ class Telling:
         self.place = place
 
     def execute(self, operation, body, caller):
-        return orjson.dumps({"place": self.place, operation: body, "caller": caller})
+        return orjson.dumps({"place": self.place, operation: body, "caller": caller}, default=list)
 
 
 def door_of_eu(border, known_to_us=("eu",)):
