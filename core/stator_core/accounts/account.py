@@ -92,7 +92,10 @@ class Account:
 
     def find(self, kind: type[E], name: str) -> E | None:
         """By its name in any case, as IAM does."""
-        return cast(E | None, self._folded.get((kind.KIND, name.lower())))
+        found = getattr(self, kind.KIND).get(name)
+        if found is None and name:
+            found = self._folded.get((kind.KIND, name.lower()))
+        return cast("E | None", found)
 
     def at(self, kind: type[E], arn: str) -> E | None:
         """By its ARN, path included."""

@@ -57,14 +57,14 @@ _LISTS: Final = {
     "ClientIDList": ("ClientID", rules.AUDIENCES_MAX),
     "ThumbprintList": ("Thumbprint", 5),
 }
-_SHAPES: Final[dict[str, Shape]] = {
+SHAPES: Final[dict[str, Shape]] = {
     **dict.fromkeys((*_TEXTS, *_ENUMS), STRING),
     **dict.fromkeys(_RANGES, INTEGER),
     **dict.fromkeys(_LISTS, STRING_LIST),
     **dict.fromkeys(("SetAsDefault", "OnlyAttached"), BOOLEAN),
     "Tags": List(Structure("Tag", {"Key": STRING, "Value": STRING})),
 }
-_REQUEST: Final = Structure("Request", _SHAPES)
+_REQUEST: Final = Structure("Request", SHAPES)
 
 # Operations, and what they require beside the entity that they are about.
 _REQUIRED: Final = {
@@ -109,7 +109,7 @@ def check_members(operation: str, body: Members) -> None:
     violations = Violations()
     for name in required_by(operation):
         violations.require(_small(name), body.get(name))
-    for name in sorted(body.keys() & _SHAPES.keys()):
+    for name in sorted(body.keys() & SHAPES.keys()):
         _check(violations, _small(name), name, body[name])
     violations.raise_any()
 

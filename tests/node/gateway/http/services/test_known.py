@@ -3,6 +3,7 @@
 import botocore.session
 
 from stator_core.accounts.actions import SUBJECTS
+from stator_core.accounts.members import SHAPES as READ
 from stator_node.gateway.http.services.known import IAM_SHAPES
 from stator_node.gateway.http.services.known import MONITORING_SHAPES as SHAPES
 from stator_node.usage.operation_names import OPERATIONS
@@ -49,12 +50,11 @@ def test_every_member_has_its_type():
     assert {name for name, kind in asked | told if kind == "map"} == SHAPES.maps
 
 
-def test_every_member_that_iam_is_sent_has_its_type():
+def test_every_member_that_iam_reads_has_its_type():
     shapes = [iam_model().operation_model(name).input_shape for name in SUBJECTS]
     asked = {each for shape in shapes for each in members("", shape)}
-    of = lambda kind: {name for name, its in asked if its == kind}
-    ignored = {"AllUsers", "MaxSigninSessionDuration"}  # of what is not there
+    of = lambda kind: {name for name, its in asked if its == kind} & READ.keys()
 
-    assert of("integer") - ignored == IAM_SHAPES.integers
-    assert of("boolean") - ignored == IAM_SHAPES.booleans
+    assert of("integer") == IAM_SHAPES.integers
+    assert of("boolean") == IAM_SHAPES.booleans
     assert of("list") <= IAM_SHAPES.lists
