@@ -18,6 +18,7 @@ import time
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from stator_operator.access.keeping import ACCESS_KINDS, AccessKeeper
 from stator_operator.backups.reconcile import BACKUP_KINDS, BackupReconcile, concerned
 from stator_operator.certificates.access_key_spreading import AccessKeySpreader
 from stator_operator.each_pool import EachPool
@@ -60,12 +61,13 @@ def run(settings: OperatorSettings) -> int:
     return asyncio.run(_run(settings))
 
 
-def _watches() -> tuple[Watch, ...]:
+def _watches(access: AccessKeeper) -> tuple[Watch, ...]:
     return (
         Watch("StoragePool", itself("StoragePool")),
         Watch("Table", itself("Table")),
         Watch("GlobalTable", itself("GlobalTable")),
         *(Watch(kind, concerned) for kind in BACKUP_KINDS),
+        *(Watch(kind, access.concerned) for kind in ACCESS_KINDS),
         *(Watch(kind, its_pool, OWN_OBJECTS) for kind in CHILD_KINDS),
     )
 
@@ -76,10 +78,6 @@ class _Parts:
     def __init__(self, settings: OperatorSettings) -> None:
         self.settings = settings
         self.metrics = Metrics()
-        self.watches = _watches()
-        kinds = [each.kind for each in self.watches]
-        self.freshness = WatchFreshness(kinds, time.monotonic, self.metrics)
-        self.door = HealthDoor(self.freshness, self.metrics)
         self.lease_api = KubernetesApi(Connection())
         self.lease = LeaseHolder(
             self.lease_api, settings.own_namespace, settings.lease_name, settings.identity, _wall
@@ -88,7 +86,14 @@ class _Parts:
         self.supervisors = SupervisorClient(self.lease.may_work)
         self.observer = Observer(self.api, self.supervisors)
         self.table_observer = TableObserver(self.api, self.supervisors, self.observer)
-        reconciles = self._reconciles()
+        poster = EventPoster(self.api, settings.identity, _wall)
+        status_writer = StatusWriter(self.api, poster, self.metrics)
+        access = AccessKeeper(self.observer, status_writer, _wall)
+        self.watches = _watches(access)
+        kinds = [each.kind for each in self.watches]
+        self.freshness = WatchFreshness(kinds, time.monotonic, self.metrics)
+        self.door = HealthDoor(self.freshness, self.metrics)
+        reconciles = self._reconciles(status_writer) | dict.fromkeys(ACCESS_KINDS, access.reconcile)
         self.queue = WorkQueue(reconciles, settings.workers, self.metrics)
         taker = AskTaker(
             self.api, self.supervisors, self.table_observer, self.metrics, self.queue.wake
@@ -99,7 +104,7 @@ class _Parts:
         adoption = TableAdoption(self.api, self.supervisors, self.table_observer, self.metrics)
         spreader = AccessKeySpreader(self.api, self.metrics)
         doings = (AskListener(taker).once, adoption.once, publisher.once, spreader.once)
-        self.each_pool = EachPool(self.api, settings.namespaces, doings)
+        self.each_pool = EachPool(self.api, settings.namespaces, (*doings, access.once))
         self.resync = Resync(
             self.api,
             tuple(reconciles),
@@ -109,11 +114,9 @@ class _Parts:
             settings.resync_seconds,
         )
 
-    def _reconciles(self) -> dict[str, Reconcile]:
+    def _reconciles(self, status_writer: StatusWriter) -> dict[str, Reconcile]:
         """By kind. Each has its watches in `_watches`."""
         writer = Writer(self.api, Applied(), self.metrics, self.supervisors)
-        poster = EventPoster(self.api, self.settings.identity, _wall)
-        status_writer = StatusWriter(self.api, poster, self.metrics)
         return {
             "StoragePool": PoolReconcile(
                 self.observer,
@@ -241,7 +244,7 @@ async def _do_without_what_is_not_installed(parts: _Parts) -> None:
 
     The resync finds such objects once it can. Raises ApiError.
     """
-    for kind in (*BACKUP_KINDS, "GlobalTable"):
+    for kind in (*BACKUP_KINDS, "GlobalTable", *ACCESS_KINDS):
         try:
             for namespace in parts.settings.namespaces or (None,):
                 await parts.api.items(kind, namespace, OWN_OBJECTS)

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from operators import ACCOUNT, WAIT_SECONDS, OperatorProcess, account_objects, define_resources
-from resource_changes import pool, table
+from resource_changes import an_object, pool, table
 from stator_operator.install.access_rules import served_rules
 from stator_operator.naming import ACCESS_KEYS_VERSION_ANNOTATION, COMPONENT_LABEL
 from stator_operator.operator_settings import LEASE_NAME
@@ -101,6 +101,14 @@ def namespaces(kubectl: Kubectl) -> Iterator[list[str]]:
         yield [stack.enter_context(kubectl.namespace("tables")) for _ in range(4)]
 
 
+def users_with_keys(count: int) -> Iterator[dict[str, object]]:
+    document = {"Statement": {"Effect": "Allow", "Action": "dynamodb:Get*", "Resource": "*"}}
+    for name in (f"user-{number}" for number in range(count)):
+        yield an_object("AccessPolicy", {"pool": "one", "document": document}, name)
+        yield an_object("AccessUser", {"pool": "one", "policies": [name]}, name)
+        yield an_object("AccessKey", {"pool": "one", "user": name}, name)
+
+
 @pytest.mark.timeout(900, func_only=True)
 @pytest.mark.parametrize("operator", [{"all_namespaces": True}], indirect=True, ids=["of all"])
 def test_with_200_tables_it_stays_under_150_megabytes(
@@ -112,6 +120,7 @@ def test_with_200_tables_it_stays_under_150_megabytes(
     for number, namespace in enumerate(namespaces):
         share = tables[number :: len(namespaces)]
         kubectl.apply(pool(), *share, namespace=namespace, server_side=True)
+    kubectl.apply(*users_with_keys(20), namespace=namespaces[0], server_side=True)
 
     def with_status() -> int:
         lists = (kubectl.items("tables", f"--namespace={each}") for each in namespaces)
@@ -125,6 +134,7 @@ def test_with_200_tables_it_stays_under_150_megabytes(
     while (count := reconciled()) < len(names):
         until(lambda: reconciled() > count, f"more than {count} are reconciled")
     until(lambda: with_status() == 200, "each has a status")
+    kubectl.wait("condition=Accepted", "accesskey/user-19", f"--namespace={namespaces[0]}")
     print(f"the operator has {operator.resident_bytes() / 1e6:.0f} MB")
     assert operator.resident_bytes() < MEMORY_BYTES_MAX
 

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from cluster_pages import run_page
+from declared_access import access_is_declared
 from docs.pages import ROOT
 from gateways import AnyCluster
 from operators import OperatorProcess, define_resources
@@ -108,7 +109,7 @@ def has(client: Any, table: str, key: str = "a") -> bool:
 
 @pytest.mark.timeout(600, func_only=True)
 def test_tables_of_kubectl_and_of_boto3_are_the_same(
-    place: Place, operator: OperatorProcess, tmp_path: Path
+    place: Place, operator: OperatorProcess, stator_image: str, tmp_path: Path
 ) -> None:
     place.apply("films", pool=POOL)
     place.wait_for("Ready", "films", STARTED_SECONDS)
@@ -126,6 +127,7 @@ def test_tables_of_kubectl_and_of_boto3_are_the_same(
         retained_items_are_adopted(place, client)
         client.delete_table(TableName="Kept")
     the_page_is_true(place, tmp_path)
+    access_is_declared(place, stator_image, tmp_path / "access")
     assert "Traceback" not in operator.says()
 
 

@@ -261,13 +261,14 @@ def test_pools_are_served_under_older_definitions_and_roles(tmp_path: Path) -> N
         if asked.plural == "restores":
             said = 'restores.stator.dev is forbidden: User "it" cannot list resource "restores"'
             return refusal(403, "Forbidden", f'{said} in the namespace "music"')
-        return refusal(404, "NotFound") if asked.plural in ("backups", "globaltables") else None
+        is_new = asked.plural in ("backups", "globaltables", "accesskeys")
+        return refusal(404, "NotFound") if is_new else None
 
     async def scene() -> None:
         async with PretendedApi(answers) as server:
             server.put(pool_body())
             async with process(tmp_path, address(server)) as running:
                 await running.until_it_says("StoragePool music/default")
-                assert running.said.count("objects are not watched") == 3
+                assert running.said.count("objects are not watched") == 4
 
     asyncio.run(scene())

@@ -108,6 +108,28 @@
   verbs:
   - patch
 - apiGroups:
+  - stator.dev
+  resources:
+  - accesspolicies
+  - accessusers
+  - accessgroups
+  - accessroles
+  - accesskeys
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - stator.dev
+  resources:
+  - accesspolicies/status
+  - accessusers/status
+  - accessgroups/status
+  - accessroles/status
+  - accesskeys/status
+  verbs:
+  - patch
+- apiGroups:
   - apps
   resources:
   - deployments

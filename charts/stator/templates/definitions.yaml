@@ -40,6 +40,11 @@ rules:
       - restores.stator.dev
       - rehearsals.stator.dev
       - globaltables.stator.dev
+      - accesspolicies.stator.dev
+      - accessusers.stator.dev
+      - accessgroups.stator.dev
+      - accessroles.stator.dev
+      - accesskeys.stator.dev
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

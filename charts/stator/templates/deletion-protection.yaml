@@ -111,6 +111,11 @@ spec:
           - restores.stator.dev
           - rehearsals.stator.dev
           - globaltables.stator.dev
+          - accesspolicies.stator.dev
+          - accessusers.stator.dev
+          - accessgroups.stator.dev
+          - accessroles.stator.dev
+          - accesskeys.stator.dev
   validations:
     - expression: >-
         has(oldObject.metadata.annotations)

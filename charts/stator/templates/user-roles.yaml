@@ -13,6 +13,9 @@ rules:
   - apiGroups: [stator.dev]
     resources: [tables, storagepools, partitions, backups, scheduledbackups, restores, rehearsals, globaltables]
     verbs: [get, list, watch]
+  - apiGroups: [stator.dev]
+    resources: [accesspolicies, accessusers, accessgroups, accessroles, accesskeys]
+    verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -25,6 +28,10 @@ metadata:
 rules:
   - apiGroups: [stator.dev]
     resources: [tables, storagepools, backups, scheduledbackups, restores, rehearsals, globaltables]
+    verbs: [create, update, patch, delete]
+  # Whoever may edit can read the administrators' keys in the pool's Secret anyway.
+  - apiGroups: [stator.dev]
+    resources: [accesspolicies, accessusers, accessgroups, accessroles, accesskeys]
     verbs: [create, update, patch, delete]
   - apiGroups: [stator.dev]
     resources: [tables/scale, storagepools/scale]

@@ -52,6 +52,13 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     )
     options.add_doors(parser)
     parser.add_argument(
+        "--access",
+        type=Path,
+        metavar="PATH",
+        help="a file or folder of users, roles, keys and policies, in YAML or JSON; with it, "
+        "unknown keys are refused (none)",
+    )
+    parser.add_argument(
         "--sync",
         action=argparse.BooleanOptionalAction,
         default=True,

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
 import shutil
 
 from stator_core.formats.item_format import Damaged
@@ -21,6 +20,7 @@ from stator_node.buckets.bucket import Store
 from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
+from stator_node.commands.declaring import LocalAccess
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.guarding import behind_doors
 from stator_node.commands.local_figures import LocalFigures
@@ -33,7 +33,7 @@ from stator_node.commands.tracing import follow_commit
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
 from stator_node.doors import Caller, Clock, Executor, StorageFailed
-from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
+from stator_node.gateway.access_keys import AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
 from stator_node.operations.streams import StreamOperation, StreamOperations
@@ -61,7 +61,7 @@ def run(settings: LocalSettings) -> int:
 async def _serve(settings: LocalSettings) -> int:
     clock = SystemClock()
     try:
-        access_keys = AccessKeys.load(settings.access_keys, os.environ)
+        access = LocalAccess(settings)
         folder = DataFolder(settings.folder, create=True, now=clock.now())
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
@@ -74,14 +74,14 @@ async def _serve(settings: LocalSettings) -> int:
             f"{error}\nRun `stator verify {settings.folder}` to see what is damaged."
         ) from error
     try:
-        return await _serve_store(settings, store, clock, access_keys)
+        return await _serve_store(settings, store, clock, access)
     finally:
         store.close()
         folder.close()
 
 
 async def _serve_store(
-    settings: LocalSettings, store: RocksItemStore, clock: SystemClock, access_keys: AccessKeys
+    settings: LocalSettings, store: RocksItemStore, clock: SystemClock, access: LocalAccess
 ) -> int:
     """Put the parts together, serve, take them apart."""
     loop = asyncio.get_running_loop()
@@ -117,11 +117,11 @@ async def _serve_store(
     expiries = LocalExpiries(catalog, replica, lasting, round_seconds=settings.ttl_round_seconds)
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake
-    access_keys.join(directory := oversight.accounts.directory)
-    front = behind_doors(front, catalog, clock, access_keys, directory, settings)
+    directory = access.begin(oversight.accounts)
+    front = behind_doors(front, catalog, clock, access.keys, directory, settings)
     await figures.open(keeper.families, region.families)
     doors = await FrontDoors.open(
-        settings, front, access_keys, clock, side_doors(lasting), directory
+        settings, front, access.keys, clock, side_doors(lasting), directory
     )
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
@@ -137,6 +137,7 @@ async def _serve_store(
     await stopped.wait()
     logger.info("stopping: no new requests are taken")
     await doors.close()
+    access.close()
     await figures.close()
     await region.close()
     for task in background:

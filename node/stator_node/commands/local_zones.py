@@ -30,6 +30,7 @@ from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
+from stator_node.commands.declaring import LocalAccess
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.guarding import behind_doors
 from stator_node.commands.local_figures import LocalFigures
@@ -43,7 +44,7 @@ from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import LocalSettings
 from stator_node.commands.tracing import follow_errands
 from stator_node.doors import Caller, Clock, StorageFailed
-from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
+from stator_node.gateway.access_keys import AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
 from stator_node.operations.streams import StreamOperation, StreamOperations
@@ -81,7 +82,7 @@ def run(settings: LocalSettings) -> int:
 async def _serve(settings: LocalSettings) -> int:
     clock = SystemClock()
     try:
-        access_keys = AccessKeys.load(settings.access_keys, os.environ)
+        access = LocalAccess(settings)
         folder = DataFolder(settings.folder / "control", create=True, now=clock.now())
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
@@ -91,7 +92,7 @@ async def _serve(settings: LocalSettings) -> int:
         folder.close()
         raise CannotStart(str(error)) from error
     try:
-        return await _serve_cluster(settings, store, folder, clock, access_keys)
+        return await _serve_cluster(settings, store, folder, clock, access)
     except TlsRefused as error:
         raise CannotStart(str(error)) from error
     except (Damaged, LogDamaged, ValueError) as error:
@@ -225,7 +226,7 @@ async def _serve_cluster(
     store: ControlStore,
     folder: DataFolder,
     clock: SystemClock,
-    access_keys: AccessKeys,
+    access: LocalAccess,
 ) -> int:
     """Start the nodes, serve, end them."""
     chance, tls = random.Random(), settings.tls
@@ -251,7 +252,7 @@ async def _serve_cluster(
     )
     try:
         await _start(processes, store, view, clock)
-        await _serve_clients(settings, store, view, record, lost, access_keys)
+        await _serve_clients(settings, store, view, record, lost, access)
     finally:
         await record.close()
         await processes.stop()
@@ -266,7 +267,7 @@ async def _serve_clients(
     view: ClusterView,
     record: ClusterRecord,
     lost: LostNodes,
-    access_keys: AccessKeys,
+    access: LocalAccess,
 ) -> None:
     """Put the parts of supervisor and gateway together, serve, take them apart."""
     clock, chance, hello = SystemClock(), random.Random(), view.links.hello
@@ -297,10 +298,10 @@ async def _serve_clients(
     figures = LocalFigures(settings, ruled, catalog, oversight)
     await figures.open(keeper.families, region.families, view=view)
     front = await region.listen(figures.counted, settings.account, items.arrivals.take)
-    access_keys.join(directory := oversight.accounts.directory)
-    front = behind_doors(front, catalog, clock, access_keys, directory, settings)
+    directory = access.begin(oversight.accounts)
+    front = behind_doors(front, catalog, clock, access.keys, directory, settings)
     doors = await FrontDoors.open(
-        settings, front, access_keys, clock, side_doors(lasting), directory
+        settings, front, access.keys, clock, side_doors(lasting), directory
     )
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
@@ -316,6 +317,7 @@ async def _serve_clients(
     logger.info("stopping: no new requests are taken")
     await record.close()
     await doors.close()
+    access.close()
     await figures.close()
     await region.close()
     for task in background:

@@ -54,6 +54,7 @@ class LocalSettings:
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     prices: Path | None = None  # None: those that come with Stator
+    access: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -163,7 +163,8 @@ async def _steer_on(
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     want = region.tables.want if region.tables else None
     asked = OperatorRequests(
-        settings.cluster_id, view, supervisor, clock, kept, server.senders, archived, want
+        *(settings.cluster_id, view, supervisor, clock),
+        *(kept, server.senders, archived, want, oversight.accounts),
     )
     door = OperatorDoor(asked.answer, tls=for_listening(settings.tls))
     await _listen(settings, server, door)

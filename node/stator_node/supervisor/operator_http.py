@@ -16,7 +16,7 @@ from urllib.parse import parse_qsl
 
 import orjson
 
-BODY_BYTES_MAX = 1 << 20  # an object of Kubernetes is at most 1.5 MB, and a table's far smaller
+BODY_BYTES_MAX = 4 << 20  # twice what a pool's objects of access may declare
 METHODS = frozenset({"GET", "PUT", "POST", "DELETE"})
 JSON = "application/json"
 

@@ -15,6 +15,7 @@
     POST    /v1/operations/NAME an operation of `backups/service.py`, with its request and answer
     DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
     PUT     /v1/replicas        StatorWantReplicas of `regions/own_operations.py`, and its answer
+    PUT     /v1/access          {"declared"}: the users, roles, keys and policies of its objects
 
 In: requests that `operator_door.py` has read. Out: JSON, or `Refused` with a reason for machines
 and a message for people. Invariant: what is asked for goes the way of what the planner decides: on
@@ -25,14 +26,17 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable
+from functools import partial
 from http import HTTPStatus
 from typing import Any
 
 from stator_core.errors import DynamoDBError
 from stator_core.placement.types import NodeState
+from stator_node.accounts.book import Book
 from stator_node.cluster.view import ClusterView, NodeView
 from stator_node.doors import Clock
 from stator_node.supervisor import status as cluster_status
+from stator_node.supervisor.operator_access import put_access
 from stator_node.supervisor.operator_backups import OperatorBackups
 from stator_node.supervisor.operator_http import OperatorRequest, Refused, check_members
 from stator_node.supervisor.operator_tables import OperatorTables
@@ -58,6 +62,7 @@ class OperatorRequests:
         senders: Callable[[], set[str]] = set,
         backups: OperatorBackups | None = None,
         want_replicas: Callable[[Members], Members] | None = None,
+        accounts: Book | None = None,
     ) -> None:
         """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
         self._senders = senders
@@ -74,6 +79,8 @@ class OperatorRequests:
             ("DELETE", "nodes", 2): self._delete_node,
             ("PUT", "replicas", 1): self._put_replicas,
         }
+        if accounts is not None:
+            self._handlers["PUT", "access", 1] = partial(put_access, accounts)
         if backups is not None:
             self._handlers["POST", "operations", 2] = backups.run
             self._handlers["DELETE", "backups", 2] = backups.delete_of

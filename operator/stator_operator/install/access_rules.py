@@ -13,6 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
+from stator_operator.resources.access_resources import ACCESS_RESOURCES
 from stator_operator.resources.backup_resources import BACKUP_RESOURCES
 from stator_operator.resources.custom_resource import GROUP
 
@@ -58,10 +59,12 @@ SERVED: Final = (
     AccessRule(GROUP, tuple(f"{each.plural}/status" for each in BACKUP_RESOURCES), ("patch",)),
     AccessRule(GROUP, ("globaltables",), (*READ, "patch")),  # for their finalizer
     AccessRule(GROUP, ("globaltables/status",), ("patch",)),
+    AccessRule(GROUP, tuple(each.plural for each in ACCESS_RESOURCES), READ),
+    AccessRule(GROUP, tuple(f"{each.plural}/status" for each in ACCESS_RESOURCES), ("patch",)),
     AccessRule("apps", ("deployments",), APPLY),
     AccessRule("apps", ("statefulsets",), (*APPLY, "delete")),  # replaced, its pods orphaned
     AccessRule("", ("services",), APPLY),
-    # Read one by one, by the names that pools give them; never listed, never watched.
+    # Read one by one, by the names that objects give them; never listed, never watched.
     AccessRule("", ("secrets",), ("get", "create", "patch")),
     AccessRule("cert-manager.io", ("certificates",), ("get", "create", "patch")),
     AccessRule("", ("persistentvolumeclaims",), (*READ, "patch", "delete")),  # grow, go

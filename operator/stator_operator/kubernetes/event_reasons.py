@@ -125,6 +125,17 @@ EVENTS: Final[dict[str, EventType]] = {
     "Alone": "Normal",
     "Paused": "Normal",
     "PausedThere": "Normal",
+    # Access.
+    "InvalidPolicy": "Warning",
+    "InvalidSpec": "Warning",
+    "DependencyUnknown": "Warning",
+    "DependencyInvalid": "Warning",
+    "SecretUnusable": "Warning",
+    "AdministratorKey": "Warning",
+    "NoIssuer": "Warning",
+    "TooMany": "Warning",
+    "Expired": "Warning",
+    "Disabled": "Normal",
 }
 # At the beginning nothing serves yet: that is no news.
 _NO_NEWS_AT_FIRST: Final = frozenset({"Ready", "FullyReplicated"})

@@ -38,6 +38,19 @@ def access_keys_secret(pool: Pool, text: str) -> Object:
     return _secret(own, "Opaque", {ACCESS_KEYS_KEY: text.encode()})
 
 
+def key_secret(key: Object, name: str, entries: dict[str, str]) -> Object:
+    """A new key of an AccessKey. It goes with that object."""
+    own = key["metadata"]
+    owner = {"apiVersion": key["apiVersion"], "kind": key["kind"]}
+    made = {
+        "name": name,
+        "namespace": own["namespace"],
+        "labels": {naming.MANAGED_BY_LABEL: "stator-operator"},
+        "ownerReferences": [owner | {"name": own["name"], "uid": own["uid"]}],
+    }
+    return _secret(made, "Opaque", {entry: text.encode() for entry, text in entries.items()})
+
+
 def _secret(own: Object, kind: str, data: dict[str, bytes]) -> Object:
     return {
         "apiVersion": "v1",

@@ -157,6 +157,16 @@ class TextByName:
 
 
 @dataclass(frozen=True, slots=True)
+class Document:
+    """Any JSON, kept as it is given. No rule can look into it, so its reader bounds it."""
+
+    description: str
+
+    def openapi(self) -> dict[str, Any]:
+        return {"description": self.description, "x-kubernetes-preserve-unknown-fields": True}
+
+
+@dataclass(frozen=True, slots=True)
 class Structure:
     """An object with named fields. `required` are those that must be there."""
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from stator_operator.access.keeping import ACCESS_KINDS
 from stator_operator.backups.reconcile import BACKUP_KINDS
 from stator_operator.install.access_rules import own_rules, served_rules
 from stator_operator.kubernetes.kinds import KINDS
@@ -18,7 +19,7 @@ def test_no_rule_is_for_all_of_anything() -> None:
 
 
 def test_what_is_watched_may_be_watched() -> None:
-    for name in ("StoragePool", "Table", "GlobalTable", *BACKUP_KINDS, *CHILD_KINDS):
+    for name in ("StoragePool", "Table", "GlobalTable", *BACKUP_KINDS, *ACCESS_KINDS, *CHILD_KINDS):
         kind = KINDS[name]
         verbs = {
             verb

@@ -43,9 +43,9 @@ def test_everything_is_bounded_and_described(resource: Resource) -> None:
     for part in ("spec", "status"):
         for path, each in nodes(schema["properties"][part], part):
             assert each["description"].endswith("."), path
-            if each["type"] == "string":
+            if each.get("type") == "string":
                 assert "maxLength" in each or "enum" in each or "format" in each, path
-            if each["type"] == "array":
+            if each.get("type") == "array":
                 assert "maxItems" in each, path
 
 
@@ -65,6 +65,7 @@ def test_names_short_names_and_category() -> None:
     names = [each.definition()["spec"]["names"] for each in RESOURCES]
 
     short = [["tbl"], ["spool"], ["part"], ["bak"], ["sbak"], ["rst"], ["reh"], ["gtbl"]]
+    short += [["apol"], ["ausr"], ["agrp"], ["arol"], ["akey"]]
     assert [each["shortNames"] for each in names] == short
     assert all(each["categories"] == ["stator"] for each in names)
     assert [each.definition()["metadata"]["name"] for each in RESOURCES] == [
@@ -76,6 +77,11 @@ def test_names_short_names_and_category() -> None:
         "restores.stator.dev",
         "rehearsals.stator.dev",
         "globaltables.stator.dev",
+        "accesspolicies.stator.dev",
+        "accessusers.stator.dev",
+        "accessgroups.stator.dev",
+        "accessroles.stator.dev",
+        "accesskeys.stator.dev",
     ]
 
 

@@ -1,0 +1,52 @@
+"""`stator local --access`: wiring. Without the flag nothing of it is imported."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from typing import TYPE_CHECKING
+
+from stator_node.accounts.book import Book
+from stator_node.accounts.directory import Directory
+from stator_node.commands.process import CannotStart
+from stator_node.commands.settings import LocalSettings
+from stator_node.gateway.access_keys import AccessKeys
+
+if TYPE_CHECKING:
+    from stator_node.declared.following import AccessFiles
+
+
+class LocalAccess:
+    """The administrators' keys and the declared account, read before anything is started."""
+
+    def __init__(self, settings: LocalSettings) -> None:
+        """Raises CannotStart and AccessKeysRefused."""
+        self.keys = AccessKeys.load(settings.access_keys, os.environ)
+        self._files: AccessFiles | None = None
+        self._following: asyncio.Task[None] | None = None
+        if settings.access is None:
+            return
+        from stator_node.declared import documents, following
+
+        try:
+            self._files = following.AccessFiles(settings.access, settings.account)
+        except documents.FileRefused as refused:
+            raise CannotStart(str(refused)) from None
+        if self.keys.accepts_any:  # Or else a key that is taken out would be an administrator's.
+            self.keys = AccessKeys({})
+
+    def begin(self, book: Book) -> Directory:
+        """Call it before the doors open."""
+        self.keys.join(book.directory)
+        if self._files is not None:
+            self._files.hand_to(book, self._is_administrators)
+            self._following = asyncio.create_task(self._files.run())
+        return book.directory
+
+    def close(self) -> None:
+        if self._following is not None:
+            self._following.cancel()
+
+    def _is_administrators(self, access_key_id: str) -> bool:
+        key = self.keys.find(access_key_id)
+        return key is not None and key.principal is None

@@ -1,0 +1,190 @@
+"""YAML or JSON as mappings and lists that know their lines.
+
+A scalar stays the text that was written, or is None: `2012-10-17` is no date, and `0123` no
+number. Invariants: nesting and what aliases expand to are bounded; a key that is there twice is
+refused, since the first may have denied; no message quotes a value, which may be a secret.
+"""
+
+from __future__ import annotations
+
+import codecs
+import re
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, NamedTuple
+
+import yaml
+
+DEPTH_MAX: Final = 32
+VALUES_MAX: Final = 200_000  # of a file, with its aliases expanded
+CHARACTERS_MAX: Final = 8 << 20  # likewise
+
+_LOADER: Final = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
+_NULLS: Final = ("", "~", "null", "Null", "NULL")
+_MERGE: Final = "<<"
+_INDENT: Final = re.compile("^[ \xa0]+", re.MULTILINE)
+
+
+class Place(NamedTuple):
+    file: str
+    line: int = 0
+
+    def __str__(self) -> str:
+        return f"{self.file}, line {self.line}" if self.line else self.file
+
+
+class FileRefused(Exception):
+    """What was written cannot be used. The text has file, line and cause."""
+
+    def __init__(self, place: Place, cause: str) -> None:
+        super().__init__(f"{place}: {cause}")
+
+
+class Members(dict[str, Any]):
+    """A mapping, with where it begins and where each of its keys stands."""
+
+    def __init__(self, place: Place) -> None:
+        self.place = place
+        self.places: dict[str | int, Place] = {}
+
+    def put(self, key: str, value: Any, place: Place) -> None:
+        self[key], self.places[key] = value, place
+
+
+class Items(list[Any]):
+    """A list, with where each of its items stands."""
+
+    def __init__(self, place: Place) -> None:
+        self.place = place
+        self.places: dict[str | int, Place] = {}
+
+
+def place_of(value: Members | Items, path: Iterable[str | int]) -> Place:
+    """Where that member stands, or the nearest one above it that is there."""
+    place, inner = value.place, value
+    for step in path:
+        if step == 0 and isinstance(inner, Members):
+            continue  # One statement, where a list of them may stand.
+        if not isinstance(inner, Members | Items) or step not in inner.places:
+            break
+        place, inner = inner.places[step], inner[step]  # type: ignore[index]
+    return place
+
+
+def documents(data: bytes, file: str) -> list[Any]:
+    """Those that hold something. Raises FileRefused."""
+    text = _text(data, file)
+    try:
+        return [each for each in _Reader(text, file).documents() if each is not None]
+    except yaml.MarkedYAMLError as error:
+        raise _unreadable(error, text, file) from None
+    except yaml.YAMLError:
+        odd = re.search("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f]", text)
+        line = text.count("\n", 0, odd.start()) + 1 if odd else 0
+        raise FileRefused(Place(file, line), "a control character; save it as UTF-8") from None
+
+
+def _text(data: bytes, file: str) -> str:
+    is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        text = data.decode("utf-16" if is_wide else "utf-8")
+    except UnicodeDecodeError as error:
+        raise FileRefused(Place(file, data.count(b"\n", 0, error.start) + 1), "not UTF-8") from None
+    # Byte-order marks, also of files that were joined, and what comes along from a web page.
+    text = re.sub("\r\n?", "\n", re.sub("[\ufeff\u200b]", "", text))
+    text = _INDENT.sub(lambda indent: " " * len(indent[0]), text)
+    if not text.strip():
+        raise FileRefused(Place(file), "is empty; to declare nothing, leave a comment in it")
+    # JSON may be indented by tabs, and has none inside its strings.
+    return text.replace("\t", " ") if text.lstrip().startswith(("{", "[")) else text
+
+
+def _unreadable(error: yaml.MarkedYAMLError, text: str, file: str) -> FileRefused:
+    marks = [mark.line + 1 for mark in (error.problem_mark, error.context_mark) if mark]
+    line, begun = (marks[0], marks[-1]) if marks else (0, 0)
+    cause = f"neither YAML nor JSON: {error.problem}"
+    if "alias" in (error.context or ""):
+        cause = 'write a * in quotes: "*"'
+    elif "\t" in "".join(text.split("\n")[line - 1 : line]):
+        cause += "; indent by blanks, not by tabs"
+    elif begun != line:
+        cause += f", {error.context} that begins in line {begun}"
+    return FileRefused(Place(file, line), cause)
+
+
+class _Reader:
+    """Builds from the parser's events, so it can stop before anything large is made."""
+
+    def __init__(self, text: str, file: str) -> None:
+        self._events: Iterator[Any] = yaml.parse(text, _LOADER)
+        self._file = file
+        self._anchors: dict[str, tuple[Any, int, int, int]] = {}
+        self._values = self._characters = self._deepest = 0
+
+    def documents(self) -> Iterator[Any]:
+        for event in self._events:
+            if isinstance(event, yaml.DocumentStartEvent):
+                yield self._value(next(self._events), 0)
+
+    def _place(self, event: Any) -> Place:
+        return Place(self._file, event.start_mark.line + 1)
+
+    def _count(self, place: Place, values: int, characters: int, depth: int) -> None:
+        self._values += values
+        self._characters += characters
+        self._deepest = max(self._deepest, depth)
+        if depth > DEPTH_MAX:
+            raise FileRefused(place, f"nested deeper than {DEPTH_MAX} levels")
+        if self._values > VALUES_MAX or self._characters > CHARACTERS_MAX:
+            limits = f"{VALUES_MAX} values or {CHARACTERS_MAX} characters"
+            raise FileRefused(place, f"more than {limits}, counting what aliases stand for")
+
+    def _value(self, event: Any, depth: int) -> Any:
+        place = self._place(event)
+        if isinstance(event, yaml.AliasEvent):
+            if event.anchor not in self._anchors:
+                raise FileRefused(place, "an alias without an anchor; write a * in quotes")
+            value, values, characters, height = self._anchors[event.anchor]
+            self._count(place, values, characters, depth + height)
+            return value
+        if event.tag and not event.tag.startswith("tag:yaml.org,2002:"):
+            raise FileRefused(place, "a tag is not understood; write a leading ! in quotes")
+        values, characters, deepest = self._values, self._characters, self._deepest
+        self._deepest = 0
+        self._count(place, 1, len(getattr(event, "value", "")), depth)
+        if isinstance(event, yaml.ScalarEvent):
+            value = None if not event.style and event.value in _NULLS else event.value
+        elif isinstance(event, yaml.MappingStartEvent):
+            value = self._members(place, depth + 1)
+        else:
+            value = self._items(place, depth + 1)
+        if event.anchor:
+            sizes = self._values - values, self._characters - characters, self._deepest - depth
+            self._anchors[event.anchor] = (value, *sizes)
+        self._deepest = max(deepest, self._deepest)
+        return value
+
+    def _items(self, place: Place, depth: int) -> Items:
+        items = Items(place)
+        while not isinstance(event := next(self._events), yaml.SequenceEndEvent):
+            items.places[len(items)] = self._place(event)
+            items.append(self._value(event, depth))
+        return items
+
+    def _members(self, place: Place, depth: int) -> Members:
+        members = Members(place)
+        while not isinstance(event := next(self._events), yaml.MappingEndEvent):
+            key, at = self._value(event, depth), self._place(event)
+            if not isinstance(key, str):
+                raise FileRefused(at, "a name is expected before the colon")
+            if key in members:
+                before = members.places[key].line
+                raise FileRefused(at, f"{key} is in line {before} already; is a --- missing?")
+            members.put(key, self._value(next(self._events), depth), at)
+        merged = members.pop(_MERGE, [])
+        merged_at = members.places.pop(_MERGE, place)
+        for other in merged if isinstance(merged, list) else [merged]:
+            if not isinstance(other, Members):
+                raise FileRefused(merged_at, f"{_MERGE} takes mappings")
+            for key in [each for each in other if each not in members]:
+                members.put(key, other[key], other.places[key])
+        return members

@@ -1,0 +1,86 @@
+"""The Secrets of a pool's AccessKeys: read, or made where there is none.
+
+The operator may not watch Secrets, so it reads them in turns. Invariants: a Secret that is there is
+never changed; a change of one object does not wait for the Secrets of all others.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Final
+
+from stator_core.manifests.manifest import KEY_ID, SECRET_KEY, Flaw, entries_of, secret_name
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.errors import Conflict, Refused, WebhookFails
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.metrics import Metrics
+from stator_operator.objects.secrets import key_secret
+from stator_operator.pools.apply import write_refused
+from stator_operator.pools.secrets import new_access_key
+
+FRESH_SECONDS: Final = 4.0
+RENEWED_MAX: Final = 100  # in one look
+READS_AT_ONCE: Final = 8
+
+Entries = dict[str, str] | Flaw
+
+
+@dataclass(frozen=True, slots=True)
+class _Read:
+    entries: Entries = field(repr=False)
+    generation: int
+    at: float
+
+
+class KeySecrets:
+    def __init__(self, api: KubernetesApi, metrics: Metrics, clock: Callable[[], float]) -> None:
+        self._api, self._metrics, self._clock = api, metrics, clock
+        self._read: dict[str, _Read] = {}  # by the AccessKey's uid
+
+    async def of(self, keys: list[Object]) -> dict[str, Entries]:
+        """By uid, for all of them. Raises ApiError."""
+        bodies = {each["metadata"]["uid"]: each for each in keys}
+        self._read = {
+            uid: read
+            for uid, read in self._read.items()
+            if uid in bodies and read.generation == bodies[uid]["metadata"]["generation"]
+        }
+        before = self._clock() - FRESH_SECONDS
+        stale = sorted((read.at, uid) for uid, read in self._read.items() if read.at <= before)
+        due = [*(bodies.keys() - self._read.keys()), *(uid for _, uid in stale[:RENEWED_MAX])]
+        for first in range(0, len(due), READS_AT_ONCE):
+            reads = (self._renew(bodies[uid]) for uid in due[first : first + READS_AT_ONCE])
+            for failure in await asyncio.gather(*reads, return_exceptions=True):
+                if failure is not None:
+                    raise failure
+        return {uid: read.entries for uid, read in self._read.items()}
+
+    async def _renew(self, key: Object) -> None:
+        entries: Entries
+        try:
+            entries = entries_of(await self._secret(key))
+        except Flaw as flaw:
+            entries = flaw.with_traceback(None)
+        except (Refused, WebhookFails) as error:
+            refused = write_refused(error)
+            entries = Flaw(refused.reason, refused.message)
+        own = key["metadata"]
+        self._read[own["uid"]] = _Read(entries, own["generation"], self._clock())
+
+    async def _secret(self, key: Object) -> Object:
+        namespace = key["metadata"]["namespace"]
+        name = secret_name(key["metadata"]["name"], key["spec"])
+        if found := await self._api.get("Secret", namespace, name):
+            return found
+        key_id, secret = new_access_key().split()
+        self._metrics.wrote("Secret")
+        try:
+            return await self._api.create(
+                key_secret(key, name, {KEY_ID: key_id, SECRET_KEY: secret})
+            )
+        except Conflict:  # It was applied together with its AccessKey.
+            if found := await self._api.get("Secret", namespace, name):
+                return found
+            raise

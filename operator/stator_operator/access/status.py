@@ -1,0 +1,53 @@
+"""What is said of an object of access. Pure.
+
+`Accepted`: it has no flaw. `Ready`: the pool's supervisor has it as it is written, and it works.
+"""
+
+from __future__ import annotations
+
+import re
+from datetime import datetime
+from typing import Final
+
+from stator_core.accounts.entities import KINDS as ENTITIES
+from stator_core.manifests.manifest import KEY, KINDS, Flaw, Manifest
+from stator_operator.backups.outcome import Held, Outcome, said
+from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.kinds import Object
+
+ACCOUNT: Final = "111122223333"  # of every pool: its pods are told no other
+
+
+def flawed(flaw: Flaw) -> Outcome:
+    both = (Condition(each, False, flaw.reason, str(flaw)) for each in ("Accepted", "Ready"))
+    return Outcome(tuple(both), {"accessKeyId": None})
+
+
+def sound(body: Object, manifest: Manifest, held: Held | None, now: datetime) -> Outcome | None:
+    """`held`: why the supervisor has not taken it. None: what the object says is still true."""
+    if manifest.kind == KEY:
+        fields = {"accessKeyId": manifest.declared_name}
+    else:
+        word = ENTITIES[KINDS[manifest.kind]].WORD
+        fields = {"arn": f"arn:aws:iam::{ACCOUNT}:{word}/{manifest.name}"}
+    if held is None:
+        return Outcome((_ready(manifest, now),), fields)
+    accepted = said(body, "Accepted")
+    is_same = accepted.get("observedGeneration") == body["metadata"]["generation"]
+    if is_same and accepted["status"] == "True" and fields.items() <= body["status"].items():
+        return None
+    return Outcome((held.condition("Ready"),), fields)
+
+
+def _ready(manifest: Manifest, now: datetime) -> Condition:
+    if manifest.spec.get("disabled"):
+        return Condition("Ready", False, "Disabled", "it is refused while spec.disabled is true")
+    ends = manifest.spec.get("expiresAt")
+    if ends and datetime.fromisoformat(ends.upper()) <= now:
+        return Condition("Ready", False, "Expired", "it is refused: spec.expiresAt has passed")
+    return Condition("Ready", True, "Active")
+
+
+def words_of(administrators: str) -> set[str]:
+    """The words outside comments in a pool's own Secret of keys. Its key ids are among them."""
+    return set(re.findall(r"[\w.@+-]+", re.sub(r"(?m)^\s*#.*", "", administrators)))
