@@ -29,7 +29,7 @@ from clusters import ZONES, load_average, stator_zones
 from load import Connections
 from processor_time import given_nanoseconds
 from report import QUIET, processor
-from servers import ROOT, SIGNER, Server, free_port, servers
+from servers import GENERATOR_CORE, ROOT, SIGNER, Server, free_port, servers
 from stator_core.tables.table import Table
 from stator_node.clock import SystemClock
 from stator_node.doors import Caller, Executor
@@ -37,7 +37,10 @@ from stator_node.operations.request_figures import CountedExecutor
 from workloads import ITEMS, create_table, fill, item, requests
 
 CLIENTS = 16
-TURN_SECONDS = 1.0  # so that each has one scrape and one push
+# Short, so that both meet the same machine; no part of a second, so that scrapes fall anywhere.
+TURN_SECONDS = 0.07
+TURNS = 14  # of each server in a round
+REST_SECONDS = 5
 WORKLOADS = ("GetItem 1 KB", "PutItem 1 KB")
 
 
@@ -83,6 +86,7 @@ def main() -> None:
     rounds, watcher = 3 if options.quick else options.rounds, Watcher()
     lines = foreword(options.zones, rounds)
     off = servers()[0] if options.zones == 1 else stator_zones()
+    off.words = ["env", "PYTHONHASHSEED=0", *off.words]  # so that their dictionaries are alike
     on = watcher.watching(off)
     with contextlib.ExitStack() as stack:
         parent = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="stator-bench-")))
@@ -93,41 +97,62 @@ def main() -> None:
             server.start(parent)
             create_table(server.port, SIGNER, "items")
             fill(server.port, SIGNER, "items", map(item, range(ITEMS)))
-        off.wait_until_at_rest()
+        for server in (off, on):
+            server.wait_until_at_rest()
+        with contextlib.suppress(OSError):  # Only now: a server started later would inherit it.
+            os.sched_setaffinity(0, {GENERATOR_CORE})
+        watching = at_rest(off, on)
         lines += [compare(workload, off, on, rounds) for workload in WORKLOADS]
     scrapes, pushes = watcher.scrapes.value, watcher.pushes.value
     if min(scrapes, pushes) < rounds * len(WORKLOADS):
         raise SystemExit(f"the server was not watched: {scrapes} scrapes, {pushes} pushes")
     lines += ["", f"There were {scrapes} scrapes and {pushes} pushes."]
+    lines += [f"Without load they take {watching:.1%} of a core."]
     lines += [f"Both servers count requests. That takes {counting():.2f} µs of a GetItem."]
     print("\n".join(lines))
     if not options.quick and options.zones == 1:
-        (ROOT / "benchmarks" / "results-metrics.md").write_text("\n".join(lines) + "\n")
+        (ROOT / "benchmarks/results-metrics.md").write_text("\n".join(lines) + "\n")
 
 
 def compare(workload: str, off: Server, on: Server, rounds: int) -> str:
     """One row of the page."""
     signed = requests(workload, SIGNER)
 
-    def turn(server: Server) -> tuple[float, float]:
-        with contextlib.closing(Connections(server.port, CLIENTS)) as opened:
-            opened.run(signed, TURN_SECONDS / 10)
-            before = sum(given_nanoseconds(server))
-            outcome = opened.run(signed, TURN_SECONDS)
-            used = sum(given_nanoseconds(server)) - before
-        if outcome.errors:
-            raise SystemExit(f"{server.name} answered with errors: {outcome.first_error!r}")
-        return outcome.operations_per_second, used / len(outcome.latencies) / 1000
+    def one_round() -> list[tuple[float, float]]:
+        """Of each server: operations a second, and microseconds of processor for each."""
+        before = [sum(given_nanoseconds(server)) for server in (off, on)]
+        turns = [[each.run(signed, TURN_SECONDS) for each in opened] for _ in range(TURNS)]
+        figures = []
+        for server, earlier, outcomes in zip(
+            (off, on), before, zip(*turns, strict=True), strict=True
+        ):
+            if failed := next((each for each in outcomes if each.errors), None):
+                raise SystemExit(f"{server.name} answered with errors: {failed.first_error!r}")
+            used = (sum(given_nanoseconds(server)) - earlier) / 1000
+            rate = statistics.mean(each.operations_per_second for each in outcomes)
+            figures.append((rate, used / sum(len(each.latencies) for each in outcomes)))
+        return figures
 
-    pairs = []
-    for number in range(rounds):
-        order = 1 if number % 2 else -1  # Neither always follows the other's compactions.
-        pairs.append([turn(server) for server in (off, on)[::order]][::order])
+    opened = [Connections(server.port, CLIENTS) for server in (off, on)]
+    _, *pairs = (one_round() for _ in range(rounds + 1))  # The first warms up.
+    for connections in opened:
+        connections.close()
     cells = [workload]
     for column, form in enumerate((",.0f", ".1f")):
         cells += [format(statistics.median(it[at][column] for it in pairs), form) for at in (0, 1)]
         cells.append(f"x {statistics.median(b[column] / a[column] for a, b in pairs):.3f}")
     return f"| {' | '.join(cells)} |"
+
+
+def at_rest(off: Server, on: Server) -> float:
+    """The share of a core that being watched takes: a figure that busy machines spare."""
+
+    def more() -> int:
+        return sum(given_nanoseconds(on)) - sum(given_nanoseconds(off))
+
+    before = more()
+    time.sleep(REST_SECONDS)
+    return (more() - before) / 1e9 / REST_SECONDS
 
 
 def counting() -> float:
@@ -160,8 +185,9 @@ def foreword(zones: int, rounds: int) -> list[str]:
         f"The load average before the run was {load:.2f}{busy}.",
         "",
         "*On* is scraped every second and pushes by OTLP every second. *Off* has neither.",
-        f"They take turns of a second under {CLIENTS} clients. Figures and ratios are the middle",
-        f"of {rounds} rounds. The aim is a cost of at most 3 %.",
+        f"They take turns of {TURN_SECONDS} s under {CLIENTS} clients. Figures and ratios are the",
+        f"middle of {rounds} rounds of two seconds. The aim is a cost of at most 3 %.",
+        "Processor time includes the scrapes and pushes during the other's turns.",
         "",
         "| | off, per second | on | ratio | off, processor µs | on | ratio |",
         "| --- " * 7 + "|",

@@ -125,6 +125,7 @@ def test_with_200_tables_it_stays_under_150_megabytes(
     while (count := reconciled()) < len(names):
         until(lambda: reconciled() > count, f"more than {count} are reconciled")
     until(lambda: with_status() == 200, "each has a status")
+    assert operator.figure("lease_held") == 1  # A scrape loads OpenTelemetry's SDK.
     print(f"the operator has {operator.resident_bytes() / 1e6:.0f} MB")
     assert operator.resident_bytes() < MEMORY_BYTES_MAX
 
