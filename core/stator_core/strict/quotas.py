@@ -44,7 +44,8 @@ class Direction:
 
     def total(self, table: Table | None) -> int:
         """Provisioned for a table and its global indexes."""
-        return 0 if table is None else sum(map(self.provisioned, (table, *table.global_indexes)))
+        indexes = () if table is None else table.global_indexes
+        return self.provisioned(table) + sum(self.provisioned(index) for index in indexes)
 
 
 READ: Final = Direction("Read", limits.TABLE_READ_UNITS_MAX, limits.ACCOUNT_READ_UNITS_MAX)

@@ -115,7 +115,8 @@ class Restores:
 
     async def _to_point(self, body: Members, caller: Caller) -> Members:
         name, seconds = restore.parse_to_point(body, caller.account, caller.region)
-        return self._answer(await self._sources.of_table(name, seconds), body, caller)
+        source = await self._sources.of_table(name, seconds, by_rules=True)
+        return self._answer(source, body, caller)
 
     def _answer(self, source: Source, body: Members, caller: Caller) -> Members:
         _, table = self.start(source, body, caller, str(uuid.uuid4()), SHOWN_SECONDS)

@@ -60,13 +60,14 @@ class Sources:
                 _refuse_unreadable([str(error)])
         return find()  # It may have been deleted, or taken, meanwhile.
 
-    async def of_table(self, name: str, seconds: float | None) -> Source:
-        """Of a table of this cluster."""
-        return await self.own(lambda: self._in_own_window(name, seconds))
+    async def of_table(self, name: str, seconds: float | None, *, by_rules: bool = False) -> Source:
+        """Of a table of this cluster. `by_rules`: for DynamoDB's operation, not Stator's own."""
+        return await self.own(lambda: self._in_own_window(name, seconds, by_rules))
 
-    def _in_own_window(self, name: str, seconds: float | None) -> Source:
+    def _in_own_window(self, name: str, seconds: float | None, by_rules: bool) -> Source:
         table = source_table(self._parts.catalog.tables, name)
-        return in_window(table, self._parts.window(table), seconds)
+        window = self._parts.window(table) if by_rules else self._parts.keeper.window(table)
+        return in_window(table, window, seconds)
 
     def _own_backup(self, arn: str) -> Source:
         if pin := self._parts.keeper.pins.get(backup.pin_name(arn)):
