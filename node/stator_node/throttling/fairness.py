@@ -21,7 +21,7 @@ from stator_core.throttling.refusals import THROTTLED
 from stator_node.doors import Caller, Clock, Executor
 from stator_node.pending import Pending, as_pending, failed, pass_on
 
-SLICE_SECONDS: Final = 0.000_05  # of a turn, for each table; it always has one request
+SLICE_SECONDS: Final = 0.000_2  # of a turn, for each table; it always has one request
 LONE_SLICE_SECONDS: Final = 0.02  # for a table that has no neighbour
 NEIGHBOUR_SECONDS: Final = 1.0  # so long ago another table's request may be
 WAIT_SECONDS_MAX: Final = 2.0  # with a gateway's eight for its errand, clients give up after that
