@@ -63,7 +63,7 @@ async def test_a_neighbour_passes_a_flood_which_keeps_its_order_and_loses_no_tim
 
     assert send("Quiet", 1).done
     assert work.begun.index(("Quiet", 1)) <= 7
-    assert max(await ends_of(flood)) == pytest.approx(0.01, abs=0.000_3)
+    assert max(await ends_of(flood)) <= 100 * 0.000_1
     assert [number for table, number in work.begun if table == "Flood"] == list(range(100))
 
 
