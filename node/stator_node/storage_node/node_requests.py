@@ -69,6 +69,10 @@ class NodeRequests:
         self._items.claim(handlers)
         self._handlers.update(handlers)
 
+    def reserve(self, code: int) -> None:
+        """The same for one that is answered before it gets here."""
+        self._items.claim((code,))
+
     def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
         self._host.raft_received(sender, partition_id, message)
 

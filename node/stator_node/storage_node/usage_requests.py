@@ -28,5 +28,6 @@ def dock(host: PartitionHost, requests: NodeRequests) -> Sources:
             OperationCode.SHARE_UNITS: partial(sharing.take, holdings, host.clock),
         }
     )
+    requests.reserve(OperationCode.TRACE)  # `traced_requests.py` takes it, where it is on.
     requests.reported[carrying.COUNTS] = lambda: True
     return sources

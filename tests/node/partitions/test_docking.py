@@ -71,6 +71,7 @@ def test_no_number_gets_a_second_owner() -> None:
         async with SmallCluster() as cluster:
             node = cluster.pods[0].node
             node.replicate_by(None)
+            node.requests.dock({OperationCode.FIGURES: lambda _: None})  # as its process does
             for kind in EntryKind:
                 with pytest.raises(ValueError, match=kind.name):
                     node.host.dock(kind, lambda *_: True)

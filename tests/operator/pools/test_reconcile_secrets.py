@@ -56,7 +56,7 @@ def test_a_pool_gets_its_secrets_before_its_pods() -> None:
 def test_the_end_of_the_certificate_is_among_the_figures() -> None:
     async def scene(operators: Operators, server: PretendedApi) -> None:
         await operators.until_rest()
-        name = 'stator_operator_certificate_end_timestamp_seconds{namespace="music",name="default"}'
+        name = 'stator_operator_certificate_end_timestamp_seconds{name="default",namespace="music"}'
         assert name in operators.reconcile.status_writer.metrics.text()
 
         server.remove("storagepools", "music", "default")
