@@ -25,7 +25,7 @@ class Buckets(NamedTuple):
     total: float
 
 
-Reading = tuple[str, Labels, float | Buckets]
+Reading = tuple[Labels, float | Buckets]
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,17 +55,17 @@ class Histogram:
         self.total += value
 
     def samples(self, labels: Labels) -> list[Reading]:
-        return [("", labels, Buckets(self.bounds, tuple(self.counts), self.total))]
+        return [(labels, Buckets(self.bounds, tuple(self.counts), self.total))]
 
 
-def one(value: float) -> list[tuple[str, Labels, float]]:
+def one(value: float) -> list[tuple[Labels, float]]:
     """The samples of a figure that there is once."""
-    return [("", {}, value)]
+    return [({}, value)]
 
 
-def by(label: str, values: Mapping[str, float]) -> list[tuple[str, Labels, float]]:
+def by(label: str, values: Mapping[str, float]) -> list[tuple[Labels, float]]:
     """The samples of a figure that there is for each value of one label."""
-    return [("", {label: name}, value) for name, value in sorted(values.items())]
+    return [({label: name}, value) for name, value in sorted(values.items())]
 
 
 def taken(families: Iterable[Family], most: int | None = SERIES_MAX) -> list[Family]:

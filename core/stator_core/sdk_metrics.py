@@ -49,7 +49,7 @@ class Producer(MetricProducer):
 
     def _data(self, family: Family, now: int) -> DataT:
         numbers, histograms = [], []
-        for _, labels, value in family.samples:
+        for labels, value in family.samples:
             if isinstance(value, Buckets):
                 bounds, counts, total = value
                 histograms.append(

@@ -102,16 +102,16 @@ class Metrics:
             "certificate_end_timestamp_seconds",
             "when the certificate that a pool's pods show each other ends",
             [
-                ("", {"namespace": namespace, "name": pool}, end)
+                ({"namespace": namespace, "name": pool}, end)
                 for (namespace, pool), end in sorted(self._certificate_ends.items())
             ],
         )
 
-    def _condition_samples(self) -> Iterator[tuple[str, Labels, float]]:
+    def _condition_samples(self) -> Iterator[tuple[Labels, float]]:
         for (kind, namespace, name), conditions in sorted(self._conditions.items()):
             whose = {"kind": kind, "namespace": namespace, "name": name}
             for type_, value in sorted(conditions.items()):
-                yield "", {**whose, "type": type_}, value
+                yield {**whose, "type": type_}, value
 
 
 def page(families: list[Family]) -> str:

@@ -17,7 +17,7 @@ def test_what_was_taken_does_not_move_with_what_is_counted_later():
     (family,) = taken([Family("t", "histogram", "h", iter(histogram.samples({"of": "x"})))])
     histogram.add(0.5)
 
-    assert family.samples == [("", {"of": "x"}, Buckets((0.1, 1.0), (2, 1, 1), 9.65))]
+    assert family.samples == [({"of": "x"}, Buckets((0.1, 1.0), (2, 1, 1), 9.65))]
 
 
 def test_families_of_one_name_become_one():
@@ -27,7 +27,7 @@ def test_families_of_one_name_become_one():
 
 
 def test_an_endless_family_is_cut_and_named():
-    endless = (("", {"table": str(number)}, 1) for number in itertools.count())
+    endless = (({"table": str(number)}, 1) for number in itertools.count())
     full = Family("full", "gauge", "h", one(1) * SERIES_MAX)
 
     cut, whole, said = taken([Family("endless", "gauge", "h", endless), full])

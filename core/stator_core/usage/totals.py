@@ -68,12 +68,12 @@ class Totals:
                 elif point.buckets:
                     value = Buckets(LATENCY_MILLISECONDS, point.buckets, point.total)
                 labels = {_spelt(name): each for name, each in dimensions}
-                by_metric.setdefault(metric, []).append(("", labels, value))
+                by_metric.setdefault(metric, []).append((labels, value))
         for metric, readings in sorted(by_metric.items()):
             name, said = f"aws_dynamodb_{_spelt(metric)}", f"CloudWatch's {metric}"
             if _is_level(metric):
                 yield Family(f"{name}_average", "gauge", said, readings)
-            elif isinstance(readings[0][2], Buckets):
+            elif isinstance(readings[0][1], Buckets):
                 yield Family(name, "histogram", f"{said}, in milliseconds", readings)
             else:
                 yield Family(f"{name}_total", "counter", said, readings)

@@ -39,7 +39,7 @@ async def fetch(view: ClusterView) -> Iterable[Family]:
 
 def _family(told: dict[str, Any], zone: str) -> Family:
     samples = [
-        ("", {**labels, "zone": zone}, Buckets(*value) if isinstance(value, list) else value)
-        for _, labels, value in told["samples"]
+        ({**labels, "zone": zone}, Buckets(*value) if isinstance(value, list) else value)
+        for labels, value in told["samples"]
     ]
     return Family(told["name"], told["type"], told["help"], samples)

@@ -65,7 +65,7 @@ class Costs:
         self._tasks = Tasks()
         self._told = clock.monotonic()
         self._worked = 0.0  # seconds
-        self._figures: list[tuple[str, Labels, float]] = []
+        self._figures: list[tuple[Labels, float]] = []
 
     def operations(self) -> dict[str, StreamOperation]:
         return {"StatorEstimateCost": self._start}
@@ -100,13 +100,13 @@ class Costs:
     def _now(self) -> float:
         return self._clock.monotonic()
 
-    async def _figured(self) -> list[tuple[str, Labels, float]]:
+    async def _figured(self) -> list[tuple[Labels, float]]:
         prices, spans = price_file.read(self._prices)[1], self._spans(request.WINDOW_SECONDS)
-        figures: list[tuple[str, Labels, float]] = []
+        figures: list[tuple[Labels, float]] = []
         for table in self._catalog.selected(None):
             if found := await self._of(table, spans, prices):
                 modes = {"on_demand": found[0].on_demand, "provisioned": found[0].provisioned}
-                figures += [("", {"table": table.name, "mode": m}, it) for m, it in modes.items()]
+                figures += [({"table": table.name, "mode": m}, it) for m, it in modes.items()]
         return figures
 
     def _start(self, body: Members, _: Caller) -> Pending[bytes]:

@@ -36,7 +36,7 @@ class HotKeys:
         self._catalog = catalog
         self._clock = clock
         self._tasks = Tasks()
-        self._shares: list[tuple[str, Labels, float]] = []
+        self._shares: list[tuple[Labels, float]] = []
 
     def take(self, news: list[Any]) -> None:
         for told in map(tally.from_json, news):
@@ -61,12 +61,12 @@ class HotKeys:
 
     async def figure(self) -> None:
         """Work out the figures, a table or index in each turn of the loop."""
-        now, shares = self._clock.now(), list[tuple[str, Labels, float]]()
+        now, shares = self._clock.now(), list[tuple[Labels, float]]()
         self.history.forget(now)
         for subject in self.subjects() if self.history.bytes else ():
             labels = {"table": subject.table.name, "index": subject.index_name or ""}
             found = hot_keys.hottest_shares(subject, self.history, now)
-            shares += [("", {**labels, "kind": kind}, share) for kind, share in found.items()]
+            shares += [({**labels, "kind": kind}, share) for kind, share in found.items()]
             await asyncio.sleep(0)
         self._shares = shares
 

@@ -117,7 +117,7 @@ class Alarms:
 
     def families(self) -> Iterator[Family]:
         states = [
-            ("", {"alarm": name, "state": state}, float(state == alarm["StateValue"]))
+            ({"alarm": name, "state": state}, float(state == alarm["StateValue"]))
             for name, alarm in self._records.items()
             for state in STATES
         ]

@@ -132,16 +132,16 @@ class RequestCounts:
 
 
 def _families(of: str, whose: list[tuple[dict[str, str], Outcomes]], first: int) -> list[Family]:
-    requests: list[tuple[str, Labels, float]] = []
-    seconds: list[tuple[str, Labels, Buckets]] = []
+    requests: list[tuple[Labels, float]] = []
+    seconds: list[tuple[Labels, Buckets]] = []
     for labels, outcomes in whose:
         operations: defaultdict[str, Timing] = defaultdict(Timing)
         for (operation, error), timing in sorted(outcomes.items()):
             operations[operation].merge(timing)
             named = {**labels, "operation": operation, "error": error}
-            requests.append(("", named, sum(timing.counts)))
+            requests.append((named, sum(timing.counts)))
         seconds += [
-            ("", {**labels, "operation": operation}, timing.buckets(first))
+            ({**labels, "operation": operation}, timing.buckets(first))
             for operation, timing in operations.items()
         ]
     answered = "requests that were answered, by what clients heard"

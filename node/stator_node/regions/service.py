@@ -101,8 +101,8 @@ class GlobalTables:
 
     def families(self) -> Iterator[Family]:
         contacts = [({"region": name}, each) for name, each in self._parts.contacts.items()]
-        up = [("", labels, float(each.is_up)) for labels, each in contacts]
-        skews = [("", labels, each.skew) for labels, each in contacts if each.skew is not None]
+        up = [(labels, float(each.is_up)) for labels, each in contacts]
+        skews = [(labels, each.skew) for labels, each in contacts if each.skew is not None]
         yield Family("stator_replication_link_up", "gauge", "1 while a Region answers", up)
         said = "how far a Region's clock is ahead of this one"
         yield Family("stator_replication_clock_skew_seconds", "gauge", said, skews)

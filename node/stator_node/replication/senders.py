@@ -59,7 +59,7 @@ class Senders:
         }
         for column, (name, said) in enumerate(names.items()):
             samples = [
-                ("", {"table": table, "receiving_region": region}, figures[column])
+                ({"table": table, "receiving_region": region}, figures[column])
                 for (table, region), figures in links.items()
             ]
             yield Family(f"stator_replication_{name}", "gauge", said, samples)

@@ -80,7 +80,7 @@ class Taking:
 
     def family(self) -> Family:
         samples = [
-            ("", {"table": table, "winning_region": region}, count)
+            ({"table": table, "winning_region": region}, count)
             for (table, region), count in self._counts.items()
         ]
         said = "writes of this Region that a concurrent one has replaced"

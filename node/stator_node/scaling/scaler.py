@@ -107,14 +107,14 @@ class Scaler:
             "stator_table_scaling_at_maximum",
             "gauge",
             "1 while auto scaling wants more units than its maximum",
-            [("", _labels(each.key), float(self._is_at_maximum(each))) for each in tracked],
+            [(_labels(each.key), float(self._is_at_maximum(each))) for each in tracked],
         )
         yield Family(
             "stator_table_scaling_activities_total",
             "counter",
             "changes of units and of bounds by auto scaling",
             [
-                ("", {**_labels(each.key), "status": status}, self._book.counts[each.key, status])
+                ({**_labels(each.key), "status": status}, self._book.counts[each.key, status])
                 for each in self._book.targets()
                 for status in ("Successful", "Failed")
             ],

@@ -72,11 +72,11 @@ class Meters:
 
     def families(self) -> Iterator[Family]:
         used = [(_labels(*each), each[1]) for each in self._budgets()]
-        consumed = [("", labels, budget.consumed) for labels, budget in used if budget.consumed]
+        consumed = [(labels, budget.consumed) for labels, budget in used if budget.consumed]
         yield Family("stator_table_consumed_units_total", "counter", "units consumed", consumed)
         enforced = str(self.enforces).lower()
         refused = [
-            ("", {**labels, "limit": limit.value, "enforced": enforced}, number)
+            ({**labels, "limit": limit.value, "enforced": enforced}, number)
             for labels, budget in used
             for limit, number in budget.refusals.items()
         ]

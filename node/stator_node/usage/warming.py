@@ -54,16 +54,15 @@ class Warming:
                         logger.error("table %s keeps its warm throughput: %s", name, error)
 
     def families(self) -> Iterator[Family]:
-        allowed = [
+        allowed = (  # Of thousands of tables, only those that are shown are looked at.
             (
-                "",
                 {"table": table.name, "index": name, **_labels(is_write, given.limit)},
                 given.units,
             )
             for table in self._tables.values()
             for (_, name, is_write), index in budgets_of(table)
             for given in (allowance(table, index, is_write),)
-        ]
+        )
         yield Family("stator_table_allowed_units", "gauge", "units a second it is given", allowed)
 
 

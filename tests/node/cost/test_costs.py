@@ -54,7 +54,7 @@ class Watched:
 
     def figures(self):
         (family,) = self.costs.families()
-        return {tuple(labels.values()): value for _, labels, value in family.samples}
+        return {tuple(labels.values()): value for labels, value in family.samples}
 
 
 def about(seconds, writes_a_second):

@@ -28,7 +28,7 @@ def test_the_news_of_two_nodes_is_added_up_and_its_figures_end_with_the_traffic(
     async def shares():
         await hot.figure()
         (family,) = hot.families()
-        return [(labels, value) for _, labels, value in family.samples]
+        return list(family.samples)
 
     async def main():
         listed = orjson.loads(await wait(hot.operations()["StatorListHotKeys"]({}, CALLER)))

@@ -60,7 +60,7 @@ class World:
 
     def shown(self):
         readings = [each for family in self.alarms.families() for each in family.samples]
-        return {labels["alarm"]: labels["state"] for _, labels, is_so in readings if is_so}
+        return {labels["alarm"]: labels["state"] for labels, is_so in readings if is_so}
 
 
 def in_a_world(test):

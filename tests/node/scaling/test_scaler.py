@@ -23,7 +23,7 @@ def figures(scaling):
     return {
         " ".join((family.name, *labels.values())): value
         for family in scaling.scaler.families()
-        for _, labels, value in family.samples
+        for labels, value in family.samples
     }
 
 

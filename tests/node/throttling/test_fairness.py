@@ -83,7 +83,7 @@ async def test_what_would_only_time_out_is_refused_and_not_begun(send, work, fai
 
     shed = [each for each in flood if isinstance(each.error, ThrottlingException)]
     assert (len(work.begun), len(shed)) == (8, 92)
-    assert [family.samples[0][2] for family in fair.families()] == [0, 92]
+    assert [family.samples[0][1] for family in fair.families()] == [0, 92]
 
 
 @on_fair

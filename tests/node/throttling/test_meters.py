@@ -311,8 +311,8 @@ async def test_without_enforcement_all_is_served_and_what_would_be_throttled_is_
 
     labels = {"table": TABLE, "index": "", "direction": "write"}
     consumed, throttled = (list(each.samples) for each in served.meters.families())
-    assert consumed == [("", labels, 541)]
-    assert throttled == [("", labels | {"limit": "ProvisionedThroughput", "enforced": "false"}, 3)]
+    assert consumed == [(labels, 541)]
+    assert throttled == [(labels | {"limit": "ProvisionedThroughput", "enforced": "false"}, 3)]
     assert served.totals() == {WRITES: 541}
 
 
@@ -327,4 +327,4 @@ async def test_a_table_that_is_made_anew_begins_anew(served):
     await served.put(sized())
 
     assert served.totals() == {WRITES: 391}
-    assert [value for *_, value in next(served.meters.families()).samples] == [1]
+    assert [value for _, value in next(served.meters.families()).samples] == [1]

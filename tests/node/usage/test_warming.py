@@ -22,7 +22,7 @@ def test_each_minute_counts_by_itself_and_a_deleted_table_is_left_alone() -> Non
             wrote("Music", rate)
             wrote("Gone", rate)
             await asyncio.sleep(61)
-            allowed.append([units for *_, units in next(warming.families()).samples])
+            allowed.append([units for _, units in next(warming.families()).samples])
         running.cancel()
         return allowed
 
