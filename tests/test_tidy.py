@@ -56,6 +56,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
     "core/stator_core/policies/": "one evaluation: test_documents, test_decisions and test_model",
     "core/stator_core/permissions/": "by what is refused: test_operations, and node/access",
+    "node/stator_node/commands/access/": "node/access/test_explaining",
     "node/stator_node/access/lanes.py": "test_guard",
     "node/stator_node/borders/callers.py": "access/test_guard",
     "core/stator_core/throttling/meter.py": "by what clients get: node/throttling/test_meters",

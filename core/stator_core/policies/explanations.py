@@ -64,6 +64,7 @@ class Explanation:
             "Decision": self.verdict,
             "Reason": self.decision.reason,
             "Statements": [self._finding(finding) for finding in self.findings],
+            "MissingKeys": self.missing_keys,
         }
 
     def _finding(self, finding: Finding) -> dict[str, Any]:

@@ -70,6 +70,7 @@ class Principal:
             known["aws:userid"] = self.user_id
         if self.type == PrincipalType.USER:
             known["aws:username"] = self.arn.rpartition("/")[2]
+        known = {name: value for name, value in known.items() if value}  # as in a simulation
         known |= keys.tag_keys(keys.PRINCIPAL_TAG, self.tags)
         known |= {name.lower(): value for name, value in self.context.items()}
         object.__setattr__(self, "keys", known)

@@ -13,7 +13,8 @@ from stator_core.policies import context as keys
 
 _OWN: Final = """
     StatorCancelRestore StatorCreateBackup StatorDescribeArchive StatorDescribeReplication
-    StatorEstimateCost StatorListArchive StatorListConflicts StatorListHotKeys StatorRehearse
+    StatorEstimateCost
+    StatorExplainAccess StatorListArchive StatorListConflicts StatorListHotKeys StatorRehearse
     StatorRestore StatorUpdateReplication
 """
 _ACTIONS: Final = {

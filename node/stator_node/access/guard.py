@@ -25,6 +25,11 @@ if TYPE_CHECKING:
 
 KEPT_MAX: Final = 8_192  # lanes, and as many plans
 POLICY_MEMBERS: Final = {"CreateTable": "ResourcePolicy", "PutResourcePolicy": "Policy"}
+# Answered here, by `explaining.py`.
+QUESTIONS: Final = frozenset(
+    ("StatorExplainAccess", "iam:SimulatePrincipalPolicy", "iam:SimulateCustomPolicy")
+)
+_HEARD_OF_ALL: Final = QUESTIONS | frozenset(POLICY_MEMBERS)
 
 
 class KnownTables(Protocol):
@@ -60,7 +65,7 @@ class Guard:
         kept_max: int = KEPT_MAX,
     ) -> None:
         self._kept_max = kept_max
-        self.operations = executor.operations
+        self.operations = executor.operations | QUESTIONS
         self._execute = executor.execute
         self._known = known
         self._directory = directory
@@ -75,7 +80,9 @@ class Guard:
     ) -> bytes | Pending[bytes]:
         principal = caller.principal
         if principal is None and not self._known.with_policies:
-            if operation not in POLICY_MEMBERS or POLICY_MEMBERS[operation] not in body:
+            if operation not in _HEARD_OF_ALL or (
+                operation in POLICY_MEMBERS and POLICY_MEMBERS[operation] not in body
+            ):
                 return self._execute(operation, body, caller)
         try:
             if caller.region in self._others:

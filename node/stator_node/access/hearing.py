@@ -24,7 +24,8 @@ from stator_core.requests.tables.resource_policies import CONFIRM
 from stator_core.requests.transactions.actions import cancelled, reason_of
 from stator_core.tables.arn import region_in_arns, table_arn
 from stator_core.tables.table import Table
-from stator_node.access.guard import POLICY_MEMBERS, KnownTables, Place
+from stator_node.access import explaining
+from stator_node.access.guard import POLICY_MEMBERS, QUESTIONS, KnownTables, Place
 from stator_node.access.lanes import Lane, lane_of
 from stator_node.accounts.directory import Directory
 from stator_node.doors import Caller, Clock
@@ -64,6 +65,9 @@ class Hearing:
 
     def execute(self, operation: str, body: Body, caller: Caller) -> Answer:
         """Raises AccessDeniedException, and what the operation's parser raises."""
+        if operation in QUESTIONS:
+            parts = self._directory.account(), self._ground(self._place.region), self._judge
+            return explaining.answer(operation, body, caller, *parts, self._clock.now())
         others, principal = self._place.others, caller.principal or self._administrator
         is_own = others is not None and (caller.region not in others or operation in OF_THE_ACCOUNT)
         ground = self._ground(self._place.region if is_own else caller.region)

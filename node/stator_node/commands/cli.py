@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from stator_node.commands import arguments
+from stator_node.commands.access import arguments as access_arguments
 from stator_node.commands.archive import arguments as archive_arguments
 from stator_node.commands.regions import arguments as regions_arguments
 from stator_node.commands.settings import (
@@ -20,6 +21,7 @@ from stator_node.commands.settings import (
     ClusterSettings,
     CostSettings,
     DrainSettings,
+    ExplainSettings,
     GatewaySettings,
     HotSettings,
     LocalSettings,
@@ -140,6 +142,12 @@ def _usage(settings: HotSettings | CostSettings) -> int:
     return actions.run(settings)
 
 
+def _explain(settings: ExplainSettings) -> int:
+    from stator_node.commands.access import explain
+
+    return explain.run(settings)
+
+
 COMMANDS = {
     "local": Command(
         "serve DynamoDB's API from one folder",
@@ -200,6 +208,12 @@ COMMANDS = {
         regions_arguments.add,
         regions_arguments.settings,
         _regions,
+    ),
+    "access": Command(
+        "see why a user or role may do something, or may not",
+        access_arguments.add,
+        access_arguments.settings,
+        _explain,
     ),
     "hot": Command(
         usage_arguments.HOT_PURPOSE,

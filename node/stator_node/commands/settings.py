@@ -207,6 +207,20 @@ class CostSettings:
     print_prices: bool
 
 
+@dataclass(frozen=True, slots=True)
+class ExplainSettings:
+    """What `stator access explain` asks a gateway."""
+
+    endpoint_url: str
+    output: str
+    user: str | None
+    role: str | None  # NAME or NAME/SESSION
+    action: str
+    resource: str | None
+    request: str | None  # JSON, or file://FILE
+    context: list[tuple[str, str]]
+
+
 Settings = (
     LocalSettings
     | VerifySettings
@@ -219,4 +233,5 @@ Settings = (
     | ReplicationSettings
     | HotSettings
     | CostSettings
+    | ExplainSettings
 )

@@ -1,0 +1,1 @@
+"""`stator access`: asking a gateway who may do what."""
