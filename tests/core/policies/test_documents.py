@@ -7,6 +7,7 @@ import json
 
 import pytest
 
+from stator_core.permissions.operations import READERS
 from stator_core.policies.documents import parse
 from stator_core.policies.policy import PolicyRefused, PolicyTooLarge
 from support.policy_words import ACCOUNT, OWN_ITEMS, ROOT, USER, allow, deny, document
@@ -167,3 +168,9 @@ def test_policies_are_accepted_as_guides_and_yaml_give_them() -> None:
     assert parse(json.dumps(bare), "identity").statements[0].conditions[0].variables
     parse({"Version": datetime.date(2012, 10, 17), "Statement": bare}, "identity")
     parse(document(allow(Action=actions, Condition=passing)), "identity")
+
+
+def test_a_policy_can_name_each_of_stators_own_operations() -> None:
+    own = [f"dynamodb:{name}" for name in READERS if name.startswith("Stator")]
+
+    parse(allow(Action=[*own, "dynamodb:StatorExplainAccess"]), "identity")
