@@ -3,6 +3,7 @@
     account/KIND/NAME   an entity that the API made (`stator_core/accounts/entities.py`)
     account/secret      what seals sessions; written with the first of the others
     account/declared    the last declaration, if it was to be kept
+    account/role-ids    of the roles of a declaration that is not kept
     account/uses/KEY    when a key was last used
 
 These are `usage/records.py`. Secrets of keys are in them as they are. Invariant: a change is synced
@@ -16,6 +17,7 @@ import logging
 import secrets
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -25,7 +27,7 @@ from stator_core.accounts import declared
 from stator_core.accounts.account import BYTES_MAX, Account
 from stator_core.accounts.actions import OPERATIONS
 from stator_core.accounts.declared import Problem
-from stator_core.accounts.entities import KINDS, Entity, Key, Members, entity_of
+from stator_core.accounts.entities import KINDS, Entity, Key, Members, Role, entity_of, identifier
 from stator_core.errors import InternalServerError
 from stator_core.services import ServiceError
 from stator_node.accounts.directory import Directory, Use
@@ -36,7 +38,7 @@ from stator_node.usage.records import Record, Records
 logger = logging.getLogger(__name__)
 
 USES_SECONDS: Final = 300.0  # between two savings of when keys were used
-_SECRET, _DECLARED, _USES = "secret", "declared", "uses/"
+_SECRET, _DECLARED, _ROLE_IDS, _USES = "secret", "declared", "role-ids", "uses/"
 
 
 class Book:
@@ -59,6 +61,7 @@ class Book:
         self._made = _entities(records)
         self._declaration: Members = records.get(_DECLARED, {})
         self._declared, self._refused = declared.read(self._declaration, number)
+        self._role_ids: dict[str, str] = records.get(_ROLE_IDS, {})
         self.directory = Directory(clock)
         self._publish()
 
@@ -73,6 +76,8 @@ class Book:
             copy = orjson.loads(orjson.dumps(declaration))
             if keep:
                 self._save({_DECLARED: copy})
+            else:
+                read = self._with_role_ids(read[0]), read[1]
             self._declaration, (self._declared, self._refused) = copy, read
             self._publish()
         return self.problems()
@@ -110,6 +115,19 @@ class Book:
         with suppress(StorageFailed):  # It has been told, and the next round tries again.
             self._records.save(uses)
             self.directory.uses.clear()
+
+    def _with_role_ids(self, entities: list[Entity]) -> list[Entity]:
+        """A role that returns to a file gets a new id, so its old sessions do not return too."""
+        ids = {
+            each.id: self._role_ids.get(each.id) or identifier(Role.PREFIX, self._noise(11))
+            for each in entities
+            if isinstance(each, Role)
+        }
+        if ids != self._role_ids:
+            self._role_ids = ids
+            with suppress(StorageFailed):  # It has been told, and the change must hold anyway.
+                self._save({_ROLE_IDS: ids})
+        return [replace(each, id=ids[each.id]) if each.id in ids else each for each in entities]
 
     def _last_use(self, key: str) -> Record | None:
         known = [Use(**self._records[_USES + key])] if _USES + key in self._records else []

@@ -109,6 +109,25 @@ def test_nothing_is_written_until_something_is_made_or_kept():
     assert stored(iam.store) == {}
 
 
+def test_a_files_role_keeps_its_sessions_over_a_power_cut_but_not_over_its_absence():
+    def declared(iam, *names):
+        iam.book.declare({"roles": {name: {"trust": TRUST} for name in names}})
+        account = iam.book.account
+        return account.secret, account.roles["r"].id if "r" in names else None
+
+    before = Iam()
+    first = declared(before, "r")
+    assert stored(before.store)["account/role-ids"] == (
+        '{"version":1,"record":{"AROAGOTBXSKO3QQLBF6OB":"AROAWNTRD2ZZA2T4QPLR2"}}'
+    )
+    before.store.lose_power()
+    after = Iam(before.store, seed=1)
+
+    assert declared(after, "r", "other") == first
+    declared(after, "other")
+    assert declared(after, "r", "other") != first
+
+
 def test_a_change_that_the_disk_refuses_does_not_hold():
     iam = Iam()
     key = iam.user_with_key()
