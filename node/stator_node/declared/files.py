@@ -3,6 +3,7 @@
     policies: {NAME: DOCUMENT}
     groups, roles: {NAME: SPEC}
     users: {NAME: SPEC, with keys: [{id, secret, disabled, expiresAt}]}
+    providers: {URL: {audiences, jwks}}
 
 Invariant: one flaw refuses everything. There is no status here in which to show it.
 """
@@ -31,13 +32,21 @@ from stator_core.manifests.manifest import (
     secret_name,
 )
 from stator_node.declared.documents import FileRefused, Items, Members, Place, documents, place_of
+from stator_node.declared.providers import provider_of
 
 BYTES_MAX: Final = 4 << 20  # of all files
 FILES_MAX: Final = 1_000
 SUFFIXES: Final = (".yaml", ".yml", ".json")
 
-_SECTIONS: Final = {"policies": POLICY, "groups": GROUP, "users": USER, "roles": ROLE}
-_DOCUMENT_OF: Final = {POLICY: "document", ROLE: "trust"}
+_PROVIDER: Final = "provider"
+_SECTIONS: Final = {
+    "policies": POLICY,
+    "groups": GROUP,
+    "users": USER,
+    "roles": ROLE,
+    "providers": _PROVIDER,
+}
+_DOCUMENT_OF: Final = {POLICY: "document", ROLE: "trust", _PROVIDER: "jwks"}
 _OTHER_KINDS: Final = [
     "Table",
     "StoragePool",
@@ -64,6 +73,10 @@ def read(path: Path, number: str, opened: set[Path]) -> dict[str, Any]:
     for manifest, flaw in sorted(declared.flaws.items(), key=lambda each: each[1].is_inherited):
         assert isinstance(manifest.spec, Members)
         raise FileRefused(place_of(manifest.spec, flaw.path), f"{manifest}: {flaw}")
+    for url, spec in reading.providers:
+        name, members = provider_of(url, spec, number)
+        if declared.members.setdefault("providers", {}).setdefault(name, members) is not members:
+            raise FileRefused(spec.place, f"provider {name} is there twice")
     return declared.members
 
 
@@ -99,6 +112,11 @@ def _content_of(file: Path) -> bytes:
         return opened.read(BYTES_MAX + 1)
 
 
+def _is_key_set(document: Members) -> bool:
+    keys = document.get("keys") if len(document) == 1 else None
+    return isinstance(keys, list) and all(isinstance(key, dict) and "kty" in key for key in keys)
+
+
 def _inner(outer: Members, key: str) -> Members:
     """A copy of the mapping under that key, which begins at the key. Raises FileRefused."""
     place, given = outer.places.get(key, outer.place), outer.get(key)
@@ -120,6 +138,7 @@ class _Reading:
         self._found: list[tuple[str, str, Members, str]] = []  # kind, name, spec, namespace
         self._secrets: dict[tuple[str, str], Members] = {}  # by namespace and name
         self._keys: list[Manifest] = []  # of the short form
+        self.providers: list[tuple[str, Members]] = []
 
     def documents(self, file: Path, named_at: Place) -> list[Any]:
         if file not in self._parsed:
@@ -145,6 +164,8 @@ class _Reading:
             raise FileRefused(place, f"expected a manifest, or {', '.join(_SECTIONS)}")
         elif "kind" in document or "apiVersion" in document:
             self._take_object(document, file)
+        elif is_in_folder and _is_key_set(document):
+            pass  # A provider names it.
         elif "Statement" not in document:
             self._take_short(document, file)
         elif not is_in_folder:
@@ -226,6 +247,10 @@ class _Reading:
             beside = file.parent / (named[1] or named[2])
             found = self.documents(beside, spec.places[member])
             if len(found) != 1 or not isinstance(found[0], Members):
-                raise FileRefused(Place(str(beside)), "must hold one policy")
+                what = "key set" if kind == _PROVIDER else "policy"
+                raise FileRefused(Place(str(beside)), f"must hold one {what}")
             spec.put(member, found[0], found[0].place)
-        self._found.append((kind, name, spec, namespace))
+        if kind == _PROVIDER:
+            self.providers.append((name, spec))
+        else:
+            self._found.append((kind, name, spec, namespace))

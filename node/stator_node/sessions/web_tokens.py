@@ -6,7 +6,6 @@ key, never from the token, and is never a symmetric one; no error repeats a toke
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Mapping
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
@@ -32,8 +31,6 @@ _OPTIONS: Final[Any] = {
     "enforce_minimum_key_length": True,
 }
 
-log = logging.getLogger(__name__)
-
 
 def invalid(message: str) -> ServiceError:
     return ServiceError("InvalidIdentityTokenException", message, "InvalidIdentityToken")
@@ -52,9 +49,9 @@ def verified(token: str, providers: Mapping[str, Provider], now: float) -> WebId
     if provider is None:
         raise invalid("No OpenIDConnect provider found in your account for the token's issuer")
     key_id = claimed["header"].get("kid")
-    keys = [key for key in _keys(name, provider.jwks) if key_id in (None, key.key_id)]
+    keys = [key for key in public_keys(provider.jwks) if key_id in (None, key.key_id)]
     if not keys:
-        raise invalid(f"The provider {name} has no key of the token's kid. Its keys are declared.")
+        raise invalid(f"The provider {name} has no key of the token's kid")
     for key in keys[:KEYS_TRIED_MAX]:
         try:
             claims = jwt.decode(
@@ -97,7 +94,7 @@ def _times(claims: dict[str, Any], now: float) -> tuple[int, int]:
 
 
 @lru_cache(maxsize=128)
-def _keys(provider: str, jwks: str) -> tuple[PyJWK, ...]:
+def public_keys(jwks: str) -> tuple[PyJWK, ...]:
     """Those of the set that verify signatures by one of `ALGORITHMS`."""
     import jwt
 
@@ -114,6 +111,4 @@ def _keys(provider: str, jwks: str) -> tuple[PyJWK, ...]:
         is_public = "d" not in members
         if key.algorithm_name in ALGORITHMS and key.public_key_use in (None, "sig") and is_public:
             usable.append(key)
-    if not usable:
-        log.warning("the provider %s has no public key for %s", provider, ", ".join(ALGORITHMS))
     return tuple(usable)
