@@ -20,7 +20,7 @@ from stator_core.policies.decisions import IN_DOUBT, Ask, Decision, decide
 from stator_core.policies.documents import parse
 from stator_core.policies.plans import Plan, plan
 from stator_core.policies.policy import Kind, Policy, PolicyRefused
-from stator_core.policies.principal import Principal, PrincipalType, root_arn
+from stator_core.policies.principal import Principal, PrincipalType
 from stator_core.requests.tables.members import INVALID
 
 SHUTS_OUT: Final = (
@@ -31,11 +31,6 @@ _UNKNOWN: Final = Decision(
     False, "because its policies ask about a table that only the other Region knows"
 )
 _NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*"}}'
-
-
-@lru_cache(maxsize=8)
-def administrator(account: str) -> Principal:
-    return Principal(PrincipalType.ROOT, root_arn(account), account, account)
 
 
 @lru_cache(maxsize=1_024)

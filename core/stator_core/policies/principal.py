@@ -5,6 +5,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Final
 
 from stator_core.policies import context as keys
@@ -78,6 +79,11 @@ class Principal:
 
 def root_arn(account: str) -> str:
     return f"arn:aws:iam::{account}:root"
+
+
+@lru_cache(maxsize=8)
+def administrator(account: str) -> Principal:
+    return Principal(PrincipalType.ROOT, root_arn(account), account, account)
 
 
 def is_principal_key(key: str) -> bool:

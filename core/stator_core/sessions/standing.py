@@ -19,7 +19,7 @@ from stator_core.policies.context import Context, Value
 from stator_core.policies.decisions import Ask, decide
 from stator_core.policies.documents import parse
 from stator_core.policies.policy import Kind, Policy, PolicyRefused
-from stator_core.policies.principal import Named, Principal, PrincipalType, root_arn
+from stator_core.policies.principal import Named, Principal, PrincipalType
 from stator_core.sessions.session import Session, Terms, WebIdentity
 
 WEB_ACTION: Final = "sts:AssumeRoleWithWebIdentity"
@@ -38,10 +38,6 @@ def trusts_token(account: Account, role: Role, web: WebIdentity, context: Contex
     arn, number = provider.arn(account.number), account.number
     bearer = Principal(PrincipalType.FEDERATED, arn, number, web.subject, context=_claims(arn, web))
     return trusts(role, bearer, Ask(WEB_ACTION, role.arn(number), context))
-
-
-def administrator(number: str) -> Principal:
-    return Principal(PrincipalType.ROOT, root_arn(number), number, number)
 
 
 def of_role(account: Account, session: Session) -> Principal | None:

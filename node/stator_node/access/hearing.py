@@ -18,7 +18,7 @@ from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE
 from stator_core.permissions.needs import Body, Ground, Need
 from stator_core.permissions.operations import OF_THE_ACCOUNT, READERS, needs_in_account
 from stator_core.policies.context import Context
-from stator_core.policies.principal import Principal
+from stator_core.policies.principal import Principal, administrator
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.tables.resource_policies import CONFIRM
 from stator_core.requests.transactions.actions import cancelled, reason_of
@@ -53,7 +53,7 @@ class Hearing:
         self._place = place
         self._clock = clock
         self._judge = judge.Judge(plans_max)
-        self._administrator = judge.administrator(place.account)
+        self._administrator = administrator(place.account)
         self._ground = lru_cache(GROUNDS_MAX)(self._new_ground)
         directory.watch(self._judge.plans.clear)
 

@@ -18,7 +18,7 @@ from stator_core.errors import (
     ServiceUnavailable,
     UnrecognizedClientException,
 )
-from stator_core.policies.principal import Principal
+from stator_core.policies.principal import Principal, administrator
 from stator_core.sessions import standing
 from stator_core.sessions.session import SKEW_SECONDS, Session
 from stator_node.doors import Clock
@@ -111,7 +111,7 @@ class SessionKeys:
         return AccessKey(key_id, secret, token, session.ends, principal)
 
     def _behind(self, account: Account, session: Session) -> Principal | None:
-        root = standing.administrator(account.number)
+        root = administrator(account.number)
         if not session.key:
             return standing.of_key(root, session) if self._access_keys.accepts_any else None
         key = self._access_keys.find(session.key)

@@ -13,7 +13,7 @@ import orjson
 
 from stator_core.accounts.account import Account
 from stator_core.errors import AccessDeniedException
-from stator_core.policies.principal import Principal
+from stator_core.policies.principal import Principal, administrator
 from stator_core.services import STS, named
 from stator_core.sessions import granting, requests, standing
 from stator_core.sessions.requests import Members
@@ -96,7 +96,7 @@ class TokenService:
 
 
 def _who(caller: Caller) -> Principal:
-    return caller.principal or standing.administrator(caller.account)
+    return caller.principal or administrator(caller.account)
 
 
 def _credentials(key: AccessKey) -> Members:

@@ -6,6 +6,7 @@ import random
 import pytest
 
 from stator_core.errors import AccessDeniedException, DynamoDBError
+from stator_core.policies.principal import administrator
 from stator_core.sessions import granting, standing
 from stator_core.sessions.requests import RoleRequest
 from stator_core.sessions.session import Terms, WebIdentity
@@ -34,7 +35,7 @@ ACCOUNT = account(
     },
     providers={ISSUER: {"audiences": [AUDIENCE]}},
 )
-ROOT = standing.administrator(NUMBER)
+ROOT = administrator(NUMBER)
 WHO = {name: ACCOUNT.principal_of(user) for name, user in ACCOUNT.users.items()} | {"root": ROOT}
 
 

@@ -3,6 +3,7 @@
 import json
 
 from stator_core.policies.decisions import Ask, decide
+from stator_core.policies.principal import administrator
 from stator_core.sessions import granting, standing
 from stator_core.sessions.requests import RoleRequest
 from stator_core.sessions.session import Terms, WebIdentity
@@ -24,7 +25,7 @@ PROVIDERS = {ISSUER: {"audiences": [AUDIENCE]}}
 
 def begun(known, **terms):
     request = RoleRequest(role_arn("r"), "visit", terms=Terms(**terms))
-    return granting.for_principal(known, standing.administrator(NUMBER), request, {}, 0)
+    return granting.for_principal(known, administrator(NUMBER), request, {}, 0)
 
 
 def allowed(known, session):

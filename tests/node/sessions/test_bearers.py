@@ -1,5 +1,8 @@
 """A bearer token as a session; tests/examples/test_go_client.py shows one through the door."""
 
+import asyncio
+
+import grpc
 import pytest
 
 from stator_core.errors import (
@@ -11,6 +14,7 @@ from stator_core.errors import (
 from stator_node.doors import Caller, Origin
 from stator_node.sessions.bearers import Bearers
 from support.session_gateway import Gateway
+from support.small_table import SmallTable, running_door
 from support.web_identity import ISSUER, NUMBER, Issuer, role, role_arn, trusting_token
 
 OURS = Issuer()
@@ -101,3 +105,25 @@ def test_a_flood_of_bad_tokens_is_cut_short_and_holds_up_no_good_one():
 
     assert errors[200:] == [ThrottlingException] * 100
     assert door.call().principal.role_arn == role_arn("web")
+
+
+@pytest.mark.parametrize("has_keys,has_providers", [(True, False), (False, True), (False, False)])
+def test_a_door_without_tls_says_why_unless_it_is_open_to_all(has_keys, has_providers):
+    door = Door(web=WEB)
+    if not has_providers:
+        door.declare()
+    keys = door.access_keys if has_keys else None
+
+    async def status():
+        async with (
+            running_door(SmallTable(), keys, bearers=door.bearers) as (_, address),
+            grpc.aio.insecure_channel(address) as channel,
+        ):
+            method = channel.unary_unary("/stator.v1.DynamoDB/ListTables")
+            call = method(b"", metadata=[("authorization", f"Bearer {door.token}")])
+            return await call.code(), await call.details()
+
+    code, text = asyncio.run(status())
+
+    is_refused = code is grpc.StatusCode.UNAUTHENTICATED and "only over TLS" in text
+    assert is_refused == (has_keys or has_providers)

@@ -14,6 +14,7 @@ from stator_core.errors import ServiceUnavailable, ValidationException
 from stator_core.services import ServiceError
 from stator_node.gateway.access_keys import AccessKeys
 from stator_node.gateway.http.services.door import BODY_BYTES_MAX
+from stator_node.gateway.strangers import NOBODY
 from support.http_wire import ACCESS_KEY, SECRET, ScriptedExecutor, request, run, serving, sign
 from support.service_clients import PROTOCOLS, client_of
 
@@ -231,3 +232,40 @@ def test_a_form_of_an_unknown_service_is_not_found():
     body = b"Action=ListQueues&Version=2012-11-05"
 
     assert replies_to(request(body=body, **FORM))[0][0].status == 404
+
+
+UNSIGNED = b"Action=AssumeRoleWithWebIdentity&Version=2011-06-15"
+
+
+def unsigned(*bodies):
+    async def scenario():
+        async with serving(executor, access_keys=KEYS) as served:
+            client = await served.connect()
+            for body in bodies:
+                form = FORM | {"without": ("x-amz-target", "authorization")}
+                await client.send(request(body=body, **form))
+                replies.append(await client.reply())
+
+    names = ("sts:AssumeRoleWithWebIdentity", "sts:AssumeRole")
+    executor, replies = ScriptedExecutor(**dict.fromkeys(names, lambda _: b"{}")), []
+    run(scenario())
+    return replies, executor.calls
+
+
+def test_one_operation_needs_no_signature_and_its_caller_is_no_administrator():
+    others = (UNSIGNED + b"&Action=AssumeRole", b"Action=AssumeRole&Version=2011-06-15")
+
+    replies, [(name, _, caller)] = unsigned(UNSIGNED, *others)
+
+    assert [reply.status for reply in replies] == [200, 403, 403]
+    assert (name, caller.principal) == ("sts:AssumeRoleWithWebIdentity", NOBODY)
+
+
+def test_its_size_and_rate_are_bounded_before_it_is_read():
+    large = UNSIGNED + b"&Policy=" + b"x" * 40_000
+
+    replies, calls = unsigned(large + b"x" * 10_000, UNSIGNED + b"&a=b" * 40, *[large] * 11)
+
+    assert [reply.status for reply in replies[:3]] == [413, 413, 200]
+    assert b"<Code>Throttling</Code>" in replies[-1].body
+    assert len(calls) <= 10
