@@ -21,17 +21,23 @@ import pytest
 from docs.pages import ROOT, table_rows
 from fuzz.world import World, run
 from stator_core import requests
-from stator_core.errors import IdempotentParameterMismatchException, TransactionCanceledException
+from stator_core.errors import (
+    IdempotentParameterMismatchException,
+    TransactionCanceledException,
+    UnrecognizedClientException,
+)
 from stator_core.requests.members.shapes import Structure
+from stator_core.services import ServiceError
 from stator_node.backups import service
 from stator_node.usage import operation_names
-from support import blackbox, virtual_time
+from support import blackbox, virtual_time, web_identity
 from support.access_policies import deny, document
 from support.blackbox import Connection, Start
 from support.file_rows import BOATS
 from support.past_minutes import alarm
 from support.scaling import WRITES, minutes, music
 from support.service_clients import client_of
+from support.session_gateway import Gateway, key_of
 from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
 from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
@@ -335,6 +341,30 @@ def test_a_select_with_one_refused_key_is_refused_whole(client: Any, create_tabl
 
     with pytest.raises(client.exceptions.ClientError, match="explicit deny"):
         client.execute_statement(Statement=f"SELECT * FROM \"{table}\" WHERE pk IN ['a', 'b']")
+
+
+def web_session(**provider: Any) -> tuple[Gateway, Any]:
+    issuer, roles = web_identity.Issuer(), {"r": web_identity.role(web_identity.trusting_token())}
+    gateway = Gateway(roles=roles, providers={web_identity.ISSUER: issuer.provider() | provider})
+    asked = {"RoleArn": web_identity.role_arn("r"), "RoleSessionName": "web"}
+    token = issuer.token(gateway.clock.now())
+    return gateway, key_of(
+        gateway.ask("AssumeRoleWithWebIdentity", WebIdentityToken=token, **asked)
+    )
+
+
+def test_a_web_session_ends_with_its_roles_trust() -> None:
+    gateway, key = web_session()
+    providers = {web_identity.ISSUER: {"audiences": [web_identity.AUDIENCE]}}
+    gateway.declare(roles={"r": web_identity.role()}, providers=providers)
+
+    with pytest.raises(UnrecognizedClientException):
+        gateway.caller(key)
+
+
+def test_a_providers_keys_are_not_fetched() -> None:
+    with pytest.raises(ServiceError, match="has no key"):
+        web_session(jwks="")
 
 
 def test_iam_has_no_instance_profiles(url: str) -> None:

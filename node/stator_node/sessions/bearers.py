@@ -31,6 +31,7 @@ from stator_node.sessions import web_tokens
 from stator_node.sessions.keys import KNOWN_MAX, PREFIX, Ends
 
 LIFE_SECONDS_MAX: Final = 86_400  # of a token: it travels with every call
+ROLE_BYTES: Final = 64  # asking a role whether it trusts a token is charged as so many
 NEEDS_TLS: Final = (
     "A bearer token is taken only over TLS, and this connection has none. "
     "Anybody on the way may have read the token."
@@ -66,7 +67,8 @@ class Bearers:
         account, asked = self._directory.account(), (token, role, nobody.origin)
         verdict = self._verdicts.get(asked)
         if verdict is None:
-            self._strangers.admit(nobody.origin.address, len(token))
+            search = 0 if role else ROLE_BYTES * len(account.roles)
+            self._strangers.admit(nobody.origin.address, len(token) + search)
         else:
             self._ends.check(verdict.caller.access_key, verdict.token_ends)
             if verdict.version == account.version and self._clock.monotonic() < verdict.until:

@@ -44,7 +44,8 @@ def verified(token: str, providers: Mapping[str, Provider], now: float) -> WebId
         claimed = jwt.decode_complete(token, options={"verify_signature": False})
     except (jwt.PyJWTError, ValueError, RecursionError):
         raise invalid("The ID Token provided is not a valid JWT.") from None
-    name = str(claimed["payload"].get("iss")).removeprefix("https://").rstrip("/")
+    issuer = claimed["payload"].get("iss")
+    name = issuer.removeprefix("https://").rstrip("/") if isinstance(issuer, str) else ""
     provider = providers.get(name)
     if provider is None:
         raise invalid("No OpenIDConnect provider found in your account for the token's issuer")
