@@ -197,3 +197,20 @@ def test_a_server_that_is_killed_has_what_boto3_was_answered(start_stator, tmp_p
         with pytest.raises(iam.exceptions.NoSuchEntityException) as raised:
             iam.get_role(RoleName="none")
         assert raised.value.response["ResponseMetadata"]["HTTPStatusCode"] == 404
+
+
+def test_a_user_may_be_left_to_rotate_its_own_keys_and_no_others(url):
+    own = document(action="iam:*AccessKey", Resource="arn:aws:iam::*:user/rotating/${aws:username}")
+    with closing(client_of("iam", url, "query")) as iam:
+        for name in ("rotating-ann", "rotating-bob"):
+            iam.create_user(UserName=name, Path="/rotating/")
+        iam.put_user_policy(UserName="rotating-ann", PolicyName="own", PolicyDocument=own)
+        old = iam.create_access_key(UserName="rotating-ann")["AccessKey"]
+
+    signer = {"key": old["AccessKeyId"], "secret": old["SecretAccessKey"]}
+    with closing(client_of("iam", url, "query", **signer)) as ann:
+        assert ann.create_access_key()["AccessKey"]["UserName"] == "rotating-ann"
+        with pytest.raises(ClientError, match=r"\(AccessDenied\).*user/rotating/rotating-bob"):
+            ann.create_access_key(UserName="ROTATING-BOB")
+        with pytest.raises(ClientError, match="not authorized to perform: iam:PutUserPolicy"):
+            ann.put_user_policy(UserName="rotating-ann", PolicyName="x", PolicyDocument=document())

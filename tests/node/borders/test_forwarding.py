@@ -49,6 +49,19 @@ def test_the_signature_chooses_the_region_and_other_names_stay_here(signed, plac
     run(story())
 
 
+def test_iam_is_answered_where_it_was_asked_and_never_for_another_region():
+    async def story():
+        door = Forwarding(Telling("eu"), "eu", "1", {"us": "us:1"}, None, is_strict=True)
+        for signed in ("us", "nowhere"):
+            answer = door.execute("iam:ListUsers", {}, Caller("key", "1", signed))
+            assert orjson.loads(answer)["place"] == "eu"
+        texts = dict.fromkeys(("access_key", "endpoint", "invocation"), "")
+        with pytest.raises(errors.ValidationException, match="cannot be read"):
+            await door.serve("us", orjson.dumps({"operation": "iam:ListUsers", "body": {}} | texts))
+
+    run(story())
+
+
 def test_an_error_of_another_service_comes_back_with_its_code_and_status():
     async def refuse(*_):
         raise ServiceError("ResourceNotFound", "no alarm", "Code", 404)
