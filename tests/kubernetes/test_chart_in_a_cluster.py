@@ -214,7 +214,7 @@ def test_installing_alone_gives_a_pool_that_serves_who_has_the_key(
     url = client.meta.endpoint_url
     for stranger in (boto3_client(url, key, "wrong"), boto3_client(url, "AKIANOBODY", "wrong")):
         with pytest.raises(stranger.exceptions.ClientError) as refusal:
-            stranger.get_item(TableName=TABLE, Key={"pk": {"S": "first"}})
+            surely(stranger.get_item, TableName=TABLE, Key={"pk": {"S": "first"}})
         code = refusal.value.response["Error"]["Code"]
         assert code in ("InvalidSignatureException", "UnrecognizedClientException")
         stranger.close()
@@ -462,7 +462,7 @@ def _told_of_keys(release: Release) -> set[str | None]:
 
 def _is_taken(client: Any) -> bool | None:
     try:
-        client.list_tables()
+        surely(client.list_tables)
     except client.exceptions.ClientError as error:
         if error.response["Error"]["Code"] != "UnrecognizedClientException":
             raise
