@@ -367,6 +367,13 @@ def test_a_providers_keys_are_not_fetched() -> None:
         web_session(jwks="")
 
 
+def test_a_policy_whose_condition_cannot_hold_is_refused(client: Any, create_table: Any) -> None:
+    never = {"StringEquals": {"dynamodb:LeadingKeys": "a"}}
+
+    with pytest.raises(client.exceptions.ClientError, match="write ForAllValues:StringEquals"):
+        create_table(ResourcePolicy=document(deny(Principal="*", Condition=never)))
+
+
 def test_iam_has_no_instance_profiles(url: str) -> None:
     with pytest.raises(blackbox.ClientError, match="InvalidAction"):
         client_of("iam", url, "query").create_instance_profile(InstanceProfileName="it")
