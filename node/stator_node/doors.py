@@ -28,6 +28,14 @@ class StorageDamaged(StorageFailed):
     """What the disk holds is not what was written there: a checksum of the database is wrong."""
 
 
+class StorageLocked(StorageFailed):
+    """What is stored under `key` is whole, but its table's key is away."""
+
+    def __init__(self, text: str, key: bytes = b"") -> None:
+        super().__init__(text)
+        self.key = key
+
+
 class TraceParent(NamedTuple):
     """A span of a trace, by the numbers of W3C Trace Context."""
 
@@ -115,3 +123,10 @@ class ItemStore(Protocol):
     def reopen(self) -> None: ...
 
     def close(self) -> None: ...
+
+
+class DiskStore(ItemStore, Protocol):
+    """An item store as the process sees it that has opened it."""
+
+    def flush(self) -> None:
+        """Leave no log to replay."""

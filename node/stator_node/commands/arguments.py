@@ -80,6 +80,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     )
     options.add_memory(parser)
     options.add_port(parser, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)")
+    options.add_encryption_key(parser)
     options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "with --zones 3: ")
@@ -110,6 +111,7 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
 
 def add_verify(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("folder", type=Path, help="the data folder")
+    options.add_encryption_key(parser)
 
 
 def verify_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
@@ -138,6 +140,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         help="while this file says anything but `false`, the pod runs and serves nothing",
     )
     options.add_health_port(parser, required=False)
+    options.add_encryption_key(parser)
     options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
@@ -204,6 +207,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     usage.add_prices(parser)
     options.add_table_delay_seconds(parser)
     options.add_health_port(parser, required=False)
+    options.add_encryption_key(parser)
     options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")

@@ -21,6 +21,7 @@ from stator_node.buckets.bucket import Store
 from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
+from stator_node.commands.encryption import Encryption, key_source
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.local_figures import LocalFigures
 from stator_node.commands.local_rules import guarded, table_life
@@ -31,7 +32,7 @@ from stator_node.commands.settings import LocalSettings
 from stator_node.commands.tracing import follow_commit
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
-from stator_node.doors import Caller, Clock, Executor, StorageFailed
+from stator_node.doors import Caller, Clock, DiskStore, Executor, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
@@ -66,7 +67,11 @@ async def _serve(settings: LocalSettings) -> int:
         raise CannotStart(str(error)) from error
     try:
         budget = MemoryBudget.of(allowance(settings.memory))
-        store = RocksItemStore(folder.database_path, budget=budget)
+        encryption = Encryption(folder, key_source(settings.encryption_key))
+        store = encryption.over(RocksItemStore(folder.database_path, budget=budget))
+    except FolderRefused as error:
+        folder.close()
+        raise CannotStart(str(error)) from error
     except StorageFailed as error:
         folder.close()
         raise CannotStart(
@@ -80,7 +85,7 @@ async def _serve(settings: LocalSettings) -> int:
 
 
 async def _serve_store(
-    settings: LocalSettings, store: RocksItemStore, clock: SystemClock, access_keys: AccessKeys
+    settings: LocalSettings, store: DiskStore, clock: SystemClock, access_keys: AccessKeys
 ) -> int:
     """Put the parts together, serve, take them apart."""
     loop = asyncio.get_running_loop()
@@ -144,7 +149,7 @@ async def _serve_store(
     return 0
 
 
-def _flush(store: RocksItemStore) -> None:
+def _flush(store: DiskStore) -> None:
     try:
         store.flush()
     except StorageFailed as error:
@@ -153,7 +158,7 @@ def _flush(store: RocksItemStore) -> None:
 
 def _begin(
     settings: LocalSettings,
-    store: RocksItemStore,
+    store: DiskStore,
     objects: Store | None,
     loop: asyncio.AbstractEventLoop,
     clock: Clock,

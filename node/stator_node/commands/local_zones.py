@@ -30,6 +30,7 @@ from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
+from stator_node.commands.encryption import Encryption, key_source
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.local_figures import LocalFigures
 from stator_node.commands.local_rules import guarded, table_life
@@ -41,7 +42,7 @@ from stator_node.commands.regions.flags import for_node
 from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import LocalSettings
 from stator_node.commands.tracing import follow_errands
-from stator_node.doors import Caller, Clock, StorageFailed
+from stator_node.doors import Caller, Clock, DiskStore, StorageFailed
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
@@ -85,8 +86,9 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
     try:
-        store = ControlStore(folder.database_path)
-    except StorageFailed as error:
+        encryption = Encryption(folder, key_source(settings.encryption_key))
+        store = encryption.over(ControlStore(folder.database_path))
+    except (FolderRefused, StorageFailed) as error:
         folder.close()
         raise CannotStart(str(error)) from error
     try:
@@ -162,6 +164,7 @@ def _node_options(settings: LocalSettings) -> tuple[str, ...]:
     memory = allowance(settings.memory, processes=settings.zones + 1)
     words = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
     words += ["--enforce-capacity"] if settings.enforce_capacity else []
+    words += ["--encryption-key", str(settings.encryption_key)] if settings.encryption_key else []
     words += telemetry_flags(settings.telemetry)
     if settings.regions is not None:
         words += for_node(settings.regions)
@@ -209,7 +212,7 @@ class LostNodes:
 
 
 async def _start(
-    processes: NodeProcesses, store: ControlStore, view: ClusterView, clock: Clock
+    processes: NodeProcesses, store: DiskStore, view: ClusterView, clock: Clock
 ) -> None:
     """Start the nodes and hear them: they listen soon, but without news no table is known."""
     await processes.start()
@@ -221,7 +224,7 @@ async def _start(
 
 async def _serve_cluster(
     settings: LocalSettings,
-    store: ControlStore,
+    store: DiskStore,
     folder: DataFolder,
     clock: SystemClock,
     access_keys: AccessKeys,
@@ -261,7 +264,7 @@ async def _serve_cluster(
 
 async def _serve_clients(
     settings: LocalSettings,
-    store: ControlStore,
+    store: DiskStore,
     view: ClusterView,
     record: ClusterRecord,
     lost: LostNodes,

@@ -25,6 +25,7 @@ from stator_node.clock import SystemClock
 from stator_node.cluster import figures
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commands import process
+from stator_node.commands.encryption import Encryption, key_source
 from stator_node.commands.process import CannotStart
 from stator_node.commands.settings import NodeSettings
 from stator_node.commands.tracing import Tracing
@@ -86,7 +87,9 @@ async def _serve_folder(
         node_identity.take(folder.path, identity)
         await _refuse_a_twin(settings, identity)
         budget = MemoryBudget.of(allowance(settings.memory))
-        store = QueuedStore(RocksItemStore(folder.database_path, buffered_log=True, budget=budget))
+        encryption = Encryption(folder, key_source(settings.encryption_key))
+        queued = QueuedStore(RocksItemStore(folder.database_path, buffered_log=True, budget=budget))
+        store = encryption.over(queued)
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
         raise CannotStart(_with_way_out(error)) from error
@@ -104,7 +107,7 @@ async def _serve_folder(
             archive=objects.archive if objects else None,
             enforce_capacity=settings.enforce_capacity,
         )
-        node.background.append(asyncio.create_task(_sync_leftovers(store, node)))
+        node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
         await _serve_until(settings, node, health, stopped, fence)
         return 1 if node.failed else 0
     except (TlsRefused, LogDamaged) as error:

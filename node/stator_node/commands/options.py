@@ -204,6 +204,15 @@ def add_memory(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_encryption_key(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--encryption-key",
+        type=Path,
+        metavar="FILE",
+        help="the key that the data folder is encrypted with",
+    )
+
+
 def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--enforce-capacity",

@@ -54,6 +54,7 @@ class LocalSettings:
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     prices: Path | None = None  # None: those that come with Stator
+    encryption_key: Path | None = None  # None: the folder is not encrypted
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +62,7 @@ class VerifySettings:
     """What `stator verify` looks at."""
 
     folder: Path
+    encryption_key: Path | None = None  # None: only the files of an encrypted one are checked
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +86,7 @@ class NodeSettings:
     regions: RegionSettings | None = None
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
+    encryption_key: Path | None = None  # None: the folder is not encrypted
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,6 +133,7 @@ class SupervisorSettings:
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     prices: Path | None = None  # None: those that come with Stator
+    encryption_key: Path | None = None  # None: the folder is not encrypted
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,11 +29,12 @@ from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, Place
+from stator_node.commands.encryption import Encryption, key_source
 from stator_node.commands.oversight import Oversight
 from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import HEAR, Region
 from stator_node.commands.settings import SupervisorSettings
-from stator_node.doors import Caller, StorageFailed
+from stator_node.doors import Caller, DiskStore, StorageFailed
 from stator_node.health import Health
 from stator_node.operations.streams import StreamOperation
 from stator_node.printing import announce, host_and_port
@@ -78,21 +79,22 @@ async def _serve(settings: SupervisorSettings) -> int:
     except FolderRefused as error:
         raise CannotStart(str(error)) from error
     try:
-        store = ControlStore(folder.database_path)
+        encryption = Encryption(folder, key_source(settings.encryption_key))
+        store = encryption.over(ControlStore(folder.database_path))
         try:
             return await _steer(settings, store, health)
         finally:
             store.close()
     except (Damaged, LogDamaged, StorageFailed, ValueError) as error:
         raise CannotStart(f"the control store cannot be read: {error}") from error
-    except TlsRefused as error:
+    except (FolderRefused, TlsRefused) as error:
         raise CannotStart(str(error)) from error
     finally:
         folder.close()
         await health_door.stop()
 
 
-async def _steer(settings: SupervisorSettings, store: ControlStore, health: Health) -> int:
+async def _steer(settings: SupervisorSettings, store: DiskStore, health: Health) -> int:
     """Find the pods, and hear them where nothing is on record; then steer."""
     clock, chance = SystemClock(), random.Random()
     hello = Hello(settings.cluster_id, process.process_name("supervisor"), "gateway", "")
@@ -120,7 +122,7 @@ async def _steer(settings: SupervisorSettings, store: ControlStore, health: Heal
 
 async def _steer_on(
     settings: SupervisorSettings,
-    store: ControlStore,
+    store: DiskStore,
     view: ClusterView,
     health: Health,
     stopped: asyncio.Event,

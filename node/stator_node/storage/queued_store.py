@@ -121,6 +121,11 @@ class QueuedStore:
                 time.sleep(next(pauses))
             self._store.sync()
 
+    def flush(self) -> None:
+        """Move everything written so far into table files. Raises StorageFailed."""
+        self.sync()
+        self._store.flush()
+
     def reopen(self) -> None:
         """Go on from what the disk holds. Raises StorageFailed."""
         with self._turn:

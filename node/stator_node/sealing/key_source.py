@@ -1,0 +1,41 @@
+"""Who wraps a folder's data keys: a file, a Secret or a KMS.
+
+Every call may be slow, so it is made before the process serves, or in a thread. A source ends its
+calls by itself within a few seconds. No message shows a key.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple, Protocol
+
+DEFAULT_KEY: Final = ""  # the name of the key of all tables that name none, and of the catalog
+
+
+class KeyRefused(Exception):
+    """A key cannot be used now; the text says which and why."""
+
+
+class KeyAway(KeyRefused):
+    """It is disabled or out of reach, or lacks the version that is needed."""
+
+
+class KeyUnknown(KeyRefused):
+    """No key has this name."""
+
+
+class Wrapped(NamedTuple):
+    """A secret under one version of a key. Both are stored, and neither is a secret."""
+
+    version: str
+    text: bytes
+
+
+class KeySource(Protocol):
+    """Keys by name. Each method raises KeyAway or KeyUnknown, and nothing else."""
+
+    def version(self, name: str) -> str:
+        """The version that `wrap` would use now. Another than is stored means: wrap anew."""
+
+    def wrap(self, name: str, secret: bytes) -> Wrapped: ...
+
+    def unwrap(self, name: str, wrapped: Wrapped) -> bytes: ...
