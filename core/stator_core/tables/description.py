@@ -13,7 +13,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
-from stator_core.tables.arn import index_arn, kms_key_arn, stream_arn
+from stator_core.tables.arn import index_arn, stream_arn
+from stator_core.tables.encryption import INACCESSIBLE, key_arn
 from stator_core.tables.table import (
     Index,
     IndexProjection,
@@ -42,6 +43,7 @@ class TableStatistics:
     item_count: int = 0
     size_bytes: int = 0
     indexes: Mapping[str, IndexStatistics] = field(default_factory=dict)
+    key_away_since: float | None = None  # epoch seconds
 
 
 NOTHING_COUNTED = TableStatistics()
@@ -74,7 +76,7 @@ def description(
     _add_billing_mode(shown, table)
     _add_indexes(shown, table, statistics, now)
     _add_stream(shown, table)
-    _add_encryption_and_class(shown, table)
+    _add_encryption_and_class(shown, table, statistics.key_away_since)
     if table.fill is not None and table.fill.restore_summary is not None:
         shown["RestoreSummary"] = table.fill.restore_summary
     shown["DeletionProtectionEnabled"] = table.deletion_protection
@@ -230,13 +232,17 @@ def _add_stream(shown: dict[str, Any], table: Table) -> None:
         shown["LatestStreamArn"] = stream_arn(table.arn, table.latest_stream_label)
 
 
-def _add_encryption_and_class(shown: dict[str, Any], table: Table) -> None:
-    if table.sse is not None:
+def _add_encryption_and_class(shown: dict[str, Any], table: Table, away: float | None) -> None:
+    if table.sse is not None or away is not None:
         shown["SSEDescription"] = {
             "Status": "ENABLED",
             "SSEType": "KMS",
-            "KMSMasterKeyArn": kms_key_arn(table.arn, table.sse.get("KMSMasterKeyId")),
+            "KMSMasterKeyArn": key_arn(table),
         }
+    if away is not None:
+        shown["SSEDescription"]["InaccessibleEncryptionDateTime"] = milliseconds(away)
+        if shown["TableStatus"] == "ACTIVE":
+            shown["TableStatus"] = INACCESSIBLE
     if table.change_under_way == "ENCRYPTION":
         shown.setdefault("SSEDescription", {})["Status"] = "UPDATING"
     if table.table_class is not None:

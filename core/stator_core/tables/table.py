@@ -28,6 +28,7 @@ REPLICATION_TAG = "aws:replication"  # likewise
 PARTED_TAG = "aws:parted"  # likewise
 HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
 INSIGHTS_TAG = "aws:insights"  # likewise
+KEY_TAG = "aws:key"  # likewise
 ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
 
 
@@ -167,6 +168,9 @@ class Table:
     table_class_updated: float | None = None
     deletion_protection: bool = False
     sse: dict[str, Any] | None = None  # SSESpecification as given
+    # The key that `sse` has selected at a key source. None: it was not looked up at any. With
+    # None and "", the default key wraps its data keys.
+    key_name: str | None = None
     time_to_live: TimeToLive | None = None
     tags: tuple[tuple[str, str], ...] = ()
     stream_tags: tuple[tuple[str, str], ...] = ()  # of the stream of `latest_stream_label`
@@ -275,6 +279,8 @@ def to_json(table: Table) -> dict[str, Any]:
         stored["tags"].append([REPLICATION_TAG, orjson.dumps(replication).decode()])
     if (parted := stored.pop("parted")) is not None:
         stored["tags"].append([PARTED_TAG, parted])
+    if (key_name := stored.pop("key_name")) is not None:
+        stored["tags"].append([KEY_TAG, key_name])
     if history := stored.pop("history"):
         stored["tags"].append([HISTORY_TAG, orjson.dumps(history).decode()])
     if insights := stored.pop("insights"):
@@ -320,6 +326,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if parted := dict(tags).get(PARTED_TAG):
         members["parted"] = parted
         tags = [each for each in tags if each[0] != PARTED_TAG]
+    if (key_name := dict(tags).get(KEY_TAG)) is not None:
+        members["key_name"] = key_name
+        tags = [each for each in tags if each[0] != KEY_TAG]
     if history := dict(tags).get(HISTORY_TAG):
         members["history"] = tuple((kind, time) for kind, time in orjson.loads(history))
         tags = [each for each in tags if each[0] != HISTORY_TAG]

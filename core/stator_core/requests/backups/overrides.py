@@ -73,7 +73,9 @@ def definition(source: Table, body: Members) -> Members:
             used.update(each["AttributeName"] for each in index["KeySchema"])
     attributes = shown["AttributeDefinitions"]
     table["AttributeDefinitions"] = [each for each in attributes if each["AttributeName"] in used]
-    if encryption := asked.get("SSESpecification", source.sse):
+    # A key that it named before anything was encrypted is not the one that it has.
+    own = {"Enabled": True} if source.sse and source.key_name == "" else source.sse
+    if encryption := asked.get("SSESpecification", own):
         table["SSESpecification"] = dict(encryption)
     return table
 

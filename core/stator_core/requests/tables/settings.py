@@ -14,7 +14,7 @@ import orjson
 from stator_core.errors import ValidationException
 from stator_core.limits import RESOURCE_POLICY_BYTES_MAX
 from stator_core.requests.members.constraints import TABLE_CLASS
-from stator_core.tables.arn import kms_key_arn
+from stator_core.tables.encryption import key_arn
 from stator_core.tables.table import StreamSpecification, Table
 
 INVALID = "One or more parameter values were invalid: "
@@ -104,7 +104,7 @@ def check_encryption_changes(table: Table, wanted: dict[str, Any] | None) -> Non
     key = wanted.get("KMSMasterKeyId")
     if table.sse is None or key is None:
         return
-    if key == kms_key_arn(table.arn, table.sse.get("KMSMasterKeyId")):
+    if key == key_arn(table):
         raise ValidationException(
             f"{INVALID}Table is already encrypted with given KMSMasterKeyId. Use KMSMasterKeyId "
             "parameter if you want to change Master Key"

@@ -285,7 +285,7 @@ class UpdateTable:
         if self.sse_given:
             check_encryption_changes(table, self.sse)
             table = table.changed(
-                sse=self.sse, change_under_way=table.change_under_way or "ENCRYPTION"
+                sse=self.sse, key_name=None, change_under_way=table.change_under_way or "ENCRYPTION"
             )
         if self.table_class is not None and self.table_class != (table.table_class or STANDARD):
             table = table.changed(
