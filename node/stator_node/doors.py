@@ -99,6 +99,11 @@ class Cursor(Protocol):
         """The entries one by one. Raises StorageFailed."""
 
 
+class SeekingCursor(Cursor, Protocol):
+    def seek(self, key: bytes) -> None:
+        """Go on from the first entry at or above `key`; in reverse, from the last one below it."""
+
+
 class ItemStore(Protocol):
     """Ordered bytes in families, atomic batches, explicit durability."""
 
@@ -130,3 +135,11 @@ class DiskStore(ItemStore, Protocol):
 
     def flush(self) -> None:
         """Leave no log to replay."""
+
+
+class SeekingStore(DiskStore, Protocol):
+    """What a store that seals needs below it."""
+
+    def cursor(
+        self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
+    ) -> SeekingCursor: ...

@@ -8,22 +8,35 @@ from __future__ import annotations
 
 import itertools
 from bisect import bisect_left, insort
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from stator_node.doors import FAMILIES, Family, Operation, StorageFailed
 
 
-class MemoryCursor:
+class WalkCursor:
     """A `doors.Cursor` over entries that no write changes any more."""
 
-    def __init__(self, snapshot: Iterable[tuple[bytes, bytes]]) -> None:
-        self._rest = iter(snapshot)
+    def __init__(self, entries: Iterator[tuple[bytes, bytes]]) -> None:
+        self._rest = entries
 
     def take(self, count: int) -> list[tuple[bytes, bytes]]:
         return list(itertools.islice(self._rest, count))
 
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
         return self._rest
+
+
+class MemoryCursor(WalkCursor):
+    """A `doors.SeekingCursor` over a list in key order."""
+
+    def __init__(self, entries: list[tuple[bytes, bytes]], *, reverse: bool = False) -> None:
+        super().__init__(reversed(entries) if reverse else iter(entries))
+        self._entries = entries
+        self._reverse = reverse
+
+    def seek(self, key: bytes) -> None:
+        entries, at = self._entries, bisect_left(self._entries, (key,))
+        self._rest = reversed(entries[:at]) if self._reverse else iter(entries[at:])
 
 
 class MemoryItemStore:
@@ -46,7 +59,7 @@ class MemoryItemStore:
         found = keys[bisect_left(keys, start) : bisect_left(keys, end)]
         values = self._values[family]
         snapshot = [(key, values[key]) for key in found]
-        return MemoryCursor(snapshot[::-1] if reverse else snapshot)
+        return MemoryCursor(snapshot, reverse=reverse)
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
         if self.fail_with is not None:
@@ -68,6 +81,9 @@ class MemoryItemStore:
         if self.fail_with is not None:
             raise StorageFailed(self.fail_with)
         self._unsynced.clear()
+
+    def flush(self) -> None:
+        self.sync()
 
     def lose_power(self) -> None:
         """Undo everything written since the last sync."""

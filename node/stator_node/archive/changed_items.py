@@ -10,9 +10,10 @@ import sqlite3
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from stator_core.formats.change_format import Change
+from stator_core.keys.key_format import PREFIX_BYTES
 
 _BEGIN = """
 PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -16000;
@@ -25,6 +26,30 @@ INSERT INTO changed VALUES (?, ?, ?, ?, ?) ON CONFLICT (key) DO UPDATE SET
     first = min(first, excluded.first), last = max(last, excluded.last)
 """
 _BETWEEN = "SELECT key, old, new, last FROM changed WHERE key >= ? AND key < ? ORDER BY key"
+
+
+# Under a veil a key is its table and hash, and its sealed form in hexadecimal. SQLite has that
+# opened only where it compares keys of one hash.
+_BEGIN_VEILED = """
+PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -16000;
+CREATE TABLE changed (
+    anchor BLOB, key TEXT COLLATE opened, first INT, old BLOB, last INT, new BLOB,
+    PRIMARY KEY (anchor, key)
+);
+"""
+_NOTE_VEILED = _NOTE.replace("(?,", "(?, ?,").replace("(key)", "(anchor, key)")
+_BETWEEN_VEILED = """
+SELECT key, old, new, last FROM changed WHERE (anchor, key) >= (?, ?) AND (anchor, key) < (?, ?)
+ORDER BY anchor, key
+"""
+
+
+class Veil(Protocol):
+    """What keeps the scratch files of an encrypted folder unreadable: `sealing/scratch.py`."""
+
+    def seal(self, plain: bytes) -> bytes: ...
+
+    def open(self, sealed: bytes) -> bytes: ...
 
 
 class Changed(NamedTuple):
@@ -58,6 +83,39 @@ class ChangedItems:
 
     def close(self) -> None:
         self._database.close()
+
+
+class VeiledItems(ChangedItems):
+    """The same in a file that shows only hashes and stamps."""
+
+    def __init__(self, file: Path, veil: Veil) -> None:
+        self._veil = veil
+        with _as_os_error():
+            self._database = sqlite3.connect(file)
+            self._database.create_collation("opened", self._compare)
+            self._database.executescript(_BEGIN_VEILED)
+
+    def note(self, changes: Iterable[Change]) -> None:
+        seal = self._veil.seal
+        rows = (
+            (*self._sealed(c.item_key), c.stamp, seal(c.before), c.stamp, seal(c.after))
+            for c in changes
+        )
+        with _as_os_error():
+            self._database.executemany(_NOTE_VEILED, rows)
+
+    def between(self, start: bytes, end: bytes) -> Iterator[Changed]:
+        bounds, opened = (*self._sealed(start), *self._sealed(end)), self._veil.open
+        with _as_os_error():
+            for key, old, new, stamp in self._database.execute(_BETWEEN_VEILED, bounds):
+                yield Changed(opened(bytes.fromhex(key)), opened(old), opened(new), stamp)
+
+    def _sealed(self, key: bytes) -> tuple[bytes, str]:
+        return key[:PREFIX_BYTES], self._veil.seal(key).hex()
+
+    def _compare(self, one: str, other: str) -> int:
+        left, right = self._veil.open(bytes.fromhex(one)), self._veil.open(bytes.fromhex(other))
+        return (left > right) - (left < right)
 
 
 @contextmanager

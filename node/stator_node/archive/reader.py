@@ -27,7 +27,7 @@ from stator_core.formats import change_format, item_format
 from stator_core.formats.change_format import Change, ChangeDamaged
 from stator_core.keys.key_format import identifier_of, segment_bounds
 from stator_core.partitions.state import place_key
-from stator_node.archive.changed_items import Changed, ChangedItems
+from stator_node.archive.changed_items import Changed, ChangedItems, Veil, VeiledItems
 from stator_node.archive.listing import SegmentsInTime
 from stator_node.buckets.bucket import KeyMissing, NoSuchObject, ObjectDamaged, Objects
 
@@ -40,7 +40,10 @@ GETS_AT_ONCE = 4
 class Reader:
     """`scratch` is a folder for sorting changes; None: memory."""
 
-    def __init__(self, store: Objects, scratch: Path | None = None) -> None:
+    def __init__(
+        self, store: Objects, scratch: Path | None = None, veil: Veil | None = None
+    ) -> None:
+        self.veil = veil
         self._store = store
         self._scratch = scratch
 
@@ -172,7 +175,8 @@ class Reader:
                 self._scratch.mkdir(parents=True, exist_ok=True)
                 folder = stack.enter_context(tempfile.TemporaryDirectory(dir=self._scratch))
                 file = Path(folder, "changes")
-            yield stack.enter_context(closing(ChangedItems(file)))
+            items = VeiledItems(file, self.veil) if file and self.veil else ChangedItems(file)
+            yield stack.enter_context(closing(items))
 
 
 class State:

@@ -8,6 +8,7 @@ item is left out, however busy the table is. Called by `rehearsals.py`.
 from __future__ import annotations
 
 import asyncio
+from binascii import hexlify, unhexlify
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass, replace
 from typing import IO, Any
@@ -17,7 +18,7 @@ from xxhash import xxh3_128_intdigest
 
 from stator_core.keys import keys
 from stator_core.tables.table import Table
-from stator_node.archive.changed_items import Changed
+from stator_node.archive.changed_items import Changed, Veil
 from stator_node.archive.reader import BATCH_ITEMS
 
 Items = AsyncIterator[dict[str, Any]]
@@ -45,7 +46,8 @@ class Tally:
 class Comparison:
     """`aside` is an empty file. Its OSError is passed on."""
 
-    def __init__(self, table: Table, aside: IO[bytes]) -> None:
+    def __init__(self, table: Table, aside: IO[bytes], veil: Veil | None = None) -> None:
+        self._veil = veil
         self._table = table
         self._aside = aside
         self._tally = Tally()
@@ -62,7 +64,8 @@ class Comparison:
             if of_source == of_restored:
                 self._tally.add(of_source, of_restored)
             else:
-                self._aside.write(f"{key.hex()} {of_source} {of_restored}\n".encode())
+                line = f"{key.hex()} {of_source} {of_restored}".encode()
+                self._aside.write((hexlify(self._veil.seal(line)) if self._veil else line) + b"\n")
             await self._step()
 
     async def judge(self, changes: Iterator[Changed]) -> Tally:
@@ -70,7 +73,8 @@ class Comparison:
         self._aside.seek(0)
         tally, change = replace(self._tally), next(changes, None)
         for line in self._aside:
-            name, *digests = line.decode().split()
+            plain = self._veil.open(unhexlify(line.strip())) if self._veil else line
+            name, *digests = plain.decode().split()
             key, (of_source, of_restored) = bytes.fromhex(name), map(int, digests)
             while change is not None and change.key < key:
                 change = next(changes, None)

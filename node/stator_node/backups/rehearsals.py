@@ -150,7 +150,7 @@ class Rehearsals:
     async def _compare(self, job: Job, source: Table, scratch: Table, moment: Moment) -> Tally:
         reader = self._parts.reader
         with reader.scratch_file() as aside:
-            comparison = Comparison(source, aside)
+            comparison = Comparison(source, aside, reader.veil)
             await comparison.scan(self._items(job, source), self._items(job, scratch))
             end = await self._archived_now(job, source, "end")
             if end.line != moment.line:

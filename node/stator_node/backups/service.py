@@ -90,7 +90,7 @@ class BackupService:
         if keeper is not None and store is not None:
             if scratch is not None:
                 shutil.rmtree(scratch, ignore_errors=True)  # what a killed process has left
-            reader = Reader(store.archive, scratch)
+            reader = Reader(store.archive, scratch, getattr(records, "veil", None))
             self._dock(Parts(catalog, life, keeper, store, reader, self.jobs, filling, clock))
 
     def _dock(self, parts: Parts) -> None:

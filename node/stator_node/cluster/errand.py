@@ -56,12 +56,13 @@ class Errand(Pending[bytes]):
 
     __slots__ = (
         "_body", "_deadline", "_errands", "_eventual", "_hedged", "_identifier", "_is_write",
-        "_node_id", "_operation", "_partition", "_places", "_tries",
+        "_node_id", "_operation", "_partition", "_places", "_refusers", "_tries",
     )  # fmt: skip
 
     # Of the latest try. The next begins only when all who were asked have answered.
     _partition: PartitionDescriptor
     _node_id: str
+    _refusers: frozenset[str]  # who lacks the key of the table; not set until one does
 
     def __init__(
         self,
@@ -160,8 +161,14 @@ class Errand(Pending[bytes]):
             self._again(at_once=self._tries <= 2)
         elif status is Status.UNKNOWN and self._is_write:
             self.fail(InternalServerError(UNKNOWN_OUTCOME))
+        elif body.startswith(b'{"name"') and self._is_refused_by_most(node_id):
+            self.fail(refused_error(body))
         else:
             self._again()
+
+    def _is_refused_by_most(self, node_id: str) -> bool:
+        self._refusers = getattr(self, "_refusers", frozenset()) | {node_id}
+        return 2 * len(self._refusers) > len(self._partition.voters)
 
     def _again(self, *, at_once: bool = False) -> None:
         """Try once more, a little later each time, until the time is up."""

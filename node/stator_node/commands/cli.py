@@ -88,8 +88,9 @@ def _local(settings: LocalSettings) -> int:
 
 def _verify(settings: VerifySettings) -> int:
     from stator_node.commands import verify
+    from stator_node.commands.encryption import key_source
 
-    return verify.run(settings.folder, sys.stdout)
+    return verify.run(settings.folder, sys.stdout, key_source(settings.encryption_key))
 
 
 def _node(settings: NodeSettings) -> int:

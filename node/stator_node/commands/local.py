@@ -68,7 +68,8 @@ async def _serve(settings: LocalSettings) -> int:
     try:
         budget = MemoryBudget.of(allowance(settings.memory))
         encryption = Encryption(folder, key_source(settings.encryption_key))
-        store = encryption.over(RocksItemStore(folder.database_path, budget=budget))
+        below = RocksItemStore(folder.database_path, forgetful=encryption.forgetful, budget=budget)
+        store = encryption.over(below)
     except FolderRefused as error:
         folder.close()
         raise CannotStart(str(error)) from error

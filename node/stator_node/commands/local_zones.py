@@ -87,7 +87,7 @@ async def _serve(settings: LocalSettings) -> int:
         raise CannotStart(str(error)) from error
     try:
         encryption = Encryption(folder, key_source(settings.encryption_key))
-        store = encryption.over(ControlStore(folder.database_path))
+        store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
     except (FolderRefused, StorageFailed) as error:
         folder.close()
         raise CannotStart(str(error)) from error

@@ -80,7 +80,7 @@ async def _serve(settings: SupervisorSettings) -> int:
         raise CannotStart(str(error)) from error
     try:
         encryption = Encryption(folder, key_source(settings.encryption_key))
-        store = encryption.over(ControlStore(folder.database_path))
+        store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
         try:
             return await _steer(settings, store, health)
         finally:

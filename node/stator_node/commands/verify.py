@@ -14,7 +14,7 @@ from __future__ import annotations
 import re
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TextIO
@@ -32,7 +32,11 @@ from stator_core.partitions.state import EXPIRIES, PartitionState
 from stator_core.tables.table import Index, Table
 from stator_node.archive.record import ArchiveRecord
 from stator_node.commands import verify_replicas
-from stator_node.doors import Family, StorageFailed
+from stator_node.doors import Family, ItemStore, StorageFailed
+from stator_node.sealing.folder import open_rings
+from stator_node.sealing.key_source import KeySource
+from stator_node.sealing.shelf import FolderShelf
+from stator_node.sealing.store import SealedStore
 from stator_node.single.expiries import mark_key, setting_of
 from stator_node.single.streams import read_feeds
 from stator_node.storage import log_files, log_holes, table_files
@@ -43,6 +47,7 @@ from stator_node.tables.catalog import TABLE_PREFIX, read_descriptors
 FINDINGS_MAX = 100  # enough to see what is wrong; a broken disk finds thousands
 KEY_END = b"\xff" * 64
 _FILE_IN_TEXT = re.compile(r"(\d{6}\.(?:sst|log))")
+Opener = Callable[[RocksItemStore], ItemStore | None]  # None: the entries cannot be read
 
 
 @dataclass(slots=True)
@@ -61,18 +66,18 @@ class Findings:
             self.damage.append(text)
 
 
-def run(path: Path, output: TextIO) -> int:
+def run(path: Path, output: TextIO, source: KeySource | None = None) -> int:
     """Verify a folder and write the findings for a person. Returns the exit code."""
     # That of `stator local --zones 3`, or of a supervisor, holds the data folders.
     within = [*path.glob("control/FORMAT"), *sorted(path.glob("node-*/rocksdb"))]
     folders = [each.parent for each in (*path.glob("rocksdb"), *within)]
-    return max(_run_one(each, output) for each in folders or [path])
+    return max(_run_one(each, output, source) for each in folders or [path])
 
 
-def _run_one(path: Path, output: TextIO) -> int:
+def _run_one(path: Path, output: TextIO, source: KeySource | None) -> int:
     try:
         with DataFolder(path, create=False, now=time.time()) as folder:
-            findings = verify(folder.database_path)
+            findings = verify(folder.database_path, _opener(folder, source))
     except FolderRefused as error:
         output.write(f"stator: {error}\n")
         return 1
@@ -87,14 +92,32 @@ def _run_one(path: Path, output: TextIO) -> int:
     return 1 if findings.damage else 0
 
 
-def verify(database_path: Path) -> Findings:
+def _opener(folder: DataFolder, source: KeySource | None) -> Opener:
+    """Raises FolderRefused for a wrong key; so does the opener for a table's key that is away."""
+    if not folder.is_encrypted:
+        return lambda store: store
+    if source is None:
+        FolderShelf(folder.path).read()
+        return lambda _: None
+    rings = open_rings(folder, source)
+
+    def opened(below: RocksItemStore) -> ItemStore:
+        store = SealedStore(below, rings)
+        for identifier in rings.refused.keys() & store.owners.names().keys():
+            raise FolderRefused(f"{folder.path} cannot be checked: {rings.refused[identifier]}")
+        return store
+
+    return opened
+
+
+def verify(database_path: Path, opener: Opener = lambda store: store) -> Findings:
     """Look at a database that nobody has open."""
     findings = Findings()
     try:
         is_damaged = bool(log_files.damages(database_path))
         behind = [] if is_damaged else log_holes.behind_hole(database_path)
         if not behind:
-            return _check_database(database_path, findings)
+            return _check_database(database_path, opener, findings)
         findings.notes.append(
             f"the log before {behind[0].name} has lost its end, as a power cut leaves it; the next "
             "start sets the later logs aside, and they are left out here"
@@ -102,18 +125,23 @@ def verify(database_path: Path) -> Findings:
         with tempfile.TemporaryDirectory() as without:
             for path in set(database_path.iterdir()) - set(behind):
                 Path(without, path.name).symlink_to(path.absolute())
-            return _check_database(Path(without), findings)
+            return _check_database(Path(without), opener, findings)
     except (StorageFailed, OSError) as error:
         findings.add(str(error))
         return findings
 
 
-def _check_database(database_path: Path, findings: Findings) -> Findings:
-    store = _open(database_path, findings)
-    if store is None:
+def _check_database(database_path: Path, opener: Opener, findings: Findings) -> Findings:
+    database = _open(database_path, findings)
+    if database is None:
         return findings
     try:
-        _check_files(store, findings)
+        _check_files(database, findings)
+        if (store := opener(database)) is None:
+            findings.notes.append(
+                "it is encrypted: without --encryption-key only files are checked"
+            )
+            return findings
         tables = _check_catalog(store, findings)
         findings.tables = len(tables)
         for table in tables:
@@ -122,7 +150,7 @@ def _check_database(database_path: Path, findings: Findings) -> Findings:
         _check_streams(store, findings)
         _check_transactions(store, findings)
     finally:
-        store.close()
+        database.close()
     return findings
 
 
@@ -189,7 +217,7 @@ def _name_of_file(text: str) -> str | None:
     return None if found is None else found.group(1)
 
 
-def _check_catalog(store: RocksItemStore, findings: Findings) -> list[Table]:
+def _check_catalog(store: ItemStore, findings: Findings) -> list[Table]:
     tables: list[Table] = []
     try:
         for name, descriptor in read_descriptors(store):
@@ -206,7 +234,7 @@ def _check_catalog(store: RocksItemStore, findings: Findings) -> list[Table]:
     return tables
 
 
-def _check_streams(store: RocksItemStore, findings: Findings) -> None:
+def _check_streams(store: ItemStore, findings: Findings) -> None:
     """Every record's checksum; and, where the shards are known here, that one holds it."""
     shards: dict[int, Shards] = {}
     try:
@@ -228,7 +256,7 @@ def _check_streams(store: RocksItemStore, findings: Findings) -> None:
         findings.add("the records of streams cannot be read whole")
 
 
-def _check_transactions(store: RocksItemStore, findings: Findings) -> None:
+def _check_transactions(store: ItemStore, findings: Findings) -> None:
     """The checksums of locks, decisions and tokens."""
     for kind, read in transaction_format.READERS.items():
         try:
@@ -245,7 +273,7 @@ def _is_held(shards: Shards, stamp: int) -> bool:
     )
 
 
-def _check_replicas(store: RocksItemStore, findings: Findings) -> None:
+def _check_replicas(store: ItemStore, findings: Findings) -> None:
     """What a node of a cluster holds."""
     verify_replicas.check_records(store, findings.add, findings.notes.append)
     states = verify_replicas.checked_replicas(store, findings.add, findings.notes.append)
@@ -263,7 +291,7 @@ def _check_replicas(store: RocksItemStore, findings: Findings) -> None:
         )
 
 
-def _check_index_replica(store: RocksItemStore, state: PartitionState, findings: Findings) -> None:
+def _check_index_replica(store: ItemStore, state: PartitionState, findings: Findings) -> None:
     """The entries and tombstones in a partition of a global index."""
     table, identifier = state.table, state.descriptor.table_identifier
     index = next((each for each in table.global_indexes if each.identifier == identifier), None)
@@ -287,7 +315,7 @@ def _owned(state: PartitionState, family: Family) -> list[tuple[bytes, bytes]]:
 
 
 def _check_table(
-    store: RocksItemStore, table: Table, findings: Findings, replica: PartitionState | None = None
+    store: ItemStore, table: Table, findings: Findings, replica: PartitionState | None = None
 ) -> None:
     """Every item's checksum and key, and the index entries that follow from it.
 
@@ -338,7 +366,7 @@ class Ends:
 
     def __init__(
         self,
-        store: RocksItemStore,
+        store: ItemStore,
         table: Table,
         findings: Findings,
         replica: PartitionState | None,
@@ -397,7 +425,7 @@ class Collections:
     Items come in the order of their keys, so one collection after the other.
     """
 
-    def __init__(self, store: RocksItemStore, table: Table, findings: Findings) -> None:
+    def __init__(self, store: ItemStore, table: Table, findings: Findings) -> None:
         self._store = store
         self._table = table
         self._findings = findings
@@ -438,7 +466,7 @@ class Collections:
 
 
 def _entries(
-    store: RocksItemStore,
+    store: ItemStore,
     table: Table,
     index: Index | None,
     findings: Findings,
@@ -478,7 +506,7 @@ def _decode(
 
 
 def _check_entry(
-    store: RocksItemStore,
+    store: ItemStore,
     table: Table,
     item: dict[str, dict[str, object]],
     change: IndexChange,

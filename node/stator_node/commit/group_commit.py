@@ -26,7 +26,7 @@ from stator_node.commit.open_records import OpenRecords
 from stator_node.commit.stamp_mark import StampMark
 from stator_node.commit.sync_pace import SyncPace, stall_pauses
 from stator_node.commit.sync_thread import SyncThread
-from stator_node.doors import Clock, ItemStore, Operation, StorageFailed
+from stator_node.doors import Clock, ItemStore, Operation, StorageFailed, StorageLocked
 from stator_node.pending import Pending, wait
 
 logger = logging.getLogger(__name__)
@@ -238,12 +238,14 @@ class GroupCommit:
 
         Until then nobody is told of success; `reads_too`: nor of what the store holds.
         """
+        self._mark.doubt()
+        if isinstance(error, StorageLocked):
+            return  # The disk is well, and so are the other tables.
         self.reads_failed = self.reads_failed or reads_too
         if self.failed is None:
             logger.error("storage failed, writes are refused until it recovers: %s", error)
             self._loop.call_later(REOPEN_SECONDS, self._reopen)
         self.failed = str(error)
-        self._mark.doubt()
         self._refuse_collected()
 
     def stamp_mark(self) -> Operation | None:

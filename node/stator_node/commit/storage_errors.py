@@ -9,21 +9,24 @@ Invariant: wrong data is never an answer.
 from __future__ import annotations
 
 import logging
+import uuid
 from collections.abc import Iterable
 
 import orjson
 
-from stator_core.errors import InternalServerError
+from stator_core.errors import InternalServerError, ValidationException
 from stator_core.formats.item_format import Damaged
 from stator_core.keys import keys
 from stator_core.keys.key_format import IDENTIFIER_BYTES
+from stator_core.tables import encryption
 from stator_core.tables.table import Table
-from stator_node.doors import StorageDamaged, StorageFailed
+from stator_node.doors import StorageDamaged, StorageFailed, StorageLocked
 
 logger = logging.getLogger(__name__)
 
 DAMAGED = "The request processing has failed because a stored item is damaged."
 STORAGE_FAILED = "The request processing has failed because the storage failed."
+KEY_AWAY = "KMS key disabled error: the key of the table cannot be used."
 # What the storage raises and `for_client` translates.
 STORAGE_ERRORS = (Damaged, StorageFailed)
 
@@ -48,11 +51,19 @@ def for_client(error: Exception, tables: Iterable[Table]) -> Exception:
     if isinstance(error, Damaged):
         logger.error("%s is damaged: %s; see `stator verify`", name_of(error.key, tables), error)
         return StorageTrouble(DAMAGED, damaged=True)
+    if isinstance(error, StorageLocked):
+        table = next(iter(tables), None)
+        return ValidationException(KEY_AWAY) if table is None else inaccessible(table)
     if isinstance(error, StorageFailed):
         names = ", ".join(table.name for table in tables)
         logger.error("the storage failed a request%s: %s", names and f" to table {names}", error)
         return StorageTrouble(STORAGE_FAILED, damaged=isinstance(error, StorageDamaged))
     return error
+
+
+def inaccessible(table: Table) -> ValidationException:
+    """What a client hears of a table whose key is away."""
+    return encryption.disabled(table, str(uuid.uuid4()))
 
 
 def name_of(key: bytes, tables: Iterable[Table]) -> str:

@@ -13,11 +13,13 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from typing import Protocol
 
 from stator_core.clock import HybridClock
 from stator_core.formats import raft_message_format
 from stator_core.formats.entry_format import EntryKind, EntryRefused
 from stator_core.partitions.changes import KINDS as OF_THE_PARTITION
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.messages import (
     AppendEntries,
     Heartbeat,
@@ -27,6 +29,7 @@ from stator_core.raft.messages import (
 )
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_core.raft.settings import Settings
+from stator_core.tables.table import Table
 from stator_node.doors import Clock, ItemStore, StorageFailed
 from stator_node.partitions.docking import check_free
 from stator_node.partitions.hosted import HostedPartition
@@ -37,6 +40,7 @@ from stator_node.partitions.state_asking import StateAsking
 from stator_node.partitions.surroundings import Applier
 from stator_node.partitions.sync_loop import SyncLoop
 from stator_node.storage.log_store import (
+    LockedLog,
     LogStore,
     ReplicaRecord,
     read_replica,
@@ -52,6 +56,14 @@ FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
 # A merge waits this long for its right side on this pod, which may be behind. Then something is
 # wrong with that, and the left one takes the whole state from its leader.
 HELD_MILLISECONDS_MAX = 10_000
+
+
+class Keys(Protocol):
+    """What `sealing/steward.py` knows of the keys of an encrypted folder."""
+
+    def refusal(self, table: Table) -> Exception | None: ...
+
+    def is_locked(self, identifier: int) -> bool: ...
 
 
 class PartitionHost:
@@ -78,6 +90,7 @@ class PartitionHost:
         self.meters = Meters(clock)
         self.node_id = links.hello.sender_id
         self.partitions: dict[int, HostedPartition] = {}
+        self.keys: Keys | None = None  # None: the folder is not encrypted
         self.on_changed: Callable[[HostedPartition], None] = lambda _: None
         self.on_followed: Callable[[HostedPartition], None] = lambda _: None
         self.on_open: Callable[[HostedPartition], None] = lambda _: None
@@ -144,15 +157,36 @@ class PartitionHost:
 
     def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedPartition:
         """Run a replica whose records are written."""
-        log = LogStore(self.store, partition_id)
+        is_locked = self.is_locked(record.state)
+        log = (LockedLog if is_locked else LogStore)(self.store, partition_id)
         hosted = HostedPartition(self, log, record)
+        hosted.stopped = is_locked
         self.partitions[partition_id] = hosted
-        if hosted.state is not None:
+        if hosted.state is not None and not is_locked:
             hosted.applying.forget()  # A crash may have come between the entry and this.
             hosted.applying.settle_freeze()
         self.process_soon(hosted)
         self.on_changed(hosted)
         return hosted
+
+    def is_locked(self, state: PartitionState | None) -> bool:
+        """Whether the key of a partition's table has been away since the start."""
+        keys = self.keys
+        return bool(keys and state and keys.is_locked(state.descriptor.table_identifier))
+
+    def keys_changed(self) -> None:
+        """Run the replicas whose key is back."""
+        for hosted in tuple(self.partitions.values()):
+            is_waiting = isinstance(hosted.log, LockedLog) and not self._stopped
+            if is_waiting and not self.is_locked(hosted.state):
+                try:
+                    record = read_replica(self.store, hosted.partition_id)
+                    assert record is not None
+                    self.keep_time(self.adopt(hosted.partition_id, record))
+                except ReplicaDamaged as damage:
+                    logger.error("partition %d stays stopped: %s", hosted.partition_id, damage)
+                except StorageFailed as error:
+                    self.on_storage_failed(error)
 
     def drop(self, partition_id: int) -> None:
         """Run a replica no more."""

@@ -11,7 +11,8 @@ Raft stands still and says nothing, its log stays as it is, until a whole state 
 arrived (`snapshot_transfer.py`); then Raft begins anew from log and state.
 
 One that meets an entry which this version of the code cannot apply is `stopped`: it must neither
-pass over the entry nor answer without it, so it does nothing more until the process ends.
+pass over the entry nor answer without it, so it does nothing more until the process ends. So is
+one whose table's key is away at the start, until that is back.
 
 Invariants: stored state and applied index move together; a rebuilding replica promises nothing;
 what a snapshot brings is not shown before all of it is durable; timestamps grow with the index,

@@ -11,6 +11,7 @@ import asyncio
 from collections.abc import Callable
 from typing import Protocol
 
+from stator_core.partitions.state import PartitionState
 from stator_core.raft.messages import (
     InstallSnapshot,
 )
@@ -41,6 +42,8 @@ class Host(Protocol):
     def process_soon(self, partition: HostedPartition) -> None: ...
 
     def guard(self, hosted: HostedPartition, work: Callable[[], None]) -> None: ...
+
+    def is_locked(self, state: PartitionState | None) -> bool: ...
 
     def keep_time(self, hosted: HostedPartition) -> None: ...
 
@@ -94,6 +97,8 @@ class Snapshots:
         hosted = self._host.partitions.get(partition_id)
         if hosted is None:
             raise ChunkRefused("no replica of the partition is here")
+        if self._host.is_locked(chunk.state):
+            raise ChunkRefused("the key of its table is away here")
         if hosted.stopped:
             raise ChunkRefused("this replica has stopped at an entry that it cannot apply")
         if not hosted.rebuilding and hosted.log.applied >= chunk.until:

@@ -18,6 +18,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any
@@ -40,7 +41,7 @@ from stator_core.tables import table
 from stator_core.tables.table import Table
 from stator_node.commit.group_commit import STORAGE_FAILED, Group, GroupCommit
 from stator_node.commit.storage_errors import DAMAGED, STORAGE_ERRORS, for_client
-from stator_node.doors import Clock, ItemStore, Operation, StorageFailed
+from stator_node.doors import Clock, ItemStore, Operation, StorageFailed, StorageLocked
 from stator_node.followers.feed_reading import read_feed
 from stator_node.operations.items import Answer
 from stator_node.tables.catalog import Catalog
@@ -227,7 +228,8 @@ class LocalStreams:
     def begin(self) -> None:
         """Do what a crash, or a version without shards, has left to do. Raises StorageFailed."""
         for feed in list(self.feeds.values()):
-            self._delete_trimmed(feed)
+            with suppress(StorageLocked):
+                self._delete_trimmed(feed)
         for described in self._catalog.tables.values():
             feed = self.feeds.get(described.identifier, Feed(described))
             if described.stream_view is not None and not feed.shards:
@@ -239,18 +241,22 @@ class LocalStreams:
             return
         now = self._milliseconds()
         for feed in list(self.feeds.values()):
-            if stream_shards.is_due(feed.shards, stamp_at(now)):
-                feed = self._roll(feed)
-            horizon, oldest = stream.horizon_at(now), partial(self._oldest_change, feed)
-            horizon = min([horizon, *(each.delivered + 1 for each in feed.followers)])
-            if feed.table.archive_line is not None:
-                horizon = min(horizon, feed.archived + 1) if feed.shards else feed.archived + 1
-            elif not feed.shards:  # Its line has ended.
-                if not feed.table.strong:  # A journal runs by its feed.
-                    self._trim(feed, horizon)
-                continue
-            if feed_keeping.is_trim_due(feed.shards, feed.trimmed, horizon, oldest):
+            with suppress(StorageLocked):  # It is trimmed when its key is back.
+                self._keep_one(feed, now)
+
+    def _keep_one(self, feed: Feed, now: int) -> None:
+        if stream_shards.is_due(feed.shards, stamp_at(now)):
+            feed = self._roll(feed)
+        horizon, oldest = stream.horizon_at(now), partial(self._oldest_change, feed)
+        horizon = min([horizon, *(each.delivered + 1 for each in feed.followers)])
+        if feed.table.archive_line is not None:
+            horizon = min(horizon, feed.archived + 1) if feed.shards else feed.archived + 1
+        elif not feed.shards:  # Its line has ended.
+            if not feed.table.strong:  # A journal runs by its feed.
                 self._trim(feed, horizon)
+            return
+        if feed_keeping.is_trim_due(feed.shards, feed.trimmed, horizon, oldest):
+            self._trim(feed, horizon)
 
     def _roll(self, feed: Feed) -> Feed:
         stamp = self._next_stamp()

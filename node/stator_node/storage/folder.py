@@ -3,6 +3,7 @@
     FOLDER/FORMAT     one JSON line: format version, a random folder id, time of creation, checksum
     FOLDER/LOCK       locked (flock) by the process that has the folder open; holds its process id
     FOLDER/rocksdb/   the database (`rocksdb.py`)
+    FOLDER/keys/      the wrapped data keys of an encrypted folder (`sealing/shelf.py`)
 
 Opened by `local.py` and `verify.py` before anything else touches the folder. Invariant: two
 processes never have one folder open, and a folder of a newer format is left untouched.
@@ -21,6 +22,8 @@ from types import TracebackType
 from typing import Any
 
 FORMAT_VERSION = 1
+ENCRYPTED_VERSION = 2  # the same with sealed entries, which an earlier release must not touch
+KEYS = "keys"
 # What a folder may hold before it has a FORMAT: our own beginnings, and what a file system puts
 # into its root.
 OWN_NAMES = frozenset(("LOCK", "FORMAT.new", "lost+found", "buckets", "archive", "archive-keys"))
@@ -58,6 +61,20 @@ class DataFolder:
     @property
     def database_path(self) -> Path:
         return self.path / "rocksdb"
+
+    @property
+    def version(self) -> int:
+        return int(unsealed(self.path / "FORMAT")["format"])
+
+    @property
+    def is_encrypted(self) -> bool:
+        """Whether it has ever been opened with a key."""
+        return self.version == ENCRYPTED_VERSION or any((self.path / KEYS).glob("[0-9]*"))
+
+    def mark_encrypted(self) -> None:
+        """Before the first sealed entry. Raises OSError."""
+        if self.version != ENCRYPTED_VERSION:
+            self._replace_format({**unsealed(self.path / "FORMAT"), "format": ENCRYPTED_VERSION})
 
     def close(self) -> None:
         """Give the lock back. Safe to call twice."""
@@ -118,13 +135,17 @@ class DataFolder:
     def _check_format(self, now: float) -> str:
         path = self.path / "FORMAT"
         try:
-            return _read_format(path) if path.exists() else self._write_format(path, now)
+            return _read_format(path) if path.exists() else self._write_format(now)
         except OSError as error:
             raise FolderRefused(f"cannot use {path}: {error}") from error
 
-    def _write_format(self, path: Path, now: float) -> str:
+    def _write_format(self, now: float) -> str:
         folder_id = str(uuid.uuid4())
-        content = {"format": FORMAT_VERSION, "folder_id": folder_id, "created": now}
+        self._replace_format({"format": FORMAT_VERSION, "folder_id": folder_id, "created": now})
+        return folder_id
+
+    def _replace_format(self, content: dict[str, object]) -> None:
+        path = self.path / "FORMAT"
         temporary = path.with_suffix(".new")
         with temporary.open("w", encoding="ascii") as file:
             file.write(sealed(content))
@@ -132,7 +153,6 @@ class DataFolder:
             os.fsync(file.fileno())
         temporary.rename(path)
         sync_directory(self.path)
-        return folder_id
 
 
 def sync_directory(path: Path) -> None:
@@ -168,10 +188,11 @@ def _read_format(path: Path) -> str:
         version, folder_id = content["format"], content["folder_id"]
     except KeyError as error:
         raise FolderRefused(f"{path} is damaged: {error}") from error
-    if version != FORMAT_VERSION:
+    if version not in (FORMAT_VERSION, ENCRYPTED_VERSION):
         raise FolderRefused(
             f"{path.parent} has format {version}; this version of Stator reads and writes format "
-            f"{FORMAT_VERSION}. Use the version that wrote it, or a newer one"
+            f"{FORMAT_VERSION}, and {ENCRYPTED_VERSION} with a key. Use the version that wrote it, "
+            "or a newer one"
         )
     assert isinstance(folder_id, str)
     return folder_id

@@ -22,7 +22,7 @@ from stator_core.partitions.state import PartitionState
 from stator_core.raft.log import BOOTSTRAP_INDEX, BOOTSTRAP_TERM, size_of
 from stator_core.raft.messages import Configuration, Entry, HardState, SnapshotMetadata
 from stator_core.raft.refusals import Compacted
-from stator_node.doors import ItemStore, Operation
+from stator_node.doors import ItemStore, Operation, StorageLocked
 
 NEW_HARD_STATE = HardState(term=0, vote=0, commit=0)
 NOTHING_PROMISED = HardState(BOOTSTRAP_TERM, vote=0, commit=BOOTSTRAP_INDEX)
@@ -103,9 +103,12 @@ def read_replica(store: ItemStore, partition_id: int) -> ReplicaRecord | None:
     """The record of this pod's replica of a partition. Raises log_format.LogDamaged."""
     key = record_key(partition_id, b"R")
     stored = store.get_from("log", key)
-    if stored is None:
-        return None
-    content = log_format.unseal(key, stored)
+    return None if stored is None else decode_replica(key, stored)
+
+
+def decode_replica(key: bytes, stored: bytes) -> ReplicaRecord:
+    """Raises log_format.LogDamaged."""
+    content, partition_id = log_format.unseal(key, stored), log_format.partition_of(key)
     try:
         return _replica_of(orjson.loads(content))
     except (KeyError, TypeError, AttributeError, ValueError) as error:
@@ -343,3 +346,20 @@ class LogStore:
         end = entry_key(self.partition_id, 2**64 - 1)
         newest = self._store.cursor("log", start, end, reverse=True).take(1)
         return log_format.index_of(newest[0][0]) if newest else self._before[0]
+
+
+class LockedLog(LogStore):
+    """The log of a replica whose table's key is away: its ends are known, its entries are not.
+
+    For a replica that has stopped, and can only be reported or destroyed.
+    """
+
+    def term(self, index: int) -> int:
+        before, term = self._before
+        return term if index <= before else self._hard_state.term
+
+    def _find_last(self) -> int:
+        try:
+            return super()._find_last()
+        except StorageLocked as locked:
+            return log_format.index_of(locked.key)

@@ -18,13 +18,13 @@ import logging
 import threading
 import time
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from stator_node.commit.sync_pace import stall_pauses
-from stator_node.doors import FAMILIES, Cursor, Family, Operation, StorageFailed
-from stator_node.memory import MemoryCursor
-from stator_node.storage.rocksdb import RocksItemStore
+from stator_node.doors import FAMILIES, Family, Operation, SeekingCursor, StorageFailed
+from stator_node.memory import MemoryCursor, WalkCursor
+from stator_node.storage.rocksdb import RocksCursor, RocksItemStore
 
 logger = logging.getLogger(__name__)
 
@@ -61,7 +61,7 @@ class QueuedStore:
 
     def __init__(self, store: RocksItemStore) -> None:
         """`store` is opened with `buffered_log`, and closed with this one."""
-        self._store = store
+        self._store = self.database = store
         self._turn = threading.Lock()  # held by whoever writes to the database, or syncs it
         self._queue: deque[Callable[[], bool]] = deque()  # each offers its write
         self._overlays = {family: Overlay() for family in FAMILIES}  # the event loop's alone
@@ -79,7 +79,9 @@ class QueuedStore:
             return overlay.values.get(key)
         return self._store.get_from(family, key)
 
-    def cursor(self, family: Family, start: bytes, end: bytes, *, reverse: bool = False) -> Cursor:
+    def cursor(
+        self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
+    ) -> SeekingCursor:
         """A walk over the entries with start <= key < end, as of now. Raises StorageFailed."""
         if self._queue:
             overlay = self._overlays[family]
@@ -87,7 +89,7 @@ class QueuedStore:
             if newer or overlay.deleted:
                 ranges = sorted(overlay.undeleted(start, end), reverse=reverse)
                 stored = [self._store.cursor(family, *each, reverse=reverse) for each in ranges]
-                return _merged(itertools.chain(*stored), newer, reverse=reverse)
+                return MergedCursor(stored, newer, reverse=reverse)
         return self._store.cursor(family, start, end, reverse=reverse)
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
@@ -167,10 +169,26 @@ class QueuedStore:
         return True
 
 
-def _merged(
-    stored: Iterable[tuple[bytes, bytes]], newer: dict[bytes, bytes | None], *, reverse: bool
-) -> Cursor:
-    """A walk over stored entries as newer puts and deletes leave them."""
-    kept = (entry for entry in stored if entry[0] not in newer)
-    puts = [(key, value) for key, value in newer.items() if value is not None]
-    return MemoryCursor(heapq.merge(kept, sorted(puts, reverse=reverse), reverse=reverse))
+class MergedCursor(WalkCursor):
+    """A `doors.SeekingCursor` over stored entries as newer puts and deletes leave them."""
+
+    def __init__(
+        self, stored: list[RocksCursor], newer: dict[bytes, bytes | None], *, reverse: bool
+    ) -> None:
+        self._stored = stored
+        self._newer = newer
+        self._reverse = reverse
+        puts = [(key, value) for key, value in newer.items() if value is not None]
+        self._puts = MemoryCursor(sorted(puts), reverse=reverse)
+        super().__init__(self._merged())
+
+    def seek(self, key: bytes) -> None:
+        for each in self._stored:
+            each.seek(key)
+        self._puts.seek(key)
+        self._rest = self._merged()
+
+    def _merged(self) -> Iterator[tuple[bytes, bytes]]:
+        newer = self._newer
+        kept = (entry for entry in itertools.chain(*self._stored) if entry[0] not in newer)
+        return iter(heapq.merge(kept, self._puts, reverse=self._reverse))

@@ -22,8 +22,10 @@ from typing import Any
 from rocksdict import (
     AccessType,
     BlockBasedOptions,
+    BottommostLevelCompaction,
     Cache,
     ChecksumType,
+    CompactOptions,
     DBCompressionType,
     DBRecoveryMode,
     Options,
@@ -115,14 +117,15 @@ class RocksCursor:
     alive: `options` does, so it must live as long. Without, a walk ends wherever it happens to.
     """
 
-    __slots__ = ("_iterator", "_options", "_reverse", "_start")
+    __slots__ = ("_end", "_iterator", "_options", "_reverse", "_start")
 
     def __init__(
-        self, iterator: RdictIter, options: ReadOptions, start: bytes, *, reverse: bool
+        self, iterator: RdictIter, options: ReadOptions, start: bytes, end: bytes, *, reverse: bool
     ) -> None:
         self._iterator = iterator
         self._options = options
         self._start = start
+        self._end = end
         self._reverse = reverse
 
     def take(self, count: int) -> list[tuple[bytes, bytes]]:
@@ -148,6 +151,18 @@ class RocksCursor:
             raise _failure(error) from error
         return found
 
+    def seek(self, key: bytes) -> None:
+        """As `doors.SeekingCursor` says. What fails here is raised by the next `take`."""
+        iterator = self._iterator
+        if not self._reverse:
+            iterator.seek(max(key, self._start))
+        elif key >= self._end:
+            iterator.seek_to_last()
+        else:
+            iterator.seek_for_prev(key)
+            if iterator.valid() and iterator.key() == key:
+                iterator.prev()
+
     def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
         while found := self.take(WALK_ENTRIES):
             yield from found
@@ -164,12 +179,14 @@ class RocksItemStore:
         read_only: bool = False,
         strict_log: bool = False,
         buffered_log: bool = False,
+        forgetful: bool = False,
         budget: MemoryBudget | None = None,
     ) -> None:
         """Open the database at `path`, made first if `create` and there is none.
 
         `buffered_log`: the log's file is written by `sync`, and until then a write dies with the
-        process. Without a `budget`, that of the container's limit holds.
+        process. `forgetful`: MANIFEST is written anew at each change, and so does not go on quoting
+        the keys of deleted files. Without a `budget`, that of the container's limit holds.
         Raises StorageFailed, with RocksDB's own text, or StorageDamaged, with the damaged log.
         """
         self.path = path
@@ -177,6 +194,7 @@ class RocksItemStore:
         self._create = create and not read_only
         self._read_only = read_only
         self._buffered_log = buffered_log
+        self._forgetful = forgetful
         self._budget = budget or MemoryBudget.of(allowance(None))
         # Flushes begin at two thirds. RocksDB must not wait for room itself: cursors keep flushed
         # buffers alive, and could not end while the write holds the interpreter.
@@ -214,6 +232,8 @@ class RocksItemStore:
                 create=create, strict_log=self._strict_log, buffered_log=self._buffered_log
             )
             options.set_write_buffer_manager(self._buffers)
+            if self._forgetful:
+                options.set_max_manifest_file_size(1)
             database = Rdict(
                 str(self.path),
                 options,
@@ -255,7 +275,7 @@ class RocksItemStore:
                 iterator.seek(start)
         except Exception as error:
             raise _failure(error) from error
-        return RocksCursor(iterator, options, start, reverse=reverse)
+        return RocksCursor(iterator, options, start, end, reverse=reverse)
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
         """Apply a batch atomically; durable on return if `sync`. Raises StorageFailed."""
@@ -341,12 +361,30 @@ class RocksItemStore:
 
     def table_files(self) -> dict[str, bytes]:
         """The table files of the database by name (`000012.sst`), with the last key of each."""
-        return {file["name"].lstrip("/"): file["end_key"] for file in self._database.live_files()}
+        return {name: last for name, (_, last) in self.key_ranges().items()}
+
+    def key_ranges(self) -> dict[str, tuple[bytes, bytes]]:
+        """The same with the first and the last key. Raises StorageFailed."""
+        if self._database is None:
+            raise StorageFailed(CLOSED)
+        files = self._database.live_files()
+        return {each["name"].lstrip("/"): (each["start_key"], each["end_key"]) for each in files}
+
+    def compact(self, first: bytes, last: bytes) -> None:
+        """Write the table files with such keys anew, without what is deleted. For a thread."""
+        options = CompactOptions()
+        options.set_bottommost_level_compaction(BottommostLevelCompaction.force_optimized())
+        options.set_exclusive_manual_compaction(False)
+        try:
+            for family in [self._families[name] for name in COLUMNS]:
+                family.compact_range(first, last, options)
+        except Exception as error:
+            raise StorageFailed(str(error)) from error
 
     def flush(self) -> None:
         """Move what the log holds into checksummed tables: a clean stop leaves no log to replay."""
         try:
-            for family in self._families.values():
+            for family in tuple(self._families.values()):
                 family.flush(True)
         except Exception as error:
             raise StorageFailed(str(error)) from error

@@ -146,7 +146,7 @@ class PartitionLoads:
             await asyncio.sleep(seconds)
             for hosted in tuple(partitions.values()):
                 try:
-                    if hosted.state is not None:
+                    if hosted.state is not None and not hosted.stopped:
                         await measure(hosted, self._present(hosted))
                 except StorageFailed as error:
                     logger.error("partition %d cannot be counted: %s", hosted.partition_id, error)

@@ -35,17 +35,18 @@ from stator_core.throttling import refusals
 from stator_core.throttling.allowance import Limit
 from stator_core.transactions.trial import ONGOING
 from stator_node.cluster.errand import refusal
+from stator_node.cluster.operation_codes import NAMES, OperationCode
 from stator_node.commit.open_records import ItemsLocked, LockGuard
 from stator_node.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.commit.replica import Replica
-from stator_node.commit.storage_errors import StorageTrouble, for_client
+from stator_node.commit.storage_errors import StorageTrouble, for_client, inaccessible
 from stator_node.doors import StorageFailed
 from stator_node.followers.index_feeder import IndexFeeder
 from stator_node.followers.read_positions import ReadPositions
 from stator_node.operations.fence import Fence, OutsideRange
 from stator_node.operations.items import Answer
 from stator_node.partitions.docking import check_free
-from stator_node.partitions.host import PartitionHost
+from stator_node.partitions.host import Keys, PartitionHost
 from stator_node.partitions.hosted import HostedPartition
 from stator_node.pending import Pending
 from stator_node.storage_node.partition_load import PartitionLoads
@@ -56,6 +57,11 @@ from stator_node.transport.server import Request
 logger = logging.getLogger(__name__)
 
 TOO_MUCH_WAITS = "Too many writes of this partition wait for a disk. Nothing was begun: try again."
+OF_CLIENTS = frozenset(NAMES) | {
+    *(OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT, OperationCode.WRITE_ONCE),
+    *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
+    OperationCode.READ_CHANGES,
+}
 OfBytes = Callable[[bytes], Answer]
 
 
@@ -116,6 +122,8 @@ class PartitionRequests:
             else:
                 request.answer(Status.REDIRECT, redirect(absorber))
             return
+        if self._host.keys is not None and self._lacks_key(self._host.keys, hosted, request):
+            return
         if hosted.rebuilding or hosted.stopped or hosted.state is None:
             request.answer(Status.UNAVAILABLE, b"")
             return
@@ -147,6 +155,18 @@ class PartitionRequests:
             request.answer(Status.REFUSED, refusal(late))
             return
         self._execute(hosted, request, asked)
+
+    def _lacks_key(self, keys: Keys, hosted: HostedPartition, request: Request) -> bool:
+        """Refuse a client whose table's key is away here. What was begun before is finished."""
+        state = hosted.state
+        if state is None or keys.refusal(state.table) is None:
+            return False
+        if request.operation not in OF_CLIENTS:
+            return False
+        # Only a leader speaks for all: other nodes may have the key.
+        status = Status.REFUSED if hosted.raft.leads else Status.UNAVAILABLE
+        request.answer(status, refusal(inaccessible(state.table)))
+        return True
 
     def throttled(self, hosted: HostedPartition) -> DynamoDBError | None:
         """Why a partition takes no write of a client now: an index is too far behind."""

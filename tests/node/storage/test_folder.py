@@ -47,9 +47,9 @@ def test_closing_twice_is_fine(tmp_path: Path) -> None:
 
 def test_a_newer_format_is_left_alone_and_named(tmp_path: Path) -> None:
     make(tmp_path)
-    newer = sealed({"format": FORMAT_VERSION + 1, "folder_id": "x", "created": NOW})
+    newer = sealed({"format": 3, "folder_id": "x", "created": NOW})
     (tmp_path / "FORMAT").write_text(newer)
-    assert f"has format {FORMAT_VERSION + 1}" in refusal(tmp_path)
+    assert "has format 3" in refusal(tmp_path)
     assert (tmp_path / "FORMAT").read_text() == newer
 
 

@@ -1,0 +1,82 @@
+"""One entry between its plain and its sealed form: `places.py` says where, `ring.py` how.
+
+What is not as it was sealed raises StorageDamaged, or LogDamaged in a log. What is sealed by a ring
+that is not open raises StorageLocked.
+"""
+
+from __future__ import annotations
+
+from cryptography.exceptions import InvalidTag
+
+from stator_core.formats.log_format import LogDamaged
+from stator_core.keys.key_format import HASH_BYTES, PREFIX_BYTES
+from stator_node.doors import Family, StorageDamaged
+from stator_node.sealing.owners import Owners
+from stator_node.sealing.places import LETTERS, SEALED, anchor_end, partition_key_end, table_in
+from stator_node.sealing.ring import FOLDER_RING, TEXT_AT, Ring, ring_of
+from stator_node.sealing.rings import Rings
+
+Entry = tuple[bytes, bytes]
+
+
+class Entries:
+    def __init__(self, rings: Rings, owners: Owners) -> None:
+        self._rings = rings
+        self._open = rings.open
+        self._of_partition = owners.of_partition
+
+    def stored_key(self, family: Family, key: bytes) -> bytes | None:
+        """None: nothing of that table was ever sealed."""
+        at = anchor_end(family, key)
+        if not at:
+            return SEALED + key
+        ring = self.ring_at(key, at)
+        return None if ring is None else _with_token(ring, family, key, at)
+
+    def sealed(self, family: Family, key: bytes, value: bytes) -> Entry:
+        """Raises StorageFailed where a new ring cannot be stored."""
+        at = anchor_end(family, key)
+        if at:
+            number: int | None = int.from_bytes(key[at - PREFIX_BYTES : at - HASH_BYTES], "big")
+        elif family == "changes" or (family == "log" and key[8:9] == b"E"):
+            number = self._of_partition.get(int.from_bytes(key[:8], "big"))
+        else:
+            number = table_in(family, key)
+        number = FOLDER_RING if number is None else number
+        ring = self._open.get(number) or self._rings.make(number)
+        stored = _with_token(ring, family, key, at) if at else SEALED + key
+        return stored, ring.seal(value, LETTERS[family] + key)
+
+    def value(self, family: Family, key: bytes, sealed: bytes) -> bytes:
+        """Of the entry under a plain key."""
+        number = ring_of(sealed)
+        ring = self._open.get(number) or self._rings.find(number, key)
+        if ring is not None and len(sealed) >= TEXT_AT:
+            try:
+                return ring.open(sealed, LETTERS[family] + key)
+            except InvalidTag:
+                pass
+        # Without the partition key: this is logged.
+        place = key[: anchor_end(family, key) or None].hex()
+        text = f"an entry of {family} under {place} is not what was sealed there"
+        raise LogDamaged(text) if family == "log" else StorageDamaged(text)
+
+    def partition_key(self, group: bytes, token: bytes) -> bytes:
+        """`group` is a plain key up to the end of its anchor."""
+        ring = self.ring_at(group, len(group))
+        if ring is not None:
+            try:
+                return ring.partition_key(token, group[-PREFIX_BYTES:])
+            except (InvalidTag, ValueError):
+                pass
+        raise StorageDamaged(f"a key under {group.hex()} is not what was sealed there")
+
+    def ring_at(self, key: bytes, at: int) -> Ring | None:
+        """That of the anchor which ends at `at`."""
+        number = int.from_bytes(key[at - PREFIX_BYTES : at - HASH_BYTES], "big")
+        return self._open.get(number) or self._rings.find(number, key)
+
+
+def _with_token(ring: Ring, family: Family, key: bytes, at: int) -> bytes:
+    end = partition_key_end(family, key, at) or len(key)
+    return SEALED + key[:at] + ring.token(key[at:end], key[at - PREFIX_BYTES : at]) + key[end:]

@@ -1,0 +1,73 @@
+"""An encrypted data folder: its rings, its store, and the steward's tasks beside them.
+
+A folder becomes one in this order, and may stop anywhere: its own ring is shelved, FORMAT says 2,
+entries are sealed, the plain ones are purged, and the shelf says that it is whole.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from stator_node.sealing.key_source import KeyRefused, KeySource
+from stator_node.sealing.purge import purge
+from stator_node.sealing.ring import FOLDER_RING
+from stator_node.sealing.rings import Rings
+from stator_node.sealing.shelf import FolderShelf
+from stator_node.sealing.steward import Steward
+from stator_node.sealing.store import SealedStore
+from stator_node.storage.folder import DataFolder, FolderRefused
+from stator_node.storage.queued_store import QueuedStore
+from stator_node.storage.rocksdb import RocksItemStore
+
+
+def open_rings(folder: DataFolder, source: KeySource) -> Rings:
+    """It writes only to a folder that is not encrypted yet. Raises FolderRefused, StorageFailed."""
+    shelf = FolderShelf(folder.path)
+    if folder.is_encrypted and FOLDER_RING not in shelf.read():
+        raise FolderRefused(
+            f"{folder.path} is encrypted, but keys/{FOLDER_RING} is gone; restore it from a copy"
+        )
+    try:
+        return Rings(shelf, source)
+    except KeyRefused as error:
+        raise FolderRefused(f"{folder.path} cannot be opened with this key: {error}") from None
+
+
+class SealedFolder:
+    def __init__(self, folder: DataFolder, source: KeySource) -> None:
+        """Raises FolderRefused, StorageFailed."""
+        self._source = source
+        self._shelf = FolderShelf(folder.path)
+        self._rings = open_rings(folder, source)
+        try:
+            folder.mark_encrypted()
+            self._shelf.sweep()
+        except OSError as error:
+            raise FolderRefused(f"cannot use {folder.path}: {error}") from error
+        if not folder.database_path.exists():
+            self._shelf.note_whole()
+        self.is_whole = self._shelf.is_whole
+
+    def serve(self, below: RocksItemStore | QueuedStore) -> tuple[SealedStore, Steward]:
+        """The steward works until the store is closed. Raises StorageFailed."""
+        try:
+            store = SealedStore(below, self._rings)
+        except BaseException:
+            below.close()
+            raise
+        steward = Steward(store, self._source, is_whole=self.is_whole and not store.plain)
+
+        async def finish() -> None:
+            await purge(below.database if isinstance(below, QueuedStore) else below, below)
+            await asyncio.to_thread(self._shelf.note_whole)
+
+        tasks = [
+            asyncio.create_task(it) for it in (steward.mind_keys(), steward.bring_over(finish))
+        ]
+
+        def stop() -> None:
+            for task in tasks:
+                task.cancel()
+
+        store.on_close = stop
+        return store, steward

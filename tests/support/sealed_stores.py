@@ -1,0 +1,60 @@
+"""The twins that a sealed store needs in memory: a shelf, and a source whose keys a test moves."""
+
+from __future__ import annotations
+
+import hashlib
+import random
+
+from stator_node.doors import SeekingStore
+from stator_node.sealing.key_source import KeyAway, Wrapped
+from stator_node.sealing.rings import Rings
+from stator_node.sealing.shelf import Shelved
+from stator_node.sealing.store import SealedStore
+
+
+class MemoryShelf(dict[int, Shelved]):
+    def read(self) -> dict[int, Shelved]:
+        return dict(self)
+
+    def put(self, number: int, shelved: Shelved) -> None:
+        self[number] = shelved
+
+
+class MovedKeys:
+    """Every name is a key. Each has the `versions`, the newest first, unless it is `away`."""
+
+    def __init__(self) -> None:
+        self.versions = ["1"]
+        self.away: set[str] = set()
+
+    def version(self, name: str) -> str:
+        if name in self.away:
+            raise KeyAway(f"{name!r} is disabled")
+        return self.versions[0]
+
+    def wrap(self, name: str, secret: bytes) -> Wrapped:
+        version = self.version(name)
+        return Wrapped(version, _masked(name, version, secret))
+
+    def unwrap(self, name: str, wrapped: Wrapped) -> bytes:
+        self.version(name)
+        if wrapped.version not in self.versions:
+            raise KeyAway(f"{name!r} has no version {wrapped.version}")
+        return _masked(name, *wrapped)
+
+
+def _masked(name: str, version: str, secret: bytes) -> bytes:
+    mask = hashlib.sha256(f"{name} {version}".encode()).digest()
+    return bytes(one ^ other for one, other in zip(secret, mask, strict=True))
+
+
+class Sealing:
+    """What outlives a sealed store: each call opens one, as a start of its process does."""
+
+    def __init__(self, seed: int | str = 0) -> None:
+        self.shelf = MemoryShelf()
+        self.keys = MovedKeys()
+        self._chance = random.Random(seed).randbytes
+
+    def __call__(self, below: SeekingStore) -> SealedStore:
+        return SealedStore(below, Rings(self.shelf, self.keys, self._chance))
