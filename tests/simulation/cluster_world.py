@@ -19,6 +19,7 @@ from typing import Any
 
 from simulation.cluster_observer import ClusterObserver, ObservedDisk
 from simulation.network import LinkSettings
+from simulation.sealed_disk import SealedDisk, is_sealed
 from simulation.world import Node, World
 from stator_core.keys.key_format import HASH_SPACE
 from stator_core.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
@@ -38,6 +39,7 @@ from stator_node.supervisor.supervisor import Supervisor
 from stator_node.tables.catalog import Catalog
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Links
+from support.sealed_stores import Sealing
 
 CLUSTER_ID = "simulated"
 PORT = 7000
@@ -105,7 +107,9 @@ class ClusterWorld:
         names = [f"{x}n{number}" for number in range(1, shape.nodes + 1)]
         for number, name in enumerate(names):
             self.identities[name] = f"{name}.1"
-            self.world.add_node(name, self._boot_storage, zone=f"z{number % 3 + 1}")
+            node = self.world.add_node(name, self._boot_storage, zone=f"z{number % 3 + 1}")
+            if is_sealed(seed, number):
+                node.disk = SealedDisk(node.disk, Sealing(f"{seed} {name}"))
         for number in range(1, shape.gateways + 1):
             self.world.add_node(f"{x}g{number}", self._boot_gateway, zone=f"z{number}")
         if not beside:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import random
+from pathlib import Path
 
 from stator_node.doors import SeekingStore
 from stator_node.sealing.key_source import KeyAway, Wrapped
@@ -58,3 +60,18 @@ class Sealing:
 
     def __call__(self, below: SeekingStore) -> SealedStore:
         return SealedStore(below, Rings(self.shelf, self.keys, self._chance))
+
+
+def files_showing(folder: Path, *secrets: str) -> list[str]:
+    """The files under a folder in which one of the texts stands, plain or in hexadecimal."""
+    forms = [each.encode() for each in secrets]
+    forms += [each.hex().encode() for each in forms] + [
+        each.hex().upper().encode() for each in forms
+    ]
+    found = []
+    for path in sorted(folder.rglob("*")):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            content = path.read_bytes()
+            if any(each in content for each in forms):
+                found.append(str(path.relative_to(folder)))
+    return found

@@ -66,6 +66,7 @@ class Pod:
     archive: Objects | None = None
     carrier: Any = None
     enforces: bool = False
+    keys: Any = None  # the steward, where `store` is sealed
 
     async def start(self) -> None:
         hello = Hello(CLUSTER, self.node_id, "node", self.zone)
@@ -79,6 +80,8 @@ class Pod:
             archive=self.archive,
             enforce_capacity=self.enforces,
         )
+        if self.keys is not None:
+            self.node.host.keys, self.keys.on_changed = self.keys, self.node.host.keys_changed
         if self.carrier is not None:
             self.node.replicate_by(self.carrier)
         await self.node.server.start("127.0.0.1", self.port)

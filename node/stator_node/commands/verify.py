@@ -480,8 +480,9 @@ def _entries(
             for key, stored in store.cursor(family, start, end):
                 if index is None or index.is_global or keys.is_entry_of(index, key):
                     yield key, stored
-        except StorageFailed:
-            findings.add(f"table {table.name}: not all of it can be read, see the damaged files")
+        except StorageFailed as error:
+            why = f": {error}" if "sealed" in str(error) else ", see the damaged files"
+            findings.add(f"table {table.name}: not all of it can be read{why}")
 
 
 def _decode(

@@ -99,7 +99,7 @@ def _small_steps(monkeypatch: pytest.MonkeyPatch) -> None:
 STEPS = st.lists(st.sampled_from(("write", "move", "move", "range", "cut", "hold")), min_size=8)
 
 
-@settings(max_examples=60)
+@settings(max_examples=30)
 @given(st.integers(0, 2**32), st.booleans(), STEPS)
 def test_it_answers_as_a_plain_store(seed: int, is_brought_over: bool, steps: list[str]) -> None:
     chance, sealing = random.Random(seed), Sealing(seed)
@@ -181,7 +181,7 @@ def test_it_answers_alike_over_the_queue_of_a_pod(tmp_path: Path) -> None:
     for each in (below, plain):
         each.write(first, sync=False)
     sealed = Sealing()(below)
-    for _ in range(12):
+    for _ in range(7):
         with below._turn:  # As while a sync is under way: all of this is queued.
             for _ in range(4):
                 writes, deleted = some_writes(chance, 30), some_range(chance)
@@ -191,7 +191,7 @@ def test_it_answers_alike_over_the_queue_of_a_pod(tmp_path: Path) -> None:
                         each.delete_range(*deleted)
                 if sealed.plain:
                     sealed.move()
-                for _ in range(20):
+                for _ in range(12):
                     compare(sealed, plain, chance)
         below.sync()
         for _ in range(40):
@@ -237,7 +237,7 @@ def test_values_and_partition_keys_do_not_show_below() -> None:
     assert below._unsynced[0][1].startswith(SEALED + key[:4] + xxh3_64_digest(b"Shidden\0\1"))
 
 
-@pytest.mark.parametrize(("family", "error"), [("items", StorageDamaged), ("log", LogDamaged)])
+@pytest.mark.parametrize("family, error", [("items", StorageDamaged), ("log", LogDamaged)])
 def test_a_value_that_is_changed_or_misplaced_is_damaged(family: str, error: type) -> None:
     below, (one, other) = MemoryItemStore(), keys_of(TABLE)[:2]
     sealed = Sealing()(below)

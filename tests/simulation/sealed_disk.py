@@ -1,0 +1,37 @@
+"""A simulated disk under the product's sealed store: everybody else sees plain bytes.
+
+Each write and sync is one of the disk below, and its keys are drawn apart from the world's chance.
+So a seed is the same run with and without it.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from simulation.disk import SimulatedDisk
+from stator_node.doors import Family
+from support.sealed_stores import Sealing
+
+OF_THE_STORE = frozenset(("get", "get_from", "cursor", "write", "offer", "delete_range"))
+
+
+def is_sealed(seed: int, number: int) -> bool:
+    """Two nodes in three, of one seed in five: so sealed and plain replicas meet."""
+    return seed % 5 == 3 and number % 3 != 2
+
+
+class SealedDisk:
+    def __init__(self, below: SimulatedDisk, sealing: Sealing) -> None:
+        vars(self).update(below=below, sealing=sealing, store=sealing(below))
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.store if name in OF_THE_STORE else self.below, name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        setattr(self.below, name, value)
+
+    def successor(self) -> SealedDisk:
+        return SealedDisk(self.below.successor(), self.sealing)
+
+    def content(self, family: Family) -> list[tuple[bytes, bytes]]:
+        return [*self.store.cursor(family, b"", b"\xff" * 8)]
