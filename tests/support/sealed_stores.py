@@ -29,6 +29,9 @@ class MovedKeys:
         self.versions = ["1"]
         self.away: set[str] = set()
 
+    def check(self, name: str) -> None:
+        self.version(name)
+
     def version(self, name: str) -> str:
         if name in self.away:
             raise KeyAway(f"{name!r} is disabled")

@@ -57,6 +57,7 @@ from stator_node.transport.server import Request
 logger = logging.getLogger(__name__)
 
 TOO_MUCH_WAITS = "Too many writes of this partition wait for a disk. Nothing was begun: try again."
+HAND_OVER_MILLISECONDS = 2_000
 OF_CLIENTS = frozenset(NAMES) | {
     *(OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT, OperationCode.WRITE_ONCE),
     *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
@@ -98,6 +99,7 @@ class PartitionRequests:
         self._give_reasons: set[int] = set()
         self._of_items: set[int] = set()
         self._claimed: set[int] = set()
+        self._keyless_until: dict[int, int] = {}  # by partition: when it may be handed over again
 
     def dock(self, kinds: RequestKinds) -> None:
         """Have these answered; before the first request. Raises ValueError if a code is taken."""
@@ -163,9 +165,12 @@ class PartitionRequests:
             return False
         if request.operation not in OF_CLIENTS:
             return False
-        # Only a leader speaks for all: other nodes may have the key.
-        status = Status.REFUSED if hosted.raft.leads else Status.UNAVAILABLE
-        request.answer(status, refusal(inaccessible(state.table)))
+        # Other nodes may have the key. The gateway gives this answer when most replicas do.
+        request.answer(Status.UNAVAILABLE, refusal(inaccessible(state.table)))
+        host, partition_id = self._host, hosted.partition_id
+        if hosted.raft.leads and self._keyless_until.get(partition_id, 0) <= host.now():
+            self._keyless_until[partition_id] = host.now() + HAND_OVER_MILLISECONDS
+            hosted.hand_over(host.links.is_up)
         return True
 
     def throttled(self, hosted: HostedPartition) -> DynamoDBError | None:

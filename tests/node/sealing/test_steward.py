@@ -18,7 +18,7 @@ from stator_node.tables.catalog import Catalog
 from support.partition_states import INDEXED, table_of
 from support.sealed_stores import Sealing
 from support.small_cluster import SmallCluster
-from support.virtual_time import run
+from support.virtual_hosts import run
 
 OWN = INDEXED.changed(name="Own", key_name="own")
 USUAL = table_of(9)
@@ -44,7 +44,7 @@ class Folder:
         return self
 
     def round(self) -> None:
-        asyncio.run(self.steward.round())
+        run(self.steward.round())
 
     def wrappers(self) -> dict[int, str | None]:
         return {number: each.key for number, each in self.sealing.shelf.items()}
@@ -180,6 +180,7 @@ class SealedPods:
             await pod.kill()
             self._seal(pod)
             await pod.start()
+        await asyncio.sleep(1)
 
     async def move_key(self, *pods, is_away: bool) -> None:
         for pod in pods:
@@ -187,10 +188,7 @@ class SealedPods:
             await self.stewards[pod.node_id].round()
 
 
-def test_replicas_wait_for_their_key_and_are_not_rebuilt(caplog, monkeypatch) -> None:
-    async def at_once(call, *given):
-        return call(*given)
-
+def test_replicas_wait_for_their_key_and_are_not_rebuilt(caplog) -> None:
     async def story() -> None:
         cluster = SmallCluster()
         sealed, pods = SealedPods(cluster), cluster.pods
@@ -204,10 +202,12 @@ def test_replicas_wait_for_their_key_and_are_not_rebuilt(caplog, monkeypatch) ->
             await put(cluster, "Own", "a")
             await sealed.move_key(*pods, is_away=False)
 
-            await sealed.move_key(pods[0], is_away=True)  # From one node: the others serve.
-            await sealed.restart(pods[0])
+            leader = cluster.leader()
+            await sealed.move_key(leader, is_away=True)  # From one node: the others serve.
+            assert await names(cluster, "Own") == {"a"}
+            await sealed.restart(leader)
             await put(cluster, "Own", "b")
-            assert pods[0].partitions[1].stopped
+            assert leader.partitions[1].stopped
             assert await names(cluster, "Own") == {"a", "b"}
 
             await sealed.move_key(*pods, is_away=True)
@@ -221,14 +221,13 @@ def test_replicas_wait_for_their_key_and_are_not_rebuilt(caplog, monkeypatch) ->
             assert await names(cluster, "Own") == {"a", "b", "c"}
             await cluster.until(lambda: len({it.partitions[1].log.applied for it in pods}) == 1)
 
-            await sealed.move_key(*pods, is_away=True)
-            await sealed.restart(*pods)
+            await sealed.move_key(leader, is_away=True)
+            await sealed.restart(leader)
             await cluster.execute("DeleteTable", TableName="Own")
             await cluster.until(lambda: not any(1 in it.partitions for it in pods))
             for pod in pods:
                 assert not pod.store.cursor("log", bytes(7) + b"\1E", bytes(7) + b"\1F").take(1)
 
-    monkeypatch.setattr(asyncio, "to_thread", at_once)
     run(story())
 
     assert not [each for each in caplog.messages if "rebuilt" in each or "damage" in each]
