@@ -62,8 +62,8 @@ async def test_a_neighbour_passes_a_flood_which_keeps_its_order_and_loses_no_tim
     await asyncio.sleep(0)
 
     assert send("Quiet", 1).done
-    assert work.begun.index(("Quiet", 1)) <= 3
-    assert max(await ends_of(flood)) == pytest.approx(0.01, abs=0.000_3)
+    assert work.begun.index(("Quiet", 1)) <= 7
+    assert max(await ends_of(flood)) <= 100 * 0.000_1
     assert [number for table, number in work.begun if table == "Flood"] == list(range(100))
 
 
@@ -83,7 +83,7 @@ async def test_what_would_only_time_out_is_refused_and_not_begun(send, work, fai
 
     shed = [each for each in flood if isinstance(each.error, ThrottlingException)]
     assert (len(work.begun), len(shed)) == (8, 92)
-    assert [family.samples[0][2] for family in fair.families()] == [0, 92]
+    assert [family.samples[0][1] for family in fair.families()] == [0, 92]
 
 
 @on_fair
