@@ -15,6 +15,7 @@ from stator_node.sealing.rings import Rings
 from stator_node.sealing.shelf import FolderShelf
 from stator_node.sealing.steward import Steward
 from stator_node.sealing.store import SealedStore
+from stator_node.storage.control_store import ControlStore
 from stator_node.storage.folder import DataFolder, FolderRefused
 from stator_node.storage.queued_store import QueuedStore
 from stator_node.storage.rocksdb import RocksItemStore
@@ -51,18 +52,22 @@ class SealedFolder:
     def serve(self, below: RocksItemStore | QueuedStore) -> tuple[SealedStore, Steward]:
         """The steward works until the store is closed. Raises StorageFailed."""
         try:
-            store = SealedStore(below, self._rings)
+            store = SealedStore(below, self._rings, syncs_moves=isinstance(below, ControlStore))
         except BaseException:
             below.close()
             raise
         steward = Steward(store, self._source, is_whole=self.is_whole and not store.plain)
 
+        def is_behind() -> bool:
+            return isinstance(below, QueuedStore) and below.is_queueing
+
         async def finish() -> None:
-            await purge(below.database if isinstance(below, QueuedStore) else below, below)
+            await purge(below.database if isinstance(below, QueuedStore) else below, below, store)
             await asyncio.to_thread(self._shelf.note_whole)
 
         tasks = [
-            asyncio.create_task(it) for it in (steward.mind_keys(), steward.bring_over(finish))
+            asyncio.create_task(it)
+            for it in (steward.mind_keys(), steward.bring_over(finish, is_behind))
         ]
 
         def stop() -> None:

@@ -9,20 +9,23 @@ from __future__ import annotations
 import asyncio
 import os
 
-from stator_node.doors import ItemStore
+from stator_node.doors import ItemStore, StorageFailed
 from stator_node.sealing.places import SEALED
+from stator_node.sealing.store import SealedStore
 from stator_node.storage import log_holes
 from stator_node.storage.rocksdb import RocksItemStore
 
 PAUSE_SECONDS = 0.05
 
 
-async def purge(database: RocksItemStore, store: ItemStore) -> None:
+async def purge(database: RocksItemStore, store: ItemStore, sealed: SealedStore) -> None:
     """`store` is what writes to the database, below the one that seals."""
     path = database.path
     logs = {each.name for each in path.glob("*.log")}
     await _flush(database, store)
     while plain := [each for each in database.key_ranges().values() if each[0] < SEALED]:
+        if sealed.plain:
+            raise StorageFailed("the database was reopened, and has plain entries again")
         for start, end in plain:
             # A file at a time, so that a process that is told to stop need not wait for all.
             if (start, end) in database.key_ranges().values():

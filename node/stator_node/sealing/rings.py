@@ -38,14 +38,17 @@ class Rings:
             )
         self.take(FOLDER_RING, source.unwrap(DEFAULT_KEY, self.shelved[FOLDER_RING].wrapped))
         self.own = self.open[FOLDER_RING]
+        refusals: dict[tuple[str, str], KeyRefused] = {}  # A KMS that is away is waited for once.
         for number, (key, wrapped) in self.shelved.items():
             if key is None:
                 self.take(number, self._unwrapped(number, wrapped))
+            elif (key, wrapped.version) in refusals:
+                self.refused[number] = refusals[key, wrapped.version]
             elif number != FOLDER_RING:
                 try:
                     self.take(number, source.unwrap(key, wrapped))
                 except KeyRefused as error:
-                    self.refused[number] = error
+                    self.refused[number] = refusals[key, wrapped.version] = error
 
     def find(self, number: int, key: bytes = b"") -> Ring | None:
         """None: nothing was ever sealed for it. Raises StorageLocked, for the stored `key`."""

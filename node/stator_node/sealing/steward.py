@@ -27,6 +27,7 @@ logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 1.0
 RETRY_SECONDS = 1.0
+BEHIND_SECONDS = 0.002
 REST_FACTOR = 2  # a bring-over takes a third of the loop's time at most
 
 
@@ -62,8 +63,10 @@ class Steward:
     def progress(self) -> Progress:
         """Raises StorageFailed."""
         store, versions = self._store, dict[str, set[str]]()
-        for key, wrapped in self._rings.shelved.values():
-            if key is not None:
+        # What a deleted table has left under a key that is gone is not needed.
+        lost = self._rings.refused.keys() - store.owners.names().keys()
+        for number, (key, wrapped) in self._rings.shelved.items():
+            if key is not None and number not in lost:
                 versions.setdefault(key, set()).add(wrapped.version)
         stage = "sealing" if store.plain else "done" if self.is_whole else "purging"
         needed = {key: sorted(each) for key, each in versions.items()}
@@ -79,6 +82,8 @@ class Steward:
                 await self.round()
             except StorageFailed as error:
                 logger.error("a data key keeps its wrapping: %s", error)
+            except Exception:
+                logger.exception("the keys could not be looked at")  # The next round may.
 
     async def round(self) -> None:
         """Raises StorageFailed."""
@@ -142,7 +147,9 @@ class Steward:
 
     # Bringing over.
 
-    async def bring_over(self, purge: Callable[[], Awaitable[None]]) -> None:
+    async def bring_over(
+        self, purge: Callable[[], Awaitable[None]], is_behind: Callable[[], bool]
+    ) -> None:
         """Until nothing plain is left."""
         store, said = self._store, ""
         if store.plain:
@@ -150,6 +157,9 @@ class Steward:
         while not self.is_whole:
             try:
                 while store.plain:
+                    if is_behind():
+                        await asyncio.sleep(BEHIND_SECONDS)
+                        continue
                     began = time.monotonic()
                     goes_on = store.move()
                     rest = REST_FACTOR * (time.monotonic() - began)

@@ -55,8 +55,12 @@ class _Cursor(WalkCursor):
 class SealedStore:
     """A `doors.DiskStore` for one event loop; `sync` alone may be called by another thread."""
 
-    def __init__(self, store: SeekingStore, rings: Rings) -> None:
-        """Raises StorageFailed, and StorageDamaged where a table's ring is gone."""
+    def __init__(self, store: SeekingStore, rings: Rings, *, syncs_moves: bool = False) -> None:
+        """`syncs_moves`: for a store that reopens by itself, and might undo them unnoticed.
+
+        Raises StorageFailed, and StorageDamaged where a table's ring is gone.
+        """
+        self._syncs_moves = syncs_moves
         self._store = store
         self.rings = rings
         self.veil = ScratchSeal()  # for the scratch files beside this store
@@ -74,14 +78,25 @@ class SealedStore:
                 raise StorageDamaged(f"the file keys/{identifier} is missing")
 
     def _take_up(self) -> None:
-        store = self._store
-        self.plain = {each: b"" for each in FAMILIES if store.cursor(each, b"", SEALED).take(1)}
+        firsts = {each: self._first_plain(each) for each in FAMILIES}
+        self.plain = {family: first for family, first in firsts.items() if first is not None}
         partitions = [*self._beginnings("log", b"", 8), *self._beginnings("log", SEALED, 8)]
         self.owners.read(self, partitions)
 
+    def _first_plain(self, family: Family) -> bytes | None:
+        try:
+            found = self._store.cursor(family, b"", SEALED).take(1)
+        except StorageDamaged:
+            return b""
+        return found[0][0] if found else None
+
+    def _plain_from(self, family: Family) -> bytes:
+        """Below it there are only deletions, which a walk would have to step over one by one."""
+        return b"" if family in self._passed_over else self.plain.get(family, SEALED)
+
     def _beginnings(self, family: Family, space: bytes, size: int) -> Iterator[int]:
         """The numbers that the plain, or the sealed, keys begin with. A damaged block ends them."""
-        start, end = space, _END if space else SEALED
+        start, end = (space, _END) if space else (self._plain_from(family), SEALED)
         try:
             while start < end and (found := self._store.cursor(family, start, end).take(1)):
                 beginning = found[0][0][: len(space) + size]
@@ -92,7 +107,7 @@ class SealedStore:
 
     def plain_tables(self) -> list[int]:
         """The identifiers of tables and global indexes that have plain items."""
-        return [*self._beginnings("items", b"", IDENTIFIER_BYTES)] if "items" in self.plain else []
+        return [*self._beginnings("items", b"", IDENTIFIER_BYTES)]
 
     # Reading.
 
@@ -114,7 +129,7 @@ class SealedStore:
         if start >= end:
             return WalkCursor(iter(()))
         found = walk(self._store, self._entries, family, start, end, reverse)
-        if family in self.plain:
+        if family in self.plain and (start := max(start, self._plain_from(family))) < end:
             plain = self._store.cursor(family, start, end, reverse=reverse)
             found = iter(heapq.merge(found, plain, reverse=reverse))
         return _Cursor(found)
@@ -191,7 +206,7 @@ class SealedStore:
         except StorageDamaged:
             self.plain[family] = self.plain.pop(family)
             raise
-        if batch and not self._store.offer(batch, sync=False):
+        if batch and not self._store.offer(batch, sync=self._syncs_moves):
             return False
         self.moved += len(batch) // 2
         if position is not None:
@@ -212,7 +227,8 @@ class SealedStore:
 
     def reopen(self) -> None:
         """Moves that were not synced may be undone."""
-        self.plain = dict.fromkeys(FAMILIES, b"")
+        if self.plain or self.moved:
+            self.plain = dict.fromkeys(FAMILIES, b"")
         self._store.reopen()
         self._take_up()
 

@@ -68,6 +68,11 @@ class QueuedStore:
         self.has_unsynced = False
         self.get: Callable[[bytes], bytes | None] = self._get
 
+    @property
+    def is_queueing(self) -> bool:
+        """Whether writes wait for the disk. Who is not paced by syncs must wait too."""
+        return bool(self._queue)
+
     def _get(self, key: bytes) -> bytes | None:
         if self._queue and (overlay := self._overlays["items"]).hides(key):
             return overlay.values.get(key)

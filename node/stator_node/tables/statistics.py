@@ -20,7 +20,7 @@ from stator_core.formats import item_format
 from stator_core.keys import keys
 from stator_core.tables.description import NOTHING_COUNTED, IndexStatistics, TableStatistics
 from stator_core.tables.table import Index, Table
-from stator_node.doors import Clock, ItemStore, StorageFailed
+from stator_node.doors import Clock, ItemStore, StorageFailed, StorageLocked
 from stator_node.tables.range_count import (
     CountedRange,
     Figures,
@@ -148,6 +148,8 @@ class TableCounter:
 
     def _give_up(self, table: Table, counted: _Counted, error: StorageFailed) -> None:
         """The table cannot be read whole: keep what is known, until it changes again."""
+        if isinstance(error, StorageLocked):
+            return  # It is counted when its key is back.
         logger.error("the items of table %s cannot be counted: %s", table.name, error)
         counted.unreadable = self._moment(table)
 
