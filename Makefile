@@ -8,6 +8,7 @@ PORT ?= 8000
 ZONES ?= 1
 REGIONS ?= 1
 SWITCHES := $(if $(filter-out 0,$(STRICT)),--strict) $(if $(filter-out 0,$(ENFORCE)),--enforce-capacity)
+SWITCHES += $(if $(ENCRYPTION_KEY),--encryption-key $(ENCRYPTION_KEY))
 GRPC_PORT ?= 8001
 # Peers that tests and benchmarks compare with are built once, outside the tree.
 export STATOR_CACHE ?= $(HOME)/.cache/stator
@@ -38,7 +39,7 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0)
+run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 ENCRYPTION_KEY=FILE)
 ifeq ($(REGIONS),1)
 	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES)
 else ifneq ($(filter 2 3,$(REGIONS)),)
@@ -121,6 +122,7 @@ bench: setup peers ## Stator beside its peers; writes benchmarks/results.md
 	$(BIN)/python benchmarks/regions.py
 	$(BIN)/python benchmarks/capacity.py
 	$(BIN)/python benchmarks/metrics.py
+	$(BIN)/python benchmarks/encryption.py
 
 bench-quick: setup peers ## the same in two minutes, printed only
 	$(BIN)/python benchmarks/run.py --quick
@@ -144,6 +146,9 @@ bench-capacity: setup ## throttling, and a neighbour beside a flood; writes a pa
 
 bench-metrics: setup ## metrics on beside off; writes a page of results
 	$(BIN)/python benchmarks/metrics.py
+
+bench-encryption: setup ## encryption at rest beside none; writes a page of results
+	$(BIN)/python benchmarks/encryption.py
 
 bench-followers: setup ## indexes, streams and time to live; writes a page of results
 	$(BIN)/python benchmarks/followers.py
@@ -169,7 +174,7 @@ proto: setup ## regenerate the gRPC code from proto/
 	$(BIN)/python -m grpc_tools.protoc --proto_path=proto \
 		--python_out=node/stator_node/gateway/generated \
 		--pyi_out=node/stator_node/gateway/generated \
-		proto/stator/v1/data.proto
+		proto/stator/v1/data.proto proto/stator/kms/plugin.proto
 
 crds: setup ## write crds/ and the chart's rules anew from operator/stator_operator
 	$(BIN)/python -m stator_operator.install.write_crds crds charts/stator

@@ -73,6 +73,9 @@ pool:
     #   url: s3://BUCKET/PREFIX
     #   credentialsSecretName: store-credentials
     #   keysSecretName: archive-keys
+    # Encryption at rest. Make the Secret yourself, and keep a copy elsewhere. Once set, it stays.
+    # encryption:
+    #   keysSecretName: encryption-keys
     # Global tables need a Region. Make the Secret of its certificate yourself.
     # region:
     #   name: eu-west-1

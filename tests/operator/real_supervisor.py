@@ -86,7 +86,13 @@ class RealSupervisor:
         self.operations["UpdateContinuousBackups"] = self.wanted.update_continuous_backups
         work = ClusterTableWork(cluster.catalog, cluster.view, cluster.supervisor)
         tables = OperatorTables(
-            cluster.catalog, cluster.view, cluster.supervisor, work, self.wanted, self.asks, clock
+            cluster.catalog,
+            cluster.view,
+            cluster.supervisor,
+            work.statistics,
+            self.wanted,
+            self.asks,
+            clock,
         )
         self._requests = OperatorRequests(
             CLUSTER,

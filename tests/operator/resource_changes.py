@@ -73,6 +73,7 @@ def full_pool() -> Object:
             "region": REGION,
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
             "pricesConfigMapName": "prices",
+            "encryption": {"keysSecretName": "keys", "kmsSocketName": "kms.sock"},
         },
     )
 
@@ -319,6 +320,11 @@ CHANGES = (
     Case("a Region later", pool, _set("region", {"name": "eu-1", "tlsSecretName": "tls"})),
     Case("another Region", full_pool, _set("region.name", "a-1"), "a Region's name cannot be"),
     Case("no Region any more", full_pool, _drop("region"), "a region cannot be taken away"),
+    Case("encryption later", pool, _set("encryption", {"keysSecretName": "keys"})),
+    Case("encryption by nothing", pool, _set("encryption", {}), "needs keysSecretName or"),
+    Case("no encryption any more", full_pool, _drop("encryption"), "cannot be taken away"),
+    Case("no KMS any more", full_pool, _set("encryption", {"keysSecretName": "keys"}), "cannot be"),
+    Case("other keys", full_pool, _set("encryption.keysSecretName", "b"), "keysSecretName stays"),
     Case("a Region given up", global_table, _first_region(givenUp=True)),
     Case("another global table", global_table, _set("tableName", "Other"), "tableName cannot be"),
     Case("a strong Region moves", strong, _first_region(endpoint="b:1", paused=True)),

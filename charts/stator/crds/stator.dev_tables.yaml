@@ -430,6 +430,37 @@ spec:
                     required:
                     - url
                     - keysSecretName
+                  encryption:
+                    type: object
+                    description: Encrypts the volumes' data, but for sort keys. It can be added later,
+                      and then stays.
+                    properties:
+                      keysSecretName:
+                        type: string
+                        description: A Secret whose entry `keys` has the keys, 32 bytes a line in base64
+                          or hex; the first wraps. `keys.NAME` is the key NAME of tables. Keep a copy
+                          outside the cluster.
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      kmsSocketName:
+                        type: string
+                        description: The socket of a KMS v2 plugin in /var/run/stator-kms of each machine.
+                          It takes the Secret's place. The namespace must allow hostPath volumes.
+                        minLength: 1
+                        maxLength: 40
+                        pattern: ^[a-z0-9][-a-z0-9._]*$
+                        x-kubernetes-validations:
+                        - rule: self == oldSelf
+                          message: kmsSocketName cannot be changed
+                    x-kubernetes-validations:
+                    - rule: has(self.keysSecretName) || has(self.kmsSocketName)
+                      message: encryption needs keysSecretName or kmsSocketName
+                    - rule: '!has(oldSelf.keysSecretName) || has(self.keysSecretName) && self.keysSecretName
+                        == oldSelf.keysSecretName'
+                      message: 'keysSecretName stays: change the keys in the Secret'
+                    - rule: has(self.kmsSocketName) || !has(oldSelf.kmsSocketName)
+                      message: kmsSocketName cannot be taken away
                   region:
                     type: object
                     description: Makes the pool a Region of global tables. It can be added later, and
@@ -537,6 +568,8 @@ spec:
                 x-kubernetes-validations:
                 - rule: has(self.region) || !has(oldSelf.region)
                   message: a region cannot be taken away
+                - rule: has(self.encryption) || !has(oldSelf.encryption)
+                  message: 'encryption cannot be taken away: the volumes could not be read'
               attributeDefinitions:
                 type: array
                 description: The types of all attributes that stand in keys. Others are ignored.

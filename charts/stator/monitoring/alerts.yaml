@@ -112,6 +112,16 @@ groups:
         annotations:
           summary: Changes of pool {{ $labels.namespace }}/{{ $labels.name }} do not reach its object store.
           description: Items are served, but what is written now cannot be restored. The condition Archiving says why.
+      - alert: StatorKeyAway
+        expr: >-
+          max by (namespace, name)
+          (stator_operator_condition{kind="StoragePool", type="KeysAvailable"}) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: An encryption key of pool {{ $labels.namespace }}/{{ $labels.name }} cannot be used.
+          description: Its tables are inaccessible, and nothing is lost. The condition KeysAvailable says which key, and why.
       - alert: StatorBackupFails
         expr: >-
           max by (namespace, name)

@@ -60,6 +60,7 @@ class TableBackups:
 
     async def make(self, table_name: str, name: str, token: str | None = None) -> Backup:
         table, now = source_table(self._tables, table_name), self._parts.clock.now()
+        self._parts.catalog.check_key(table)
         with self._holding(table):
             statistics = self._parts.life.statistics(table)
             described = backup.described(table, statistics, name, now, uuid.uuid4().hex)

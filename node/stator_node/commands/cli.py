@@ -90,7 +90,7 @@ def _verify(settings: VerifySettings) -> int:
     from stator_node.commands import verify
     from stator_node.commands.encryption import key_source
 
-    return verify.run(settings.folder, sys.stdout, key_source(settings.encryption_key))
+    return verify.run(settings.folder, sys.stdout, key_source(settings))
 
 
 def _node(settings: NodeSettings) -> int:

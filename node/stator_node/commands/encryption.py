@@ -5,28 +5,63 @@ Without a key nothing of `sealing/` is imported, and the store is handed on as i
 
 from __future__ import annotations
 
-from pathlib import Path
+from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
+from stator_node.commands.settings import (
+    LocalSettings,
+    NodeSettings,
+    SupervisorSettings,
+    VerifySettings,
+)
 from stator_node.doors import DiskStore
+from stator_node.encryption.standing import REPORTED, standing_of
 from stator_node.storage.folder import DataFolder, FolderRefused
 
 if TYPE_CHECKING:
-    from stator_node.partitions.host import PartitionHost
     from stator_node.sealing.folder import SealedFolder
     from stator_node.sealing.key_source import KeySource
     from stator_node.sealing.steward import Steward
     from stator_node.storage.queued_store import QueuedStore
     from stator_node.storage.rocksdb import RocksItemStore
+    from stator_node.storage_node.node import Node
 
 
-def key_source(key: Path | None) -> KeySource | None:
-    """What `--encryption-key` names."""
-    if key is None:
-        return None
-    from stator_node.sealing.key_file import KeyFile
+def key_source(
+    settings: LocalSettings | NodeSettings | SupervisorSettings | VerifySettings,
+) -> KeySource | None:
+    """What `--encryption-key` and `--kms-socket` name."""
+    file = None
+    if settings.encryption_key is not None:
+        from stator_node.sealing.key_file import KeyFile
 
-    return KeyFile(key)
+        file = KeyFile(settings.encryption_key)
+    if settings.kms_socket is None:
+        return file
+    from stator_node.sealing.key_move import KeyMove
+    from stator_node.sealing.kms_plug import KmsPlug
+
+    kms = KmsPlug(settings.kms_socket)
+    return kms if file is None else KeyMove(file, kms)
+
+
+def with_key_files(settings: LocalSettings) -> LocalSettings:
+    """Make the files of keys that `stator local` makes. Raises FolderRefused."""
+    if settings.encryption_key is None and settings.kms_socket is None:
+        return settings
+    from stator_node.encryption.local_files import archive_apart, provide_key
+
+    key = settings.encryption_key
+    if key is not None and settings.kms_socket is None:
+        provide_key(settings.folder, key)
+    return replace(settings, store=archive_apart(settings.folder, key, settings.store))
+
+
+def key_flags(settings: LocalSettings) -> list[str]:
+    """The flags that give a storage process these keys."""
+    flags = {"encryption-key": settings.encryption_key, "kms-socket": settings.kms_socket}
+    return [f"--{flag}={path}" for flag, path in flags.items() if path is not None]
 
 
 class Encryption:
@@ -51,7 +86,8 @@ class Encryption:
         sealed, self.steward = self._sealing.serve(store)
         return sealed
 
-    def mind(self, host: PartitionHost) -> None:
-        """Have the replicas of a node wait while their keys are away; before they start."""
+    def mind(self, node: Node) -> None:
+        """Have a node's replicas wait while their keys are away, and say so; before they start."""
         if self.steward is not None:
-            host.keys, self.steward.on_changed = self.steward, host.keys_changed
+            node.host.keys, self.steward.on_changed = self.steward, node.host.keys_changed
+            node.requests.reported[REPORTED] = partial(standing_of, self.steward)

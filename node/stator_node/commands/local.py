@@ -21,7 +21,7 @@ from stator_node.buckets.bucket import Store
 from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
-from stator_node.commands.encryption import Encryption, key_source
+from stator_node.commands.encryption import Encryption, key_source, with_key_files
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.local_figures import LocalFigures
 from stator_node.commands.local_rules import guarded, table_life
@@ -66,8 +66,8 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
     try:
-        budget = MemoryBudget.of(allowance(settings.memory))
-        encryption = Encryption(folder, key_source(settings.encryption_key))
+        settings, budget = with_key_files(settings), MemoryBudget.of(allowance(settings.memory))
+        encryption = Encryption(folder, key_source(settings))
         below = RocksItemStore(folder.database_path, forgetful=encryption.forgetful, budget=budget)
         store = encryption.over(below)
     except FolderRefused as error:

@@ -30,7 +30,7 @@ from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
-from stator_node.commands.encryption import Encryption, key_source
+from stator_node.commands.encryption import Encryption, key_flags, key_source, with_key_files
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.local_figures import LocalFigures
 from stator_node.commands.local_rules import guarded, table_life
@@ -86,7 +86,8 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
     try:
-        encryption = Encryption(folder, key_source(settings.encryption_key))
+        settings = with_key_files(settings)
+        encryption = Encryption(folder, key_source(settings))
         store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
     except (FolderRefused, StorageFailed) as error:
         folder.close()
@@ -164,7 +165,7 @@ def _node_options(settings: LocalSettings) -> tuple[str, ...]:
     memory = allowance(settings.memory, processes=settings.zones + 1)
     words = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
     words += ["--enforce-capacity"] if settings.enforce_capacity else []
-    words += ["--encryption-key", str(settings.encryption_key)] if settings.encryption_key else []
+    words += key_flags(settings)
     words += telemetry_flags(settings.telemetry)
     if settings.regions is not None:
         words += for_node(settings.regions)

@@ -87,7 +87,7 @@ async def _serve_folder(
         node_identity.take(folder.path, identity)
         await _refuse_a_twin(settings, identity)
         budget = MemoryBudget.of(allowance(settings.memory))
-        encryption = Encryption(folder, key_source(settings.encryption_key))
+        encryption = Encryption(folder, key_source(settings))
         path, forgetful = folder.database_path, encryption.forgetful
         queued = QueuedStore(
             RocksItemStore(path, buffered_log=True, forgetful=forgetful, budget=budget)
@@ -110,7 +110,7 @@ async def _serve_folder(
             archive=objects.archive if objects else None,
             enforce_capacity=settings.enforce_capacity,
         )
-        encryption.mind(node.host)
+        encryption.mind(node)
         node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
         await _serve_until(settings, node, health, stopped, fence)
         return 1 if node.failed else 0

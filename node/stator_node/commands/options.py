@@ -209,7 +209,14 @@ def add_encryption_key(parser: argparse.ArgumentParser) -> None:
         "--encryption-key",
         type=Path,
         metavar="FILE",
-        help="the key that the data folder is encrypted with",
+        help="keys of 32 bytes, one a line, that encrypt the data folder; the first wraps. "
+        "FILE.NAME is the key NAME of tables",
+    )
+    parser.add_argument(
+        "--kms-socket",
+        type=Path,
+        metavar="PATH",
+        help="the Unix socket of a plugin of Kubernetes' KMS v2, which wraps in the file's place",
     )
 
 

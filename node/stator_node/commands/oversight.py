@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable, Mapping
+from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from stator_core.exposition import Family
 from stator_core.usage.totals import Totals
@@ -17,6 +18,7 @@ from stator_node.clock import SystemClock
 from stator_node.cluster.view import ClusterView
 from stator_node.cost.costs import WATCHED, Costs
 from stator_node.doors import Caller, Clock, ItemStore
+from stator_node.encryption import standing
 from stator_node.insights import tallies
 from stator_node.insights.hot_keys import HotKeys
 from stator_node.insights.rules import RULES, InsightRules
@@ -36,6 +38,9 @@ from stator_node.usage.news import ROUND_SECONDS, SAMPLES, Sinks, Sources
 from stator_node.usage.records import Records
 from stator_node.usage.sharing import Sharing
 from stator_node.usage.warming import Warming
+
+if TYPE_CHECKING:
+    from stator_node.sealing.steward import Steward
 
 # A round ends this long before the clock's next five seconds, so that every minute has twelve.
 EARLY_SECONDS = 0.5
@@ -68,6 +73,9 @@ class Oversight:
         self._add_monitoring(store, catalog, life)
         self._add_insights(store, catalog, life)
         self._add_costs(catalog, life, prices)
+        self.key_facts: Callable[[], dict[str, Any]] = dict  # for the operator
+        if (steward := getattr(store, "steward", None)) is not None:
+            self._add_keys(steward, store, life)
         # The table operations as clients reach them: on Kubernetes they go through the object.
         self._tables: Mapping[str, StreamOperation] = life.operations()
         self.object_scaling = self._add_scaling(Book(store, catalog, life, clock))
@@ -92,6 +100,26 @@ class Oversight:
         self._operations |= costs.operations()
         self._runs.append(costs.run)
         self._families.append(costs.families)
+
+    def _add_keys(self, steward: Steward, store: ItemStore, life: TableLife) -> None:
+        from stator_node.encryption.table_keys import AWAY, TableKeys
+
+        def nodes() -> dict[str, standing.Standing | None]:
+            fresh = () if self._view is None else self._view.fresh()
+            return {
+                f"{it.pod} ({it.node_id[:8]})": it.report.get(standing.REPORTED) for it in fresh
+            }
+
+        own = partial(standing.standing_of, steward)
+        records = Records(store, AWAY, life.storage_failed)
+        life.keys = keys = TableKeys(
+            steward.source, self._catalog, records, self._clock, lambda: steward.away, nodes
+        )
+        self._runs.append(partial(keys.run, life.save))
+        self._families.append(lambda: standing.families(own()))
+        self.key_facts = lambda: {
+            "encryption": standing.facts({"the supervisor": own(), **nodes()})
+        }
 
     def _add_insights(self, store: ItemStore, catalog: Catalog, life: TableLife) -> None:
         hot = HotKeys(catalog, self._clock, self.gather)

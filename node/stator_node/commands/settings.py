@@ -54,7 +54,8 @@ class LocalSettings:
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     prices: Path | None = None  # None: those that come with Stator
-    encryption_key: Path | None = None  # None: the folder is not encrypted
+    encryption_key: Path | None = None  # with neither, the folder is not encrypted
+    kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +64,7 @@ class VerifySettings:
 
     folder: Path
     encryption_key: Path | None = None  # None: only the files of an encrypted one are checked
+    kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +88,8 @@ class NodeSettings:
     regions: RegionSettings | None = None
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
-    encryption_key: Path | None = None  # None: the folder is not encrypted
+    encryption_key: Path | None = None  # with neither, the folder is not encrypted
+    kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,7 +136,8 @@ class SupervisorSettings:
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     prices: Path | None = None  # None: those that come with Stator
-    encryption_key: Path | None = None  # None: the folder is not encrypted
+    encryption_key: Path | None = None  # with neither, the folder is not encrypted
+    kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)

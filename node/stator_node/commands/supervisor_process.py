@@ -79,7 +79,7 @@ async def _serve(settings: SupervisorSettings) -> int:
     except FolderRefused as error:
         raise CannotStart(str(error)) from error
     try:
-        encryption = Encryption(folder, key_source(settings.encryption_key))
+        encryption = Encryption(folder, key_source(settings))
         store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
         try:
             return await _steer(settings, store, health)
@@ -152,7 +152,7 @@ async def _steer_on(
         wanted = WantedTables(
             store, catalog, tables, clock, caller, asks.is_open, archived.operations
         )
-        kept = OperatorTables(catalog, view, supervisor, work, wanted, asks, clock)
+        kept = OperatorTables(catalog, view, supervisor, tables.shown, wanted, asks, clock)
         operations |= asks.operations()
         operations["UpdateContinuousBackups"] = wanted.update_continuous_backups
         if region.tables is not None:
@@ -166,9 +166,9 @@ async def _steer_on(
     asked = OperatorRequests(
         settings.cluster_id, view, supervisor, clock, kept, server.senders, archived, want
     )
+    asked.more_facts = oversight.key_facts
     door = OperatorDoor(asked.answer, tls=for_listening(settings.tls))
     await _listen(settings, server, door)
-    _say_where(settings, hello, server.port)
     listeners = (server,) if settings.operator_port is None else (server, door)
     background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]
     background += renewing(settings.tls, view.links, *listeners) + oversight.begin(operations)
@@ -225,6 +225,7 @@ async def _listen(settings: SupervisorSettings, server: FrameServer, door: Opera
     except OSError as error:
         where = host_and_port(settings.host, port)
         raise CannotStart(f"cannot listen on {where}: {error}") from error
+    _say_where(settings, server.hello, server.port)
 
 
 def _say_where(settings: SupervisorSettings, hello: Hello, port: int) -> None:

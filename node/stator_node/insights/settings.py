@@ -42,6 +42,7 @@ class InsightSettings:
     def _update(self, body: dict[str, Any], _: Caller) -> bytes:
         request = contributor_insights.parse_update(body)
         (before,) = self._catalog.selected(request.target.table_name)
+        self._catalog.check_key(before)
         after = request.apply(before, self._clock.now(), self._is_in_force)
         if after is not before:
             self._life.save(after)

@@ -74,5 +74,5 @@ class SealedFolder:
             for task in tasks:
                 task.cancel()
 
-        store.on_close = stop
+        store.on_close, store.steward = stop, steward
         return store, steward

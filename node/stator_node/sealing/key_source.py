@@ -6,9 +6,12 @@ calls by itself within a few seconds. No message shows a key.
 
 from __future__ import annotations
 
+import re
+from pathlib import Path
 from typing import Final, NamedTuple, Protocol
 
 DEFAULT_KEY: Final = ""  # the name of the key of all tables that name none, and of the catalog
+_NAME: Final = re.compile(r"[A-Za-z0-9_.-]{1,128}")
 
 
 class KeyRefused(Exception):
@@ -33,9 +36,21 @@ class Wrapped(NamedTuple):
 class KeySource(Protocol):
     """Keys by name. Each method raises KeyAway or KeyUnknown, and nothing else."""
 
+    def check(self, name: str) -> None:
+        """Whether there is such a key. The only call that waits for no other process."""
+
     def version(self, name: str) -> str:
         """The version that `wrap` would use now. Another than is stored means: wrap anew."""
 
     def wrap(self, name: str, secret: bytes) -> Wrapped: ...
 
     def unwrap(self, name: str, wrapped: Wrapped) -> bytes: ...
+
+
+def path_of(default: Path, name: str) -> Path:
+    """Where a key is: `DEFAULT.NAME`, so a client reaches no other file. Raises KeyUnknown."""
+    if name == DEFAULT_KEY:
+        return default
+    if not _NAME.fullmatch(name):
+        raise KeyUnknown(f"no key can have the name {name[:128]!r}")
+    return default.with_name(f"{default.name}.{name}")

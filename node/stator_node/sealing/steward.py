@@ -45,7 +45,7 @@ class Steward:
     def __init__(self, store: SealedStore, source: KeySource, *, is_whole: bool) -> None:
         self._store = store
         self._rings = store.rings
-        self._source = source
+        self.source = source
         self.is_whole = is_whole
         self.round_seconds = ROUND_SECONDS
         self.away: dict[str, KeyRefused] = {}  # by name; only keys that a table here needs
@@ -88,7 +88,7 @@ class Steward:
     async def round(self) -> None:
         """Raises StorageFailed."""
         rings, names = self._rings, self._store.owners.names()
-        asked = _Asked(self._source)
+        asked = _Asked(self.source)
         refused: dict[int, KeyRefused] = {}
         locked = len(rings.refused)
         try:
@@ -118,7 +118,7 @@ class Steward:
             wanted = None if name == DEFAULT_KEY else name
         if key is not None and number not in rings.open:
             await asked.version(key)
-            rings.take(number, await asyncio.to_thread(self._source.unwrap, key, wrapped))
+            rings.take(number, await asyncio.to_thread(self.source.unwrap, key, wrapped))
         elif key is not None and key == wanted:
             await asked.check(key, wrapped)
         secret = rings.open[number].secret
@@ -126,7 +126,7 @@ class Steward:
             if key is not None:
                 rings.shelve(number, rings.under_own(number, secret))
         elif (wanted, await asked.version(wanted)) != (key, wrapped.version):
-            anew = await asyncio.to_thread(wrapped_surely, self._source, wanted, secret)
+            anew = await asyncio.to_thread(wrapped_surely, self.source, wanted, secret)
             if (wanted, anew.version) != (key, wrapped.version):
                 await asyncio.to_thread(rings.shelve, number, Shelved(wanted, anew))
                 whose = "the folder" if number == FOLDER_RING else f"table {number}"

@@ -180,6 +180,8 @@ class LocalStreams:
         commit = self._commit
         if commit.reads_failed:
             raise InternalServerError(STORAGE_FAILED)
+        if self._catalog.keys_away:
+            self._catalog.check_key(self.feeds[stream_shards.partition_of(shard.shard_id)].table)
         syncing = commit.syncing
 
         def read() -> bytes:

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from stator_core.exposition import Family, one
+from stator_node.encryption import standing
 
 Report = dict[str, Any]
 
@@ -32,3 +33,5 @@ def storage_families(report: Report) -> Iterator[Family]:
         ("ending", "1 while it hands over what it leads", int(report["ending"])),
     ):
         yield Family(f"stator_storage_{name}", "gauge", said, one(value))
+    if standing.REPORTED in report:
+        yield from standing.families(report[standing.REPORTED])

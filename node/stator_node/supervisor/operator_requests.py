@@ -60,6 +60,7 @@ class OperatorRequests:
         want_replicas: Callable[[Members], Members] | None = None,
     ) -> None:
         """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
+        self.more_facts: Callable[[], Members] = dict  # of GET /v1/pool
         self._senders = senders
         self._backups = backups
         self._want_replicas = want_replicas
@@ -99,7 +100,7 @@ class OperatorRequests:
         # By `process.process_name`: `stator cluster` connects in a gateway's role too.
         gateways = sum(name.startswith("gateway-") for name in self._senders())
         archive = {} if self._backups is None else self._backups.facts()
-        return {"gateways": gateways, **archive} | pool_facts(
+        return {"gateways": gateways, **archive, **self.more_facts()} | pool_facts(
             self._cluster_id,
             [self._marked(line) for line in self._nodes()],
             cluster_status.partitions_of(self._view, self._clock.now()),

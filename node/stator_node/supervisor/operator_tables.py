@@ -7,9 +7,10 @@ Invariant: a client's request is accepted only with the wish that it leads to, o
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
-from stator_core.tables.description import description
+from stator_core.tables.description import TableStatistics, description
 from stator_core.tables.table import Table
 from stator_core.wishes import desired_table
 from stator_node.cluster.view import ClusterView
@@ -19,7 +20,6 @@ from stator_node.supervisor.operator_http import OperatorRequest, check_members,
 from stator_node.supervisor.pool_facts import is_lacking
 from stator_node.supervisor.supervisor import Supervisor
 from stator_node.supervisor.table_asks import REFUSALS, TableAsks
-from stator_node.supervisor.table_work import ClusterTableWork
 from stator_node.supervisor.wanted_tables import Wanted, WantedTables
 from stator_node.tables.catalog import Catalog
 
@@ -40,7 +40,7 @@ class OperatorTables:
         catalog: Catalog,
         view: ClusterView,
         supervisor: Supervisor,
-        work: ClusterTableWork,
+        shown: Callable[[Table], TableStatistics],
         wanted: WantedTables,
         asks: TableAsks,
         clock: Clock,
@@ -48,7 +48,7 @@ class OperatorTables:
         self._catalog = catalog
         self._view = view
         self._supervisor = supervisor
-        self._work = work
+        self._shown = shown
         self._wanted = wanted
         self._asks = asks
         self._clock = clock
@@ -129,7 +129,7 @@ class OperatorTables:
         }
 
     def _description(self, table: Table) -> Members:
-        return description(table, self._work.statistics(table), self._clock.now())
+        return description(table, self._shown(table), self._clock.now())
 
     def _partition_counts(self, table: str | None) -> dict[str, Members]:
         """Of a table, or of each, with its global indexes: how many partitions, what they lack."""

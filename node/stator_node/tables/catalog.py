@@ -20,6 +20,7 @@ from stator_core.formats import item_format
 from stator_core.tables import table
 from stator_core.tables.status import not_found
 from stator_core.tables.table import Table
+from stator_node.commit.storage_errors import inaccessible
 from stator_node.doors import ItemStore, Operation
 
 TABLE_PREFIX = b"table/"
@@ -72,6 +73,7 @@ class Catalog:
         self.feeds: Feeds | None = None
         self.tables: dict[str, Table] = {}
         self.deleted: dict[int, Table] = {}  # by identifier
+        self.keys_away: set[str] = set()  # by name; `encryption/table_keys.py` keeps it
         self._serving: dict[str, Table] = {}
         for _, descriptor in read_descriptors(store):
             if not isinstance(descriptor, Table):
@@ -91,16 +93,22 @@ class Catalog:
     def serving(self, name: str) -> Table:
         """The table that item requests of this name or ARN reach.
 
-        Raises ResourceNotFoundException, also for a table being created, or withdrawn.
+        Raises ResourceNotFoundException, also for a table being created, or withdrawn; and what
+        `check_key` raises.
         """
         found = self._serving.get(name)
         if found is None:
-            if name.startswith("arn:"):
-                found = self._serving.get(name.rpartition("/")[2])
-                if found is not None and found.arn == name:
-                    return found
-            raise ResourceNotFoundException("Requested resource not found")
+            found = self._serving.get(name.rpartition("/")[2])
+            if found is None or found.arn != name:
+                raise ResourceNotFoundException("Requested resource not found")
+        if self.keys_away:
+            self.check_key(found)
         return found
+
+    def check_key(self, descriptor: Table) -> None:
+        """Raises ValidationException while the key of a table is away."""
+        if (descriptor.key_name or "") in self.keys_away:
+            raise inaccessible(descriptor)
 
     def visible(self, name: str) -> Table | None:
         found = self.tables.get(name)

@@ -99,6 +99,17 @@ class TableWork(Protocol):
         """The store refused a change of the catalog."""
 
 
+class Keys:
+    """The keys of tables where nothing is encrypted; else `encryption/table_keys.py` has them."""
+
+    def selected(self, table: Table) -> Table:
+        """With the key that its SSESpecification names. Raises ValidationException."""
+        return table
+
+    def away_since(self, table: Table) -> float | None:
+        return None
+
+
 class TableLife:
     """Executes table operations and the work that follows from them."""
 
@@ -121,11 +132,12 @@ class TableLife:
         self.rules = rules
         # Who repeats here what another Region has allowed: `rules` refuse it nothing.
         self.follower: Caller | None = None
-        self._shown_counts = work.statistics
+        self.keys = Keys()
+        self._counts = work.statistics
         if rules.count_seconds:
             old = OldCounts(catalog.tables, work.statistics, clock, rules.count_seconds)
-            self._shown_counts = old.of
-        self._reading = TableReading(lambda: catalog.tables, self._shown_counts, clock, account)
+            self._counts = old.of
+        self._reading = TableReading(lambda: catalog.tables, self.shown, clock, account)
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._due: dict[str, float] = {}  # when the delay of a table's change ends: loop time
         # Awaited before the items of a table in DELETING go; again after a crash.
@@ -195,6 +207,11 @@ class TableLife:
 
         return prepared
 
+    def shown(self, table: Table) -> TableStatistics:
+        """What a description says beyond the descriptor."""
+        counts, since = self._counts(table), self.keys.away_since(table)
+        return counts if since is None else replace(counts, key_away_since=since)
+
     def _rules_for(self, caller: Caller) -> Rules:
         return EASY if caller is self.follower else self.rules
 
@@ -249,6 +266,7 @@ class TableLife:
         table = request.table(
             identifiers, str(uuid.uuid4()), self._clock.now(), caller.region, self.account
         )
+        table = self.keys.selected(table)
         return Change(None, table, orjson.dumps(request.answer(table)))
 
     def _update(self, body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
@@ -260,7 +278,10 @@ class TableLife:
             raise no_regions.refusal("A change of replicas")
         self._check_operations()
         updated = request.apply(before, now, identifiers)
-        answer = request.answer(before, updated, self._shown_counts(updated))
+        if request.sse_given:
+            self._catalog.check_key(before)
+            updated = self.keys.selected(updated)
+        answer = request.answer(before, updated, self.shown(updated))
         return Change(before, updated, orjson.dumps(answer))
 
     def _deletion(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
@@ -268,7 +289,7 @@ class TableLife:
         table = self._reading.table(request.table_name)
         self._check_operations()
         deleting = request.apply(table)
-        answer = request.answer(deleting, self._shown_counts(table))
+        answer = request.answer(deleting, self.shown(table))
         return Change(table, deleting, orjson.dumps(answer))
 
     def _tagging(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
@@ -284,6 +305,7 @@ class TableLife:
     def _time_to_live(self, body: dict[str, Any], caller: Caller, _ids: Iterator[int]) -> Change:
         request = time_to_live.parse_update_time_to_live(body)
         before = self._reading.table(request.table_name)
+        self._catalog.check_key(before)
         pause = self._rules_for(caller).time_to_live_pause_seconds
         after = request.apply(before, self._clock.now(), cooldown_seconds=pause)
         return Change(before, after, orjson.dumps(request.answer()))

@@ -93,6 +93,11 @@ EVENTS: Final[dict[str, EventType]] = {
     "Feasible": "Normal",
     "Completed": "Normal",
     "Passed": "Normal",
+    # Encryption at rest.
+    "KeyAway": "Warning",
+    "KeysAnswer": "Normal",
+    "Encrypting": "Normal",
+    "AllEncrypted": "Normal",
     # Global tables.
     "NoRegion": "Warning",
     "NotListed": "Warning",

@@ -11,6 +11,7 @@ from typing import Any
 
 from stator_operator import naming
 from stator_operator.objects.archive import with_archive
+from stator_operator.objects.encryption import with_encryption
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.pod import HEALTH_PORT, HOSTNAME, container, pod_spec, spread_over
 from stator_operator.objects.region import with_region
@@ -82,6 +83,7 @@ def _pod(pool: Pool, zone: str) -> Object:
     drain = ["stator", "drain", f"--health-port={HEALTH_PORT}"]
     storage["lifecycle"] = {"preStop": {"exec": {"command": drain}}}
     spec = with_region(pool, with_archive(pool, pod_spec(pool, [storage], GRACE_SECONDS)))
+    spec = with_encryption(pool, spec)
     spec["volumes"].append(_pod_info())
     in_zone = {"key": pool.zone_key, "operator": "In", "values": [zone]}
     spec["affinity"] = {

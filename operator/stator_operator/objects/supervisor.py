@@ -11,6 +11,7 @@ from typing import Any
 
 from stator_operator import naming
 from stator_operator.objects.archive import with_archive
+from stator_operator.objects.encryption import with_encryption
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.network_policies import from_components, from_operator, policy
 from stator_operator.objects.pod import HEALTH_PORT, container, pod_spec
@@ -58,6 +59,7 @@ def supervisor_set(pool: Pool) -> Object:
     supervisor["resources"] = RESOURCES
     supervisor["volumeMounts"].append({"name": DATA, "mountPath": DATA_PATH})
     spec = with_region(pool, with_archive(pool, pod_spec(pool, [supervisor], GRACE_SECONDS)))
+    spec = with_encryption(pool, spec)
     if pool.prices_config_map is not None:
         _mount_prices(spec, pool.prices_config_map)
     return {

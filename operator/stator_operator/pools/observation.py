@@ -120,6 +120,15 @@ class ObservedArchive:
 
 
 @dataclass(frozen=True, slots=True)
+class ObservedKeys:
+    """The supervisor's word on encryption, in sentences: keys that are away, and what is left."""
+
+    away: tuple[str, ...]
+    left: tuple[str, ...]
+    versions: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class ObservedPool:
     """What is there; `pods` and `claims` are storage pods' alone.
 
@@ -139,6 +148,7 @@ class ObservedPool:
     gateways: int = 0
     linked_gateways: int | None = None
     archive: ObservedArchive | None = None
+    keys: ObservedKeys | None = None
 
     def set_of(self, zone: str) -> ObservedSet | None:
         return next((each for each in self.sets if each.zone == zone), None)

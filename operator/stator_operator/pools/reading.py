@@ -20,6 +20,7 @@ from stator_operator.pools.observation import (
     Departure,
     ObservedArchive,
     ObservedClaim,
+    ObservedKeys,
     ObservedNode,
     ObservedPod,
     ObservedPool,
@@ -73,6 +74,7 @@ def observed_pool(
         ),
         linked_gateways=None if facts is None else facts.get("gateways"),
         archive=_archive(facts["archive"]) if facts and "archive" in facts else None,
+        keys=_keys(facts["encryption"]) if facts and "encryption" in facts else None,
     )
 
 
@@ -82,6 +84,10 @@ def _archive(said: dict[str, Any]) -> ObservedArchive:
         None if trouble is None else (trouble["reason"], trouble["message"]),
         {name: each["lag_seconds"] or 0.0 for name, each in said["tables"].items()},
     )
+
+
+def _keys(said: dict[str, list[str]]) -> ObservedKeys:
+    return ObservedKeys(tuple(said["away"]), tuple(said["left"]), tuple(said["versions"]))
 
 
 def _nodes(pool: Pool, facts: dict[str, Any] | None) -> tuple[ObservedNode, ...] | None:

@@ -33,6 +33,7 @@ from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 
 # While something is under way, what the supervisor knows is asked for this often.
 AGAIN_SECONDS = 5.0
+AWAITED = ("Ready", "FullyReplicated", "Archiving", "Encrypted", "KeysAvailable")
 
 
 @dataclass(slots=True)
@@ -143,7 +144,4 @@ def _is_under_way(done: Plan, status: dict[str, object]) -> bool:
         return True
     conditions = status["conditions"]
     assert isinstance(conditions, list)
-    return any(
-        each["type"] in ("Ready", "FullyReplicated", "Archiving") and each["status"] != "True"
-        for each in conditions
-    )
+    return any(each["type"] in AWAITED and each["status"] != "True" for each in conditions)

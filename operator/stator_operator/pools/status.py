@@ -21,6 +21,7 @@ from stator_operator.pools.actions import (
     RestartPod,
     Waiting,
 )
+from stator_operator.pools.encryption import encryption_conditions
 from stator_operator.pools.observation import Departure, ObservedArchive, ObservedPool
 from stator_operator.resources.storage_pool import Archive, Pool
 
@@ -38,6 +39,7 @@ def pool_status(pool: Pool, observed: ObservedPool, plan: Plan, before: Object, 
         _ready(pool, observed, before),
         _suspended(pool, observed),
         *(() if pool.archive is None else (_archiving(pool.archive, observed.archive),)),
+        *encryption_conditions(pool, observed),
     )
     zones = [_zone(pool, observed, zone) for zone in pool.zones]
     selector = naming.selector(pool.name, naming.STORAGE)

@@ -67,6 +67,14 @@ class Archive:
 
 
 @dataclass(frozen=True, slots=True)
+class Encryption:
+    """Who wraps the volumes' data keys. At least one is named; with both, the KMS."""
+
+    keys_secret: str | None
+    kms_socket: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class Region:
     """What the pool is to global tables. `service` is as the spec has it."""
 
@@ -119,6 +127,7 @@ class Pool:
     is_in_maintenance: bool = False
     enforces_capacity: bool = False
     archive: Archive | None = None
+    encryption: Encryption | None = None
     region: Region | None = None
     telemetry: Telemetry | None = None
     prices_config_map: str | None = None
@@ -174,6 +183,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         ),
         enforces_capacity=spec.get("enforceCapacity", False),
         archive=_archive(spec["archive"]) if "archive" in spec else None,
+        encryption=_encryption(spec["encryption"]) if "encryption" in spec else None,
         telemetry=_telemetry(spec["telemetry"]) if "telemetry" in spec else None,
         region=_region(spec["region"]) if "region" in spec else None,
         prices_config_map=spec.get("pricesConfigMapName"),
@@ -188,6 +198,10 @@ def _archive(spec: dict[str, str]) -> Archive:
         endpoint=spec.get("endpoint"),
         region=spec.get("region"),
     )
+
+
+def _encryption(spec: dict[str, str]) -> Encryption:
+    return Encryption(spec.get("keysSecretName"), spec.get("kmsSocketName"))
 
 
 def _region(spec: dict[str, Any]) -> Region:

@@ -40,6 +40,8 @@ LABEL_VALUE_PATTERN = "^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$"
 CERTIFICATE_DAYS_DEFAULT = 90
 CERTIFICATE_DAYS_MAX = 825
 ZONE_KEY_DEFAULT = "topology.kubernetes.io/zone"
+# Fixed, so that whoever may make a pool cannot have any other folder of a machine mounted.
+KMS_PATH = "/var/run/stator-kms"
 
 
 def resources(description: str, cpu: str, memory: str) -> Structure:
@@ -197,6 +199,39 @@ ARCHIVE = Structure(
     required=("url", "keysSecretName"),
 )
 
+ENCRYPTION = Structure(
+    "Encrypts the volumes' data, but for sort keys. It can be added later, and then stays.",
+    {
+        "keysSecretName": object_name(
+            "A Secret whose entry `keys` has the keys, 32 bytes a line in base64 or hex; the first"
+            " wraps. `keys.NAME` is the key NAME of tables. Keep a copy outside the cluster."
+        ),
+        "kmsSocketName": Text(
+            f"The socket of a KMS v2 plugin in {KMS_PATH} of each machine. It takes the Secret's"
+            " place. The namespace must allow hostPath volumes.",
+            40,
+            1,
+            "^[a-z0-9][-a-z0-9._]*$",
+            rules=(unchangeable("kmsSocketName"),),
+        ),
+    },
+    rules=(
+        Rule(
+            "has(self.keysSecretName) || has(self.kmsSocketName)",
+            "encryption needs keysSecretName or kmsSocketName",
+        ),
+        Rule(
+            "!has(oldSelf.keysSecretName)"
+            " || has(self.keysSecretName) && self.keysSecretName == oldSelf.keysSecretName",
+            "keysSecretName stays: change the keys in the Secret",
+        ),
+        Rule(
+            "has(self.kmsSocketName) || !has(oldSelf.kmsSocketName)",
+            "kmsSocketName cannot be taken away",
+        ),
+    ),
+)
+
 
 def region_name(description: str, *rules: Rule) -> Text:
     return Text(description, 63, 1, "^[a-z]([-a-z0-9]*[a-z0-9])?$", rules=rules)
@@ -282,6 +317,7 @@ SPEC = Structure(
         "gateway": GATEWAY,
         "tls": TLS,
         "archive": ARCHIVE,
+        "encryption": ENCRYPTION,
         "region": REGION,
         "telemetry": TELEMETRY,
         "pricesConfigMapName": object_name(
@@ -301,7 +337,13 @@ SPEC = Structure(
         "suspend": Truth("Whether the pool has no pods for now. Its volumes stay.", False),
     },
     required=("zones", "volume"),
-    rules=(Rule("has(self.region) || !has(oldSelf.region)", "a region cannot be taken away"),),
+    rules=(
+        Rule("has(self.region) || !has(oldSelf.region)", "a region cannot be taken away"),
+        Rule(
+            "has(self.encryption) || !has(oldSelf.encryption)",
+            "encryption cannot be taken away: the volumes could not be read",
+        ),
+    ),
 )
 
 STATUS = Structure(

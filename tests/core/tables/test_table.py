@@ -57,6 +57,8 @@ def stored_and_read(table: Table) -> Table:
     [
         active(create_body()),
         created(FULL),
+        active(FULL).changed(key_name=""),
+        active(FULL).changed(key_name="k"),
         active(FULL).changed(time_to_live=TimeToLive("expires", "ENABLED", NOW)),
         updated(
             active(provisioned_body()), ProvisionedThroughput={**UNITS, "ReadCapacityUnits": 9}
@@ -84,6 +86,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         fill=Fill({"RestoreInProgress": True}),
         replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),
         parted="Alone",
+        key_name="",
         history=(("class", 1.5),),
         insights=(Insight(1, "THROTTLED_KEYS", 5),),
     )

@@ -41,7 +41,7 @@ class Operator:
             cluster.catalog,
             cluster.view,
             cluster.supervisor,
-            work,
+            work.statistics,
             self.wanted,
             self.asks,
             clock,

@@ -413,3 +413,18 @@ def test_a_gateway_serves_on_while_its_service_lets_go_of_it():
 
     pause = pod["containers"][0]["lifecycle"]["preStop"]["sleep"]["seconds"]
     assert 0 < pause < pod["terminationGracePeriodSeconds"] / 2
+
+
+def test_encryption_reaches_the_pods_that_have_a_volume_and_changes_nothing_else() -> None:
+    pool = a_pool(encryption={"keysSecretName": "ours", "kmsSocketName": "vault.sock"})
+    changed = [each for each in children(pool) if each not in children(POOL)]
+
+    assert [each["kind"] for each in changed] == ["StatefulSet"] * 4
+    for each in changed:
+        spec = each["spec"]["template"]["spec"]
+        (container,) = spec["containers"]
+        settings, volumes = parse(container["args"]), {it["name"]: it for it in spec["volumes"]}
+        at = {it["mountPath"]: volumes.get(it["name"]) for it in container["volumeMounts"]}
+        assert at[str(settings.encryption_key.parent)]["secret"]["secretName"] == "ours"
+        assert at[str(settings.kms_socket.parent)]["hostPath"]["path"] == "/var/run/stator-kms"
+        assert (settings.encryption_key.name, settings.kms_socket.name) == ("keys", "vault.sock")

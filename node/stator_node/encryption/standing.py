@@ -1,0 +1,86 @@
+"""How encryption stands in one folder, and in all of a cluster: as a report, figures and facts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Final, TypedDict
+
+from stator_core.exposition import Family, by, one
+
+if TYPE_CHECKING:
+    from stator_node.sealing.steward import Steward
+
+REPORTED: Final = "encryption"  # a member of the report of every node that has a key
+SENTENCES_MAX: Final = 10
+
+
+class Standing(TypedDict):
+    """`sealing.steward.Progress`, and why each key that is away is so. Keys go by their names."""
+
+    stage: str
+    moved: int
+    plain_tables: int
+    versions: dict[str, list[str]]
+    away: dict[str, str]
+
+
+def standing_of(steward: Steward) -> Standing:
+    progress = steward.progress()
+    return Standing(
+        stage=progress.stage,
+        moved=progress.moved,
+        plain_tables=len(progress.plain_tables),
+        versions=progress.versions,
+        away={name: str(why) for name, why in steward.away.items()},
+    )
+
+
+def families(standing: Standing) -> Iterator[Family]:
+    versions, away = standing["versions"], standing["away"]
+    said = "1 when nothing plain is left in the folder"
+    yield Family("stator_encryption_complete", "gauge", said, one(int(standing["stage"] == "done")))
+    said = "tables and global indexes that still have plain items"
+    yield Family("stator_encryption_plain_tables", "gauge", said, one(standing["plain_tables"]))
+    said = "plain entries that were encrypted"
+    yield Family("stator_encryption_moved_entries_total", "counter", said, one(standing["moved"]))
+    yield Family(
+        "stator_encryption_key_version",
+        "gauge",
+        "1 for each version of a key that the folder needs",
+        [({"key": name, "version": it}, 1) for name, each in versions.items() for it in each],
+    )
+    flags = by("key", dict.fromkeys(versions, 0) | dict.fromkeys(away, 1))
+    yield Family("stator_encryption_key_away", "gauge", "1 while a key cannot be used", flags)
+
+
+def facts(folders: Mapping[str, Standing | None]) -> dict[str, list[str]]:
+    """In sentences, for the operator. `folders` by pod; None: it runs without a key."""
+    left, away, versions = [], dict[str, list[tuple[str, str]]](), dict[str, set[str]]()
+    for pod, standing in sorted(folders.items()):
+        if standing is None:
+            left.append(f"{pod} runs without a key")
+            continue
+        if standing["stage"] == "sealing":
+            left.append(f"{pod} has plain entries, and items of {standing['plain_tables']} tables")
+        elif standing["stage"] != "done":
+            left.append(f"{pod} clears its old files")
+        for name, why in standing["away"].items():
+            away.setdefault(name, []).append((pod, why))
+        for name, each in standing["versions"].items():
+            versions.setdefault(name, set()).update(each)
+    left += [f"{_shown(name)} is being rotated" for name in versions if len(versions[name]) > 1]
+    reasons = [
+        f"{_shown(name)} is away for {len(said)} of {len(folders)} pods; {': '.join(said[0])}"
+        for name, said in sorted(away.items())
+    ]
+    needed = [f"{_shown(name)}: {', '.join(sorted(versions[name]))}" for name in sorted(versions)]
+    return {"away": _few(reasons), "left": _few(left), "versions": _few(needed)}
+
+
+def _few(sentences: list[str]) -> list[str]:
+    more = len(sentences) - SENTENCES_MAX
+    return sentences if more <= 0 else [*sentences[:SENTENCES_MAX], f"and {more} more"]
+
+
+def _shown(name: str) -> str:
+    return f"the key {name}" if name else "the default key"

@@ -1,0 +1,95 @@
+"""The keys of tables, where the catalog is: which one a request selects, and which are away.
+
+    key-away/NAME   a record beside the catalog: {"since": epoch seconds}
+
+A key is away if this process cannot use it, or two storage nodes cannot.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections import Counter
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from stator_core.tables import encryption
+from stator_core.tables.table import Table
+from stator_node.commit.storage_errors import inaccessible
+from stator_node.doors import Clock, StorageFailed
+from stator_node.encryption.standing import Standing
+from stator_node.sealing.key_source import DEFAULT_KEY, KeyAway, KeySource, KeyUnknown
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import Keys
+from stator_node.usage.records import Record, Records
+
+logger = logging.getLogger(__name__)
+
+AWAY: Final = "key-away"
+ROUND_SECONDS: Final = 0.25
+STARTING_SECONDS: Final = 3.0  # Until all are heard, a key that was away has not come back.
+NODES_MIN: Final = 2  # A table has three replicas, and goes on without one.
+
+
+class TableKeys(Keys):
+    def __init__(
+        self,
+        source: KeySource,
+        catalog: Catalog,
+        records: Records,
+        clock: Clock,
+        own: Callable[[], Mapping[str, object]],
+        nodes: Callable[[], Mapping[str, Standing | None]],
+    ) -> None:
+        """`own`: the keys that are away for this process."""
+        self._source = source
+        self._catalog = catalog
+        self._records = records
+        self._clock = clock
+        self._started = clock.monotonic() + STARTING_SECONDS
+        self._own = own
+        self._nodes = nodes
+
+    def selected(self, table: Table) -> Table:
+        name = encryption.wanted_name(table)
+        chosen = table if encryption.named_key(table) is None else table.changed(key_name=name)
+        try:
+            if name != DEFAULT_KEY:
+                self._source.check(name)
+        except KeyUnknown:
+            raise encryption.not_found(table, str(uuid.uuid4())) from None
+        except KeyAway as error:
+            logger.warning("a key is refused to table %s: %s", table.name, error)
+            raise inaccessible(chosen) from None
+        self._catalog.check_key(chosen)
+        return chosen
+
+    def away_since(self, table: Table) -> float | None:
+        record = self._records.get(table.key_name or DEFAULT_KEY)
+        return None if record is None else float(record["since"])
+
+    async def run(self, save: Callable[[Table], None]) -> None:
+        while True:
+            try:
+                self.round(save)
+            except StorageFailed as error:
+                logger.error("what is known of keys is not on record: %s", error)
+            await asyncio.sleep(ROUND_SECONDS)
+
+    def round(self, save: Callable[[Table], None]) -> None:
+        """Raises StorageFailed."""
+        self._catalog.keys_away = away = self._away()
+        if self._clock.monotonic() < self._started:
+            away.update(self._records)
+        gone: dict[str, Record | None] = dict.fromkeys(self._records.keys() - away)
+        now = {"since": self._clock.now()}
+        self._records.save(gone | dict.fromkeys(away - self._records.keys(), now))
+        for table in tuple(self._catalog.tables.values()):
+            # It named a key when nothing was encrypted. Now it is described as it is.
+            if table.key_name is None and encryption.named_key(table) and table.status == "ACTIVE":
+                save(table.changed(key_name=DEFAULT_KEY))
+
+    def _away(self) -> set[str]:
+        said = Counter(name for each in self._nodes().values() if each for name in each["away"])
+        return {*self._own(), *(name for name, count in said.items() if count >= NODES_MIN)}

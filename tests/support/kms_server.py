@@ -1,0 +1,95 @@
+"""A KMS plugin of the tests' own: a real gRPC server on a Unix socket, with keys in memory."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
+
+import grpc
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+from stator_node.gateway.generated.stator.kms import plugin_pb2 as contract
+
+NONCE = "nonce.kms.example"
+
+
+class KmsServer:
+    """`key_id` is what Status says; Encrypt uses `encrypts_with` where that is set."""
+
+    def __init__(self, socket: Path) -> None:
+        self.socket = socket
+        self.keys: dict[str, bytes] = {}
+        self.version, self.healthz = "v2", "ok"
+        self.key_id, self.encrypts_with = "", ""
+        self.answers = threading.Event()  # cleared, every call hangs
+        self.hangs = threading.Event()  # one has
+        self.decrypted = 0
+        self._server: grpc.Server | None = None
+        self.answers.set()
+        self.rotate("one")
+
+    def rotate(self, key_id: str) -> None:
+        self.keys[key_id] = os.urandom(32)
+        self.key_id = key_id
+
+    def start(self) -> KmsServer:
+        methods = {"Status": self._status, "Encrypt": self._encrypt, "Decrypt": self._decrypt}
+        handlers = {name: self._handler(name, method) for name, method in methods.items()}
+        service = grpc.method_handlers_generic_handler("v2.KeyManagementService", handlers)
+        self._server = grpc.server(ThreadPoolExecutor(8), [service])
+        self._server.add_insecure_port(f"unix:{self.socket}")
+        self._server.start()
+        return self
+
+    def stop(self) -> None:
+        self.answers.set()
+        if self._server is not None:
+            self._server.stop(0).wait()
+            self._server = None
+
+    def _handler(self, name, method):
+        def answer(request, context):
+            if not self.answers.is_set():
+                self.hangs.set()
+                self.answers.wait()
+            return method(request, context)
+
+        asked = getattr(contract, f"{name}Request")
+        return grpc.unary_unary_rpc_method_handler(
+            answer, asked.FromString, lambda message: message.SerializeToString()
+        )
+
+    def _status(self, request, context):
+        return contract.StatusResponse(
+            version=self.version, healthz=self.healthz, key_id=self.key_id
+        )
+
+    def _encrypt(self, request, context):
+        key_id, nonce = self.encrypts_with or self.key_id, os.urandom(12)
+        if key_id not in self.keys:
+            context.abort(grpc.StatusCode.NOT_FOUND, f"no key for {request.plaintext!r}")
+        text = AESGCM(self.keys[key_id]).encrypt(nonce, request.plaintext, None)
+        return contract.EncryptResponse(ciphertext=text, key_id=key_id, annotations={NONCE: nonce})
+
+    def _decrypt(self, request, context):
+        self.decrypted += 1
+        if request.key_id not in self.keys:
+            context.abort(grpc.StatusCode.NOT_FOUND, f"no key {request.key_id}")
+        cipher, nonce = AESGCM(self.keys[request.key_id]), request.annotations[NONCE]
+        return contract.DecryptResponse(plaintext=cipher.decrypt(nonce, request.ciphertext, None))
+
+
+@contextmanager
+def running_kms() -> Iterator[KmsServer]:
+    """In a folder of its own: the path of a socket has about a hundred characters at most."""
+    with tempfile.TemporaryDirectory() as folder:
+        server = KmsServer(Path(folder, "kms.sock")).start()
+        try:
+            yield server
+        finally:
+            server.stop()
