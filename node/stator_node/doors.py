@@ -31,6 +31,14 @@ class StorageDamaged(StorageFailed):
     """What the disk holds is not what was written there: a checksum of the database is wrong."""
 
 
+class StorageLocked(StorageFailed):
+    """What is stored under `key` is whole, but its table's key is away."""
+
+    def __init__(self, text: str, key: bytes = b"") -> None:
+        super().__init__(text)
+        self.key = key
+
+
 class TraceParent(NamedTuple):
     """A span of a trace, by the numbers of W3C Trace Context."""
 
@@ -104,6 +112,11 @@ class Cursor(Protocol):
         """The entries one by one. Raises StorageFailed."""
 
 
+class SeekingCursor(Cursor, Protocol):
+    def seek(self, key: bytes) -> None:
+        """Go on from the first entry at or above `key`; in reverse, from the last one below it."""
+
+
 class ItemStore(Protocol):
     """Ordered bytes in families, atomic batches, explicit durability."""
 
@@ -128,3 +141,18 @@ class ItemStore(Protocol):
     def reopen(self) -> None: ...
 
     def close(self) -> None: ...
+
+
+class DiskStore(ItemStore, Protocol):
+    """An item store as the process sees it that has opened it."""
+
+    def flush(self) -> None:
+        """Leave no log to replay."""
+
+
+class SeekingStore(DiskStore, Protocol):
+    """What a store that seals needs below it."""
+
+    def cursor(
+        self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
+    ) -> SeekingCursor: ...

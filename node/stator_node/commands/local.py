@@ -21,6 +21,7 @@ from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.declaring import LocalAccess
+from stator_node.commands.encryption import Encryption, key_source, with_key_files
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.guarding import behind_doors
 from stator_node.commands.local_figures import LocalFigures
@@ -32,7 +33,7 @@ from stator_node.commands.settings import LocalSettings
 from stator_node.commands.tracing import follow_commit
 from stator_node.commit.group_commit import GroupCommit
 from stator_node.commit.replica import Replica
-from stator_node.doors import Caller, Clock, Executor, StorageFailed
+from stator_node.doors import Caller, Clock, DiskStore, Executor, StorageFailed
 from stator_node.gateway.access_keys import AccessKeysRefused
 from stator_node.gateway.http.clock_door import side_doors
 from stator_node.movable_clock import MovableClock
@@ -66,8 +67,13 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
     try:
-        budget = MemoryBudget.of(allowance(settings.memory))
-        store = RocksItemStore(folder.database_path, budget=budget)
+        settings, budget = with_key_files(settings), MemoryBudget.of(allowance(settings.memory))
+        encryption = Encryption(folder, key_source(settings))
+        below = RocksItemStore(folder.database_path, forgetful=encryption.forgetful, budget=budget)
+        store = encryption.over(below)
+    except FolderRefused as error:
+        folder.close()
+        raise CannotStart(str(error)) from error
     except StorageFailed as error:
         folder.close()
         raise CannotStart(
@@ -81,7 +87,7 @@ async def _serve(settings: LocalSettings) -> int:
 
 
 async def _serve_store(
-    settings: LocalSettings, store: RocksItemStore, clock: SystemClock, access: LocalAccess
+    settings: LocalSettings, store: DiskStore, clock: SystemClock, access: LocalAccess
 ) -> int:
     """Put the parts together, serve, take them apart."""
     loop = asyncio.get_running_loop()
@@ -150,7 +156,7 @@ async def _serve_store(
     return 0
 
 
-def _flush(store: RocksItemStore) -> None:
+def _flush(store: DiskStore) -> None:
     try:
         store.flush()
     except StorageFailed as error:
@@ -159,7 +165,7 @@ def _flush(store: RocksItemStore) -> None:
 
 def _begin(
     settings: LocalSettings,
-    store: RocksItemStore,
+    store: DiskStore,
     objects: Store | None,
     loop: asyncio.AbstractEventLoop,
     clock: Clock,

@@ -204,6 +204,22 @@ def add_memory(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_encryption_key(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--encryption-key",
+        type=Path,
+        metavar="FILE",
+        help="keys of 32 bytes, one a line, that encrypt the data folder; the first wraps. "
+        "FILE.NAME is the key NAME of tables",
+    )
+    parser.add_argument(
+        "--kms-socket",
+        type=Path,
+        metavar="PATH",
+        help="the Unix socket of a plugin of Kubernetes' KMS v2, which wraps in the file's place",
+    )
+
+
 def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--enforce-capacity",

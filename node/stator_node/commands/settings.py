@@ -55,6 +55,8 @@ class LocalSettings:
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     prices: Path | None = None  # None: those that come with Stator
     access: Path | None = None
+    encryption_key: Path | None = None  # with neither, the folder is not encrypted
+    kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +64,8 @@ class VerifySettings:
     """What `stator verify` looks at."""
 
     folder: Path
+    encryption_key: Path | None = None  # None: only the files of an encrypted one are checked
+    kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +89,8 @@ class NodeSettings:
     regions: RegionSettings | None = None
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
+    encryption_key: Path | None = None  # with neither, the folder is not encrypted
+    kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,6 +138,8 @@ class SupervisorSettings:
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     prices: Path | None = None  # None: those that come with Stator
+    encryption_key: Path | None = None  # with neither, the folder is not encrypted
+    kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)

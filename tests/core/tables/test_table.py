@@ -66,6 +66,8 @@ def stored_and_read(table: Table) -> Table:
     [
         active(create_body()),
         created(FULL),
+        active(FULL).changed(key_name=""),
+        active(FULL).changed(key_name="k"),
         active(FULL).changed(time_to_live=TimeToLive("expires", "ENABLED", NOW)),
         updated(
             active(provisioned_body()), ProvisionedThroughput={**UNITS, "ReadCapacityUnits": 9}
@@ -94,6 +96,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),
         parted="Alone",
         resource_policy="{}",
+        key_name="",
         history=(("class", 1.5),),
         insights=(Insight(1, "THROTTLED_KEYS", 5),),
     )
