@@ -30,6 +30,7 @@ from stator_core.policies.mistakes import hint, quoted
 from stator_core.policies.policy import Kind, PolicyRefused
 
 _TRUTHS: Final = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+_LIMITS: Final = ("disabled", "expiresAt", "permissionsBoundary")  # a lost value would open
 _LABEL: Final = "[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?"
 _SERVICE_ACCOUNT: Final = re.compile(f"(?:({_LABEL})/)?({_LABEL})")
 _NOBODY: Final = {"Effect": "Deny", "Principal": {"Federated": "none"}, "Action": "sts:*"}
@@ -52,6 +53,8 @@ def members_of(manifest: Manifest, number: str, cluster: Cluster | None) -> Memb
         if name not in known and name != "pool":
             text = f"there is no member {quoted(name)}{hint(name, known) or _only(known)}"
             raise Flaw("InvalidSpec", text, (name,))
+        if value is None and name in _LIMITS:
+            raise Flaw("InvalidSpec", f"{name}: give it a value, or take it out", (name,))
         if name in _MEMBERS and value is not None:
             member, read = _MEMBERS[name]
             try:

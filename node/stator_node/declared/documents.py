@@ -21,7 +21,7 @@ CHARACTERS_MAX: Final = 8 << 20  # likewise
 _LOADER: Final = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
 _NULLS: Final = ("", "~", "null", "Null", "NULL")
 _MERGE: Final = "<<"
-_INDENT: Final = re.compile("^[ \xa0]+", re.MULTILINE)
+_BLANKS: Final = re.compile("^[ \xa0]+|\xa0*:\xa0+|\xa0+:", re.MULTILINE)
 
 
 class Place(NamedTuple):
@@ -91,7 +91,7 @@ def _text(data: bytes, file: str) -> str:
         raise FileRefused(Place(file, data.count(b"\n", 0, error.start) + 1), "not UTF-8") from None
     # Byte-order marks, also of files that were joined, and what comes along from a web page.
     text = re.sub("\r\n?", "\n", re.sub("[\ufeff\u200b]", "", text))
-    text = _INDENT.sub(lambda indent: " " * len(indent[0]), text)
+    text = _BLANKS.sub(lambda blanks: blanks[0].replace("\xa0", " "), text)
     if not text.strip():
         raise FileRefused(Place(file), "is empty; to declare nothing, leave a comment in it")
     # JSON may be indented by tabs, and has none inside its strings.
@@ -102,9 +102,14 @@ def _unreadable(error: yaml.MarkedYAMLError, text: str, file: str) -> FileRefuse
     marks = [mark.line + 1 for mark in (error.problem_mark, error.context_mark) if mark]
     line, begun = (marks[0], marks[-1]) if marks else (0, 0)
     cause = f"neither YAML nor JSON: {error.problem}"
-    if "alias" in (error.context or ""):
+    written = "".join(text.split("\n")[line - 1 : line])
+    if written.startswith("```"):
+        cause = "take out the ``` of Markdown"
+    elif re.search(r"^\s*/[/*]", "\n".join(text.split("\n")[max(line - 2, 0) : line]), re.M):
+        cause = "a comment begins with #, also in JSON"
+    elif "alias" in (error.context or ""):
         cause = 'write a * in quotes: "*"'
-    elif "\t" in "".join(text.split("\n")[line - 1 : line]):
+    elif "\t" in written:
         cause += "; indent by blanks, not by tabs"
     elif begun != line:
         cause += f", {error.context} that begins in line {begun}"

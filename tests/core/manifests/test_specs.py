@@ -52,6 +52,7 @@ def test_outside_a_cluster_service_accounts_let_nobody_in():
         (KEY, {"disable": True}, "did you mean disabled", ("disable",)),
         (KEY, {"disabled": "maybe"}, "true or false", ("disabled",)),
         (KEY, {"expiresAt": "01/02/2030"}, "a time such as", ("expiresAt",)),
+        (KEY, {"expiresAt": None}, "give it a value", ("expiresAt",)),
         (USER, {"policies": [MISSPELT]}, "list of names", ("policies",)),
         (ROLE, {}, "nobody can assume it", ()),
         (ROLE, {"serviceAccounts": ["*"]}, "NAMESPACE/NAME", ("serviceAccounts",)),
