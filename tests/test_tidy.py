@@ -61,6 +61,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/commands/access/": "node/access/test_explaining",
     "node/stator_node/access/lanes.py": "test_guard",
     "node/stator_node/borders/callers.py": "access/test_guard",
+    "node/stator_node/sealing/": "one store: test_store, test_steward, test_folder and test_ring",
+    "node/stator_node/commands/encryption.py": "wiring: node/sealing/test_folder",
     "core/stator_core/throttling/meter.py": "by what clients get: node/throttling/test_meters",
     "core/stator_core/throttling/bill.py": "likewise",
     "core/stator_core/accounts/": "through IAM and declarations: tests/core/accounts",

@@ -86,11 +86,11 @@ class Pods:
         self.ports[zone] = self._later_ports[zone]
         return self.start_node(zone)
 
-    def start_node(self, zone: str, awaited: str = "/ready") -> Process:
+    def start_node(self, zone: str, *options: str, awaited: str = "/ready") -> Process:
         """The node of a zone, in its folder and on its port."""
         words = ("node", f"--folder={self._folder / zone}", f"--port={self.ports[zone]}")
         more = (f"--cluster-id={CLUSTER_ID}", f"--zone={zone}", self._seeds)
-        more += (f"--fence-file={self.fence_of(zone)}",)
+        more += (f"--fence-file={self.fence_of(zone)}", *options)
         node = self._process(zone, *words, *more, awaited=awaited)
         self.nodes[zone] = node
         return node

@@ -74,11 +74,11 @@ class Deployment:
     def stop(self):
         assert self.server.stop() == 0, self.server.written
 
-    def verify(self):
+    def verify(self, *options):
         """Today's `stator verify` finds every store sound. Its last line, by folder."""
         said = {}
         for store in stores.under(self.data):
-            words = [STATOR, "verify", store]
+            words = [STATOR, "verify", store, *options]
             done = subprocess.run(words, capture_output=True, text=True, check=False)
             assert done.returncode == 0, done.stdout + done.stderr
             said[store] = done.stdout.splitlines()[-1]
@@ -216,7 +216,8 @@ class Pool(Replicated):
     def start(self, release, *options):
         self.pods.environment = self.environment(release)
         for zone in ZONES:
-            self.pods.start_node(zone, awaited="/started")
+            keys = [each for each in options if each.startswith("--encryption-key=")]
+            self.pods.start_node(zone, *keys, awaited="/started")
         self.steering.log = self.pods.start_supervisor("--tables-by-operator", *options).log
         self.server = self.pods.start_gateway()
 

@@ -16,6 +16,9 @@ import pytest
 from released import answers, stores, story
 from released.deployments import DEPLOYMENTS, Pool, Replicated
 from released.releases import HERE, RELEASES
+from stator_node.buckets.keyring import make_keys
+from support.blackbox import ServerFailed
+from support.sealed_stores import files_showing, wait_until_sealed
 
 pytestmark = pytest.mark.parametrize("release", RELEASES)
 NAMES = [
@@ -70,6 +73,28 @@ def test_the_folders_are_read_written_and_verified(release, name, tmp_path):
         for copy in deployment.copies():
             assert f" {count} items" in said[copy]
         stores.assert_same_items(deployment.copies())
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["one-process", "pool"])  # Three zones have a pool's folders.
+def test_the_folders_are_encrypted_and_then_refused_by_their_release(release, name, tmp_path):
+    expected = unpack(release, name, tmp_path)
+    for *_, answer in expected["exchanges"]:  # A key that a table only named is not its key now.
+        answer.get("Table", {}).get("SSEDescription", {}).pop("KMSMasterKeyArn", None)
+    make_keys(tmp_path / "key")
+    key = f"--encryption-key={tmp_path / 'key'}"
+    with nobody_at(expected["ports"]), DEPLOYMENTS[name](tmp_path, expected["now"]) as deployment:
+        assert files_showing(deployment.data, '{"S":"')
+        deployment.start(None, key)
+        wait_until_sealed(deployment.data)
+        everything_is_there(deployment, expected)
+        deployment.stop()
+
+        assert files_showing(deployment.data, '{"S":"') == []
+        if name == "one-process":
+            deployment.verify(key)
+            with pytest.raises(ServerFailed, match=r"has format 2; .* Use the version that wrote"):
+                deployment.start(release)
 
 
 def everything_is_there(deployment, expected):

@@ -28,7 +28,10 @@ class SealedDisk:
         return getattr(self.store if name in OF_THE_STORE else self.below, name)
 
     def __setattr__(self, name: str, value: Any) -> None:
-        setattr(self.below, name, value)
+        if name in OF_THE_STORE:  # Somebody listens in, and hears plain bytes.
+            vars(self)[name] = value
+        else:
+            setattr(self.below, name, value)
 
     def successor(self) -> SealedDisk:
         return SealedDisk(self.below.successor(), self.sealing)

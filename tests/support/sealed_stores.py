@@ -12,6 +12,7 @@ from stator_node.sealing.key_source import KeyAway, Wrapped
 from stator_node.sealing.rings import Rings
 from stator_node.sealing.shelf import Shelved
 from stator_node.sealing.store import SealedStore
+from support.blackbox import wait_for
 
 
 class MemoryShelf(dict[int, Shelved]):
@@ -78,3 +79,11 @@ def files_showing(folder: Path, *secrets: str) -> list[str]:
             if any(each in content for each in forms):
                 found.append(str(path.relative_to(folder)))
     return found
+
+
+def wait_until_sealed(data: Path) -> None:
+    """Until every data folder in or below this one says that nothing plain is left."""
+    folders = [each.parent for each in (*data.glob("FORMAT"), *data.glob("**/*/FORMAT"))]
+    assert folders
+    for folder in folders:
+        wait_for(lambda at=folder: (at / "keys/whole").exists() or None, f"{folder} encrypted", 90)
