@@ -10,6 +10,7 @@ REGIONS ?= 1
 SWITCHES := $(if $(filter-out 0,$(STRICT)),--strict) $(if $(filter-out 0,$(ENFORCE)),--enforce-capacity)
 SWITCHES += $(if $(ACCESS),--access "$(ACCESS)")
 SWITCHES += $(if $(ENCRYPTION_KEY),--encryption-key $(ENCRYPTION_KEY))
+SWITCHES += $(if $(AUDIT),--audit "$(AUDIT)")
 GRPC_PORT ?= 8001
 # Peers that tests and benchmarks compare with are built once, outside the tree.
 export STATOR_CACHE ?= $(HOME)/.cache/stator
@@ -40,12 +41,13 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 ACCESS=FILE ENCRYPTION_KEY=FILE)
+run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE)
 ifeq ($(REGIONS),1)
 	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES)
 else ifneq ($(filter 2 3,$(REGIONS)),)
 	@region() { \
 		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) \
+			$(if $(filter-out - table:%,$(AUDIT)),--audit "$(AUDIT)-$$1") \
 			--port $$(($(PORT) + $$2)) --grpc-port $$(($(GRPC_PORT) + $$2)) \
 			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12))$$more; }; \
 	third=; more=; [ $(REGIONS) = 2 ] || more=,us-west-2=127.0.0.1:$$(($(PORT) + 22)); \

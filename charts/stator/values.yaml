@@ -89,6 +89,10 @@ pool:
     # telemetry:
     #   otlpEndpoint: http://collector.monitoring:4318
     #   traceSampleRatio: 0.001
+    # Who did what is put on record in this table; with `audit: {}`, in the gateways' logs.
+    # audit:
+    #   table: audit
+    #   data: [writes, refusals]
 
 networkPolicy:
   # The operator's own. Those of pools are the operator's work.

@@ -54,6 +54,13 @@ class Origin(NamedTuple):
     user_agent: str = ""
 
 
+@dataclass(slots=True)
+class Receipt:
+    """The id of the next answer on a connection, where that had to be known before the answer."""
+
+    request_id: bytes | None = None
+
+
 @dataclass(frozen=True, slots=True)
 class Caller:
     """Who signed a request: the access key, and the account and Region that it acts in.
@@ -71,6 +78,7 @@ class Caller:
     trace: TraceParent | None = None
     origin: Origin = field(default=Origin(), compare=False)
     principal: Principal | None = field(default=None, compare=False)  # None: an administrator
+    receipt: Receipt | None = field(default=None, compare=False)
 
 
 class ScalingCaller(Caller):

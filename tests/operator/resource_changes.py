@@ -71,6 +71,7 @@ def full_pool() -> Object:
             "suspend": True,
             "enforceCapacity": True,
             "region": REGION,
+            "audit": {"table": "audit", "data": ["reads"], "dataTables": ["abc"], "values": "keys"},
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
             "pricesConfigMapName": "prices",
             "encryption": {"keysSecretName": "keys", "kmsSocketName": "kms.sock"},

@@ -524,6 +524,47 @@ spec:
                     maximum: 1
                 required:
                 - otlpEndpoint
+              audit:
+                type: object
+                description: Gateways put management acts on record, by default on their standard output.
+                  A change starts them anew, one by one.
+                properties:
+                  table:
+                    type: string
+                    description: The table that takes the records. It is made.
+                    minLength: 3
+                    maxLength: 255
+                    pattern: ^[a-zA-Z0-9_.-]+$
+                  data:
+                    type: array
+                    description: Which acts on items are recorded too.
+                    items:
+                      type: string
+                      description: A kind of act.
+                      enum:
+                      - reads
+                      - writes
+                      - refusals
+                    maxItems: 3
+                    x-kubernetes-list-type: set
+                  dataTables:
+                    type: array
+                    description: Only on these tables. Without it, on all.
+                    items:
+                      type: string
+                      description: The name of a table.
+                      minLength: 3
+                      maxLength: 255
+                      pattern: ^[a-zA-Z0-9_.-]+$
+                    maxItems: 100
+                    x-kubernetes-list-type: set
+                  values:
+                    type: string
+                    description: Which values of items their records show. Without it, none.
+                    enum:
+                    - none
+                    - keys
+                    - all
               pricesConfigMapName:
                 type: string
                 description: A ConfigMap whose entry prices.toml has the prices for the figures of cost.

@@ -13,7 +13,7 @@ from typing import Any
 
 from stator_core.strict.rules import EASY, STRICT
 from stator_node.buckets.settings import beside
-from stator_node.commands import options
+from stator_node.commands import audit_flags, options
 from stator_node.commands.regions import flags as region_flags
 from stator_node.commands.settings import (
     ClusterSettings,
@@ -34,6 +34,7 @@ NO_MEMBERS = (
     *("archive", "archive_keys", "store_endpoint", "store_region", "store_credentials"),
     *("otlp_endpoint", "trace_sample_ratio"),
     *region_flags.FLAGS,
+    *audit_flags.FLAGS,
 )
 
 
@@ -43,7 +44,8 @@ def _members(parsed: argparse.Namespace) -> dict[str, Any]:
 
 
 def _server_members(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> dict[str, Any]:
-    return _members(parsed) | {"telemetry": options.telemetry_of(parser, parsed)}
+    audit = {"audit": audit_flags.settings_of(parser, parsed)} if "audit" in parsed else {}
+    return _members(parsed) | {"telemetry": options.telemetry_of(parser, parsed)} | audit
 
 
 def add_local(parser: argparse.ArgumentParser) -> None:
@@ -94,6 +96,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     options.add_store(parser, "FOLDER/archive")
     usage.add_prices(parser)
     region_flags.add(parser, own=False)
+    audit_flags.add(parser)
 
 
 def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
@@ -170,6 +173,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_seeds(parser, required=True)
     options.add_supervisor_address(parser)
     options.add_account_patience(parser)
+    audit_flags.add(parser)
     parser.add_argument(
         "--zone",
         default=os.environ.get("STATOR_ZONE", ""),

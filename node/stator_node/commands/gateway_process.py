@@ -21,6 +21,7 @@ from stator_node.clock import SystemClock
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import process
+from stator_node.commands.auditing import Auditing
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.guarding import behind_doors
 from stator_node.commands.process import CannotStart
@@ -88,20 +89,22 @@ async def _serve(settings: GatewaySettings) -> int:
     tell = partial(tables.answer, carrying.TELL, caller=Caller("", settings.account, ""))
     background.append(asyncio.create_task(carrying.bring(sources, tables.has_supervisor, tell)))
     region, take = Region(settings.regions), ClusterReplication(errands).arrivals.take
+    audit = Auditing(settings)
     try:
         front = await region.listen(counted, settings.account, take, tables)
-        front = behind_doors(front, view, clock, access_keys, directory, settings)
+        front = behind_doors(front, view, clock, access_keys, directory, settings, audit)
         doors = await FrontDoors.open(settings, front, access_keys, clock, directory=directory)
         await pods.look()  # Who has not been met may know of tables that nobody else does.
         await view.first_news(lambda: not stopped.is_set())
         await fetching.first()
-        families = lambda: (*counted.families(), *turns(), *directory.families())
+        families = lambda: (*counted.families(), *turns(), *directory.families(), *audit.families())
         health.serves(process.nothing_to_hand_over, families)
         doors.say_ready(f"cluster {settings.cluster_id}")
         await stopped.wait()
         health.ends()
         logger.info("stopping: no new requests are taken")
         await doors.close()
+        await audit.close()
     finally:
         await region.close()
         for task in background:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from stator_node.access.guard import Guard, KnownTables, Place
 from stator_node.accounts.directory import Directory
 from stator_node.borders.forwarding import Forwarding
+from stator_node.commands.auditing import Auditing
 from stator_node.commands.front_doors import DoorSettings
 from stator_node.doors import Clock, Executor
 from stator_node.gateway.access_keys import AccessKeys
@@ -19,14 +20,16 @@ def behind_doors(
     access_keys: AccessKeys,
     directory: Directory,
     settings: DoorSettings,
+    audit: Auditing,
 ) -> Executor:
     """What the doors ask. Call it as soon as `executor` listens to other Regions, if it does."""
     sessions = SessionKeys(access_keys, clock)
     directory.sessions = sessions.find
-    executor = guard_before(
+    guard = guard_before(
         executor, known, directory, Place(settings.account, settings.region), clock
     )
-    return TokenService(executor, directory.account, sessions, clock)
+    front = TokenService(guard, directory.account, sessions, clock)
+    return audit.before(front, executor, known, clock)
 
 
 def guard_before(

@@ -124,7 +124,7 @@ async def _serve_store(
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake
     directory = access.begin(oversight.accounts)
-    front = behind_doors(front, catalog, clock, access.keys, directory, settings)
+    front = behind_doors(front, catalog, clock, access.keys, directory, settings, figures.audit)
     await figures.open(keeper.families, region.families)
     doors = await FrontDoors.open(
         settings, front, access.keys, clock, side_doors(lasting), directory

@@ -1,4 +1,4 @@
-"""The figures of `stator local`, of one process or three zones: wiring.
+"""The figures and the audit of `stator local`, of one process or three zones: wiring.
 
 Requests are always counted, for CloudWatch's operations. The port and the collector are optional.
 """
@@ -11,6 +11,7 @@ from functools import partial
 from stator_node.clock import SystemClock
 from stator_node.cluster import figures
 from stator_node.cluster.view import ClusterView
+from stator_node.commands.auditing import Auditing
 from stator_node.commands.oversight import Oversight
 from stator_node.commands.process import CannotStart
 from stator_node.commands.settings import LocalSettings
@@ -36,6 +37,7 @@ class LocalFigures:
         oversight.sources.add_samples(self.counted.samples)
         self._settings = settings
         self.parts: list[Figures] = [self.counted.families, turns, oversight.families]
+        self.audit = Auditing(settings)
         self._health = Health(Metrics(settings.telemetry))
         self._door = HealthDoor(self._health)
 
@@ -51,9 +53,10 @@ class LocalFigures:
             logger.info("metrics are at http://%s/metrics", host_and_port(host, self._door.port))
         if view is not None:
             self._health.metrics.of_others = partial(figures.fetch, view)
-        every = (*self.parts, *parts)
+        every = (*self.parts, *parts, self.audit.families)
         self._health.serves(None, lambda: [family for part in every for family in part()])
 
     async def close(self) -> None:
+        await self.audit.close()
         self._health.ends()
         await self._door.stop()

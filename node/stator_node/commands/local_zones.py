@@ -303,7 +303,7 @@ async def _serve_clients(
     await figures.open(keeper.families, region.families, view=view)
     front = await region.listen(figures.counted, settings.account, items.arrivals.take)
     directory = access.begin(oversight.accounts)
-    front = behind_doors(front, catalog, clock, access.keys, directory, settings)
+    front = behind_doors(front, catalog, clock, access.keys, directory, settings, figures.audit)
     doors = await FrontDoors.open(
         settings, front, access.keys, clock, side_doors(lasting), directory
     )

@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from stator_node.audit.settings import AuditSettings
 from stator_node.buckets.settings import StoreSettings
 from stator_node.gateway.door_files import DoorFiles
 from stator_node.telemetry.settings import TelemetrySettings
@@ -57,6 +58,7 @@ class LocalSettings:
     access: Path | None = None
     encryption_key: Path | None = None  # with neither, the folder is not encrypted
     kms_socket: Path | None = None
+    audit: AuditSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,6 +117,7 @@ class GatewaySettings:
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     account_patience_seconds: float = 3_600.0
+    audit: AuditSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)

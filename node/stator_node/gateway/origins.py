@@ -13,7 +13,7 @@ from urllib.parse import unquote
 
 from stator_core.policies import context as keys
 from stator_core.policies.context import Value
-from stator_node.doors import Caller, Origin
+from stator_node.doors import Caller, Origin, Receipt
 
 USER_AGENT: Final = "user-agent"  # an HTTP header, or gRPC metadata
 USER_AGENT_CHARACTERS_MAX: Final = 1024
@@ -22,18 +22,20 @@ USER_AGENT_CHARACTERS_MAX: Final = 1024
 class Peer:
     """The other end of one connection. It nearly always signs as it did before."""
 
-    __slots__ = ("_address", "_agent", "_caller", "_is_secure", "_signer")
+    __slots__ = ("_address", "_agent", "_caller", "_is_secure", "_signer", "receipt")
 
     def __init__(self, address: str = "", is_secure: bool = False) -> None:
         self._address, self._is_secure = address, is_secure
         self._signer: Caller | None = None
         self._agent = b""
+        self.receipt = Receipt()
 
     def calling(self, signer: Caller, agent: bytes) -> Caller:
         """The signer, with the origin."""
         if signer is not self._signer or agent != self._agent:
             text = agent[:USER_AGENT_CHARACTERS_MAX].decode("latin-1")
-            self._caller = replace(signer, origin=Origin(self._address, self._is_secure, text))
+            origin = Origin(self._address, self._is_secure, text)
+            self._caller = replace(signer, origin=origin, receipt=self.receipt)
             self._signer, self._agent = signer, agent
         return self._caller
 

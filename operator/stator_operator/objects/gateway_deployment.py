@@ -21,7 +21,7 @@ from stator_operator.objects.pod import (
 from stator_operator.objects.region import REGION_PORT, with_region
 from stator_operator.objects.secrets import ACCESS_KEYS_KEY
 from stator_operator.objects.stateful_set import FRAMES_PORT, seeds
-from stator_operator.resources.storage_pool import Pool
+from stator_operator.resources.storage_pool import Audit, Pool
 
 Object = dict[str, Any]
 
@@ -56,6 +56,7 @@ def gateway_deployment(pool: Pool) -> Object:
         arguments.append(f"--https-key={HTTPS_PATH}/tls.key")
     if pool.deduplicates_retries:
         arguments.append("--deduplicate-retries")
+    arguments += _audit_flags(pool.audit)
     ports = {"http": HTTP_PORT, "grpc": GRPC_PORT}
     if pool.region is not None:
         arguments.append(f"--region-port={REGION_PORT}")
@@ -92,3 +93,13 @@ def gateway_deployment(pool: Pool) -> Object:
             "template": {"metadata": {"labels": {**own["labels"]}}, "spec": spec},
         },
     }
+
+
+def _audit_flags(audit: Audit | None) -> list[str]:
+    if audit is None:
+        return []
+    flags = {"audit": "-" if audit.table is None else f"table:{audit.table}"}
+    if audit.data:
+        flags["audit-data"], flags["audit-tables"] = ",".join(audit.data), ",".join(audit.tables)
+        flags["audit-values"] = audit.values or ""
+    return [f"--{name}={value}" for name, value in flags.items() if value]

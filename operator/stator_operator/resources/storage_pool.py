@@ -92,6 +92,16 @@ class Telemetry:
 
 
 @dataclass(frozen=True, slots=True)
+class Audit:
+    """What the gateways put on record. Without a `table`, on their standard output."""
+
+    table: str | None
+    data: tuple[str, ...]
+    tables: tuple[str, ...]
+    values: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class Pool:
     """The pods that are wanted. `resources` are as a container has them.
 
@@ -130,6 +140,7 @@ class Pool:
     encryption: Encryption | None = None
     region: Region | None = None
     telemetry: Telemetry | None = None
+    audit: Audit | None = None
     prices_config_map: str | None = None
 
     def owner(self) -> dict[str, Any]:
@@ -185,6 +196,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         archive=_archive(spec["archive"]) if "archive" in spec else None,
         encryption=_encryption(spec["encryption"]) if "encryption" in spec else None,
         telemetry=_telemetry(spec["telemetry"]) if "telemetry" in spec else None,
+        audit=_audit(spec["audit"]) if "audit" in spec else None,
         region=_region(spec["region"]) if "region" in spec else None,
         prices_config_map=spec.get("pricesConfigMapName"),
     )
@@ -206,6 +218,11 @@ def _encryption(spec: dict[str, str]) -> Encryption:
 
 def _region(spec: dict[str, Any]) -> Region:
     return Region(spec["name"], spec["tlsSecretName"], spec["service"])
+
+
+def _audit(spec: dict[str, Any]) -> Audit:
+    data, tables = (tuple(sorted(spec.get(member, ()))) for member in ("data", "dataTables"))
+    return Audit(spec.get("table"), data, tables, spec.get("values"))
 
 
 def _telemetry(spec: dict[str, Any]) -> Telemetry:

@@ -7,6 +7,8 @@ storage class, a smaller volume, a zone less) the API server refuses.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
 from stator_operator.resources.schema import (
@@ -283,6 +285,27 @@ TELEMETRY = Structure(
     },
     required=("otlpEndpoint",),
 )
+TABLE_NAME = Text("The name of a table.", 255, 3, "^[a-zA-Z0-9_.-]+$")
+AUDIT = Structure(
+    "Gateways put management acts on record, by default on their standard output. A change starts"
+    " them anew, one by one.",
+    {
+        "table": replace(TABLE_NAME, description="The table that takes the records. It is made."),
+        "data": ListOf(
+            "Which acts on items are recorded too.",
+            Text("A kind of act.", values=("reads", "writes", "refusals")),
+            items_max=3,
+            is_set=True,
+        ),
+        "dataTables": ListOf(
+            "Only on these tables. Without it, on all.", TABLE_NAME, items_max=100, is_set=True
+        ),
+        "values": Text(
+            "Which values of items their records show. Without it, none.",
+            values=("none", "keys", "all"),
+        ),
+    },
+)
 
 SPEC = Structure(
     "The pods that are wanted.",
@@ -320,6 +343,7 @@ SPEC = Structure(
         "encryption": ENCRYPTION,
         "region": REGION,
         "telemetry": TELEMETRY,
+        "audit": AUDIT,
         "pricesConfigMapName": object_name(
             "A ConfigMap whose entry prices.toml has the prices for the figures of cost. Without"
             " it, AWS's list prices in us-east-1."

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from sample_pool import SETTINGS, a_pool
+from stator_node.audit.settings import AuditSettings
 from stator_node.commands.cli import parse
 from stator_node.commands.settings import (
     DrainSettings,
@@ -261,6 +262,27 @@ def test_gateways_alone_have_the_access_keys() -> None:
     assert having == ["default-gateway"]
     assert isinstance(settings, GatewaySettings)
     assert str(settings.access_keys) == "/etc/stator/access-keys/access-keys"
+
+
+@pytest.mark.parametrize(
+    "audit, settings",
+    [
+        ({}, AuditSettings("-")),
+        ({"table": "trail", "values": "all"}, AuditSettings("table:trail")),
+        (
+            {"data": ["writes", "refusals"], "dataTables": ["Music"], "values": "keys"},
+            AuditSettings("-", frozenset({"writes", "refusals"}), frozenset({"Music"}), "keys"),
+        ),
+    ],
+)
+def test_an_audit_is_arguments_of_the_gateways_and_nothing_else(audit, settings) -> None:
+    switched_on = children(a_pool(audit=audit))
+    (gateways,) = [each for each in switched_on if each["kind"] == "Deployment"]
+    arguments = gateways["spec"]["template"]["spec"]["containers"][0]["args"]
+
+    assert parse(arguments).audit == settings
+    arguments[:] = [each for each in arguments if not each.startswith("--audit")]
+    assert switched_on == children(a_pool())
 
 
 def test_deduplicating_retries_is_one_argument_of_the_gateways_and_nothing_else() -> None:

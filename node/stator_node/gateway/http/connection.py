@@ -282,6 +282,7 @@ class HttpConnection(asyncio.Protocol):
         if (
             transport is None
             or self._closing
+            or self._peer.receipt.request_id
             or b"origin" in headers
             or (len(body) >= GZIP_ANSWER_BYTES_MIN and _coding_of_answer(headers))
         ):
@@ -297,7 +298,7 @@ class HttpConnection(asyncio.Protocol):
                 return
             except TypeError as unwritable:  # a member that is no JSON
                 error = unwritable
-        request_id = self._door.answers.new_request_id()
+        request_id = self._peer.receipt.request_id or self._door.answers.new_request_id()
         log.error("request %s, %s, failed", request_id.decode(), operation, exc_info=error)
         internal = InternalServerError("Internal server error")
         self._write(self._as_asked(Answer(internal.http_status, error_body(internal))), request_id)
@@ -337,6 +338,8 @@ class HttpConnection(asyncio.Protocol):
         if transport is None:
             return
         last = self._closing and not self._queue and self._refusal is None
+        receipt = self._peer.receipt
+        request_id, receipt.request_id = request_id or receipt.request_id, None
         transport.write(self._door.answers.write(replace(answer, close=last), request_id))
         self._since = self._door.tick
         if last:

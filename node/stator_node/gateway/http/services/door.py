@@ -76,6 +76,7 @@ class ServiceDoor:
         self, dialect: Dialect, url: bytes, headers: Headers, body: bytes, peer: Peer
     ) -> Answer:
         service, request_id = dialect.service, self._request_id()
+        peer.receipt.request_id = request_id
         try:
             operation, result = await self._execute(dialect, url, headers, body, peer)
             answer = dialect.result(operation, result, request_id)
