@@ -36,20 +36,23 @@ def start(pods: Pods) -> tuple[Process, Process]:
 
 def test_a_table_is_made_written_read_and_deleted(pods: Pods) -> None:
     start(pods)
-    gateway = pods.start_gateway("zone-2")
+    gateway = pods.start_gateway("zone-2", "--audit=table:trail")
     client = client_of(gateway)
 
     create_music(client)
     put(client, "a")  # A client that has heard ACTIVE does not wait.
     assert has(client, "a")
-    assert client.list_tables()["TableNames"] == ["Music"]
+    assert client.list_tables()["TableNames"] == ["Music", "trail"]
     with pytest.raises(client.exceptions.ResourceInUseException):
         create_music(client)
     with pytest.raises(client.exceptions.ResourceNotFoundException):
         client.describe_table(TableName="Nothing")
 
     client.delete_table(TableName="Music")
-    wait_for(lambda: True if client.list_tables()["TableNames"] == [] else None, "deleted")
+    wait_for(lambda: client.list_tables()["TableNames"] == ["trail"] or None, "deleted")
+    records = client.scan(TableName="trail", ConsistentRead=True)["Items"]
+    assert [each["eventName"]["S"] for each in records].count("DeleteTable") == 2
+    assert "stator_audit_failing 0" in gateway.figures()
     client.close()
 
 

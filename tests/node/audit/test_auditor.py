@@ -13,7 +13,8 @@ from stator_core.audit import acts
 from stator_node.client import Client
 from support.accounts import document, trust
 from support.audits import client, create, id_of, records_in
-from support.blackbox import Stator, wait_for
+from support.blackbox import Connection, Stator, wait_for
+from support.linked_regions import regions_flag, signed_for
 
 KEY, VALUE, NUMBER = {"pk": {"S": "hush-key"}}, {"S": "hush-value"}, "73737373737373"
 ITEM = KEY | {"a": VALUE, "n": {"N": NUMBER}, "m": {"M": {"hush-inner": VALUE}}}
@@ -175,3 +176,17 @@ def test_the_other_door_and_the_other_services_are_recorded(server):
     assert recorded(server, requestID=id_of(alarms))["eventSource"] == "monitoring.amazonaws.com"
     assert recorded(server, requestID=id_of(targets))["readOnly"]
     assert "grpc" in recorded(server, eventName="GetItem")["userAgent"]
+
+
+@pytest.mark.long
+def test_a_change_for_another_region_is_on_record_there_too(start_stator, tmp_path):
+    names = "eu-west-1", "us-east-1"
+    flags = regions_flag(*names), "--audit=-"
+    eu, us = (start_stator(f"--region={at}", *flags, data=tmp_path / at) for at in names)
+    create(client("dynamodb", us), "Music")
+    connection = Connection(eu.url)
+
+    assert connection.call("DeleteTable", T, **signed_for("us-east-1")).error is None
+
+    assert [len(records_in(each.written, eventName="DeleteTable")) for each in (eu, us)] == [2, 2]
+    connection.close()
