@@ -8,7 +8,7 @@ not recorded.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -17,6 +17,7 @@ import orjson
 from stator_core.audit.records import Record, iso
 from stator_core.errors import DynamoDBError
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
+from stator_core.tables.table import Table
 from stator_node.audit.trail import NotRecorded
 from stator_node.doors import Caller, Executor
 from stator_node.pending import as_pending, wait
@@ -57,7 +58,14 @@ _DEFINITION: Final = {
 class AuditTable:
     """A `trail.Sink`. Time to live is switched on once, so whoever switches it off keeps all."""
 
-    def __init__(self, name: str, executor: Executor, caller: Caller) -> None:
+    def __init__(
+        self,
+        name: str,
+        executor: Executor,
+        caller: Caller,
+        tables: Callable[[], Mapping[str, Table]],
+    ) -> None:
+        self._tables = tables
         self._name = name
         self._executor = executor
         self._caller = caller
@@ -74,6 +82,7 @@ class AuditTable:
             raise NotRecorded(f"the audit's table {self._name} takes nothing: {why}") from error
 
     async def _write(self, records: Sequence[Record]) -> None:
+        await self._outlast_deletion()
         try:
             await self._put(records)
         except DynamoDBError as error:
@@ -86,6 +95,14 @@ class AuditTable:
             with suppress(DynamoDBError):  # The next batch tries again.
                 await self._ask("UpdateTimeToLive", TimeToLiveSpecification=expiry)
                 self._lacks_expiry = False
+
+    async def _outlast_deletion(self) -> None:
+        """A table that is being deleted still takes writes, and takes them along."""
+        while True:
+            table = self._tables().get(self._name)
+            if table is None or table.status != "DELETING":
+                return
+            await asyncio.sleep(0.05)
 
     async def _create(self) -> None:
         try:

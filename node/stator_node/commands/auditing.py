@@ -42,7 +42,7 @@ class Auditing:
 
         region = inner.region if isinstance(inner, Forwarding) else self._region
         self._trail = Trail(
-            _sink(self._settings.sink, inner, Caller("stator", self._account, region))
+            _sink(self._settings.sink, inner, known, Caller("stator", self._account, region))
         )
         parts = self._trail, self._settings, lambda: known.tables, clock
         if isinstance(inner, Forwarding):  # What other Regions pass on is carried out here.
@@ -58,11 +58,11 @@ class Auditing:
             await self._trail.close()
 
 
-def _sink(sink: str, inner: Executor, caller: Caller) -> Sink:
+def _sink(sink: str, inner: Executor, known: KnownTables, caller: Caller) -> Sink:
     from stator_node.audit import lines, table
 
     if sink.startswith(TABLE):
-        return table.AuditTable(sink.removeprefix(TABLE), inner, caller)
+        return table.AuditTable(sink.removeprefix(TABLE), inner, caller, lambda: known.tables)
     if sink == STANDARD_OUTPUT:
         return lines.Lines(lines.Output(1).append)
     try:
