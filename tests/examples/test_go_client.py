@@ -17,6 +17,7 @@ import pytest
 
 from support.blackbox import ACCESS_KEY, ROOT, SECRET, boto3_client
 from support.certificates import Authority
+from support.web_identity import ISSUER, Issuer, trusting_token
 from testbed.cache import kept
 from testbed.programs import make_with_go
 
@@ -98,3 +99,24 @@ def test_it_signs_with_a_temporary_key_over_tls(go_client, start_with_key, tmp_p
     server = start_with_key(KEY | {"SessionToken": "token"}, *tls)
 
     assert go_client(server, f"-ca={authority.certificate}", AWS_SESSION_TOKEN="token") == GREETED
+
+
+def test_a_token_stands_in_for_the_key_under_its_roles_policies(go_client, start_stator, tmp_path):
+    authority, issuer = Authority(tmp_path, "authority"), Issuer()
+    certificate, key = authority.sign("server")
+    roles = {
+        name: {"trust": trusting_token(), "policies": [f"AmazonDynamoDB{name}Access"]}
+        for name in ("Full", "ReadOnly")
+    }
+    access, token = tmp_path / "access.json", tmp_path / "token"
+    access.write_text(json.dumps({"providers": {ISSUER: issuer.provider()}, "roles": roles}))
+    tls = (f"--https-certificate={certificate}", f"--https-key={key}")
+    server = start_stator(f"--access={access}", *tls)
+
+    def run(role, **claims):
+        token.write_text(issuer.token(**claims))
+        return go_client(server, f"-ca={authority.certificate}", f"-token={token}", f"-role={role}")
+
+    assert run("Full") == GREETED
+    assert "not authorized to perform: dynamodb:CreateTable" in run("ReadOnly")[2]
+    assert run("Full", aud="other")[2] == "UnrecognizedClientException: Incorrect token audience\n"
