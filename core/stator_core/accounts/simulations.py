@@ -164,7 +164,7 @@ def _result(
 ) -> Members:
     decision = explanation.decision
     deciding = decision.matches if decision.allowed or decision.denied else ()
-    result = {
+    result: Members = {
         "EvalActionName": explanation.ask.action,
         "EvalResourceName": explanation.ask.resource,
         "EvalDecision": explanation.verdict,

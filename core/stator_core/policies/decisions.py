@@ -131,7 +131,7 @@ def statements(principal: Principal, resource_policy: Policy | None) -> Iterator
             "TrustPolicy" if kind is Kind.TRUST else "ResourcePolicy", resource_policy, "resource"
         )
         for one in resource_policy.statements:
-            part = one.principals and _naming(one.principals, one.allows, principal)
+            part = _naming(one.principals, one.allows, principal) if one.principals else None
             yield Match(kind, named, one, part)
     for named in principal.session_policies or ():
         yield from (Match(Kind.SESSION, named, s, Part.SESSION) for s in named.policy.statements)
