@@ -123,7 +123,7 @@ def test_without_recent_word_only_administrators_are_served(door):
     with refused("ServiceUnavailable", "administrators only"):
         principal("ANN")
     assert principal("ADMIN") is None
-    assert [family.samples[0][2] for family in directory.families()] == [61, 1]
+    assert [family.samples[0][1] for family in directory.families()] == [61, 1]
 
     directory.take(iam.book.account)
     assert principal("ANN")
