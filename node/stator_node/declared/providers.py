@@ -25,13 +25,11 @@ def provider_of(url: str, spec: Members, number: str) -> tuple[str, dict[str, An
     audiences, jwks = spec.get("audiences"), spec.get("jwks")
     if not audiences:
         raise refused("audiences", "give it audiences: a token must have one of them as its aud")
-    members = {
-        "audiences": [audiences] if isinstance(audiences, str) else audiences,
-        "jwks": jwks if isinstance(jwks, str) else json.dumps(jwks),
-    }
+    text = jwks if isinstance(jwks, str) else json.dumps(jwks)
+    members = {"audiences": [audiences] if isinstance(audiences, str) else audiences, "jwks": text}
     for problem in declared.read({"providers": {name: members}}, number)[1]:
         raise refused(problem.message.partition(":")[0], problem.message)
-    if not web_tokens.public_keys(members["jwks"]):
+    if not web_tokens.public_keys(text):
         cause = f"jwks must be a key set with a public key for {', '.join(web_tokens.ALGORITHMS)}"
         raise refused("jwks", cause)
     return name, members
