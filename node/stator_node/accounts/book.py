@@ -63,6 +63,7 @@ class Book:
         self._declared, self._refused = declared.read(self._declaration, number)
         self._role_ids: dict[str, str] = records.get(_ROLE_IDS, {})
         self.directory = Directory(clock)
+        self._told = b""  # the JSON of the account, once a gateway has asked for it
         self._publish()
 
     def declare(self, declaration: Members, *, keep: bool = False) -> list[Problem]:
