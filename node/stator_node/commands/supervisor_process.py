@@ -138,9 +138,8 @@ async def _steer_on(
     tables = TableLife(
         catalog, work, clock, delay_seconds=settings.table_delay_seconds, account=settings.account
     )
-    errands = Errands(view, clock, random.random)
-    sink, scratch = ClusterSink(errands), _scratch(settings)
-    scan = partial(ClusterRouter(view, errands, {}).execute, "Scan")
+    errands, scratch = Errands(view, clock, random.random), _scratch(settings)
+    sink, scan = ClusterSink(errands), partial(ClusterRouter(view, errands, {}).execute, "Scan")
     backups = BackupService(store, catalog, tables, sink, keeper, objects, clock, scan, scratch)
     operations: dict[str, StreamOperation] = {**tables.operations(), **backups.operations()}
     region = _region(settings, catalog, tables, errands)
@@ -160,10 +159,9 @@ async def _steer_on(
     operations |= {**region.operations(), HEAR: region.heard_by_gateway}
     oversight = Oversight(store, catalog, tables, view, clock, caller, settings.prices)
     operations |= {**oversight.operations(), TELL: oversight.told}
-    tell = oversight.accounts.tell
+    tell, want = oversight.accounts.tell, region.tables.want if region.tables else None
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations, tell)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
-    want = region.tables.want if region.tables else None
     asked = OperatorRequests(
         *(settings.cluster_id, view, supervisor, clock),
         *(kept, server.senders, archived, want, oversight.accounts),
