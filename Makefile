@@ -126,6 +126,7 @@ bench: setup peers ## Stator beside its peers; writes benchmarks/results.md
 	$(BIN)/python benchmarks/capacity.py
 	$(BIN)/python benchmarks/metrics.py
 	$(BIN)/python benchmarks/encryption.py
+	$(BIN)/python benchmarks/access.py
 
 bench-quick: setup peers ## the same in two minutes, printed only
 	$(BIN)/python benchmarks/run.py --quick
@@ -152,6 +153,9 @@ bench-metrics: setup ## metrics on beside off; writes a page of results
 
 bench-encryption: setup ## encryption at rest beside none; writes a page of results
 	$(BIN)/python benchmarks/encryption.py
+
+bench-access: setup ## a user with a policy beside an administrator; writes a page of results
+	$(BIN)/python benchmarks/access.py
 
 bench-followers: setup ## indexes, streams and time to live; writes a page of results
 	$(BIN)/python benchmarks/followers.py

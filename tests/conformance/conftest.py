@@ -2,6 +2,8 @@
 
 `make_table` is `create_table` of the upper conftest for a whole module: a table takes longer to
 make than most tests run. The tables are deleted when the module is done.
+
+On the tests' own server the clients here sign as a user with a policy, so each request is judged.
 """
 
 from __future__ import annotations
@@ -10,11 +12,13 @@ import itertools
 import json
 import os
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from typing import Any
 
 import pytest
 
 from support import blackbox
+from support.access_policies import watched_key
 from support.control_plane import ControlPlane
 from support.item_table import ItemTable
 
@@ -22,6 +26,30 @@ MakeTable = Callable[..., ItemTable]
 Clock = Callable[[float], float]
 
 numbers = itertools.count()
+
+
+@pytest.fixture(scope="session")
+def user_key(request: pytest.FixtureRequest, url: str) -> tuple[str, ...]:
+    """Empty with `--url`: that server need not have IAM."""
+    return () if request.config.getoption("--url") else watched_key(url)
+
+
+@pytest.fixture(scope="session")
+def client(url: str, user_key: tuple[str, ...]) -> Iterator[Any]:
+    with closing(blackbox.boto3_client(url, *user_key)) as made:
+        yield made
+
+
+@pytest.fixture(scope="session")
+def streams(url: str, user_key: tuple[str, ...]) -> Iterator[Any]:
+    with closing(blackbox.boto3_streams(url, *user_key)) as made:
+        yield made
+
+
+@pytest.fixture(scope="session")
+def connection(url: str, user_key: Any) -> Iterator[blackbox.Connection]:
+    with closing(blackbox.Connection(url, user_key or None)) as made:
+        yield made
 
 
 @pytest.fixture(scope="module")

@@ -1,4 +1,4 @@
-"""Both servers, one pair for each test worker."""
+"""Both servers, one pair for each test worker. Stator is asked as a user with a policy."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import pytest
 
 from differential.compare import Pair
 from support import blackbox
+from support.access_policies import watched_key
 
 
 @pytest.fixture(scope="session")
@@ -24,7 +25,10 @@ def pair(
         servers.append(blackbox.Stator(folder, "--table-delay-seconds", "0"))
     for server in servers:
         server.start()
-    connections = blackbox.Connection(url or servers[-1].url), blackbox.Connection(servers[0].url)
+    stator = blackbox.Connection(
+        url or servers[-1].url, None if url else watched_key(servers[-1].url)
+    )
+    connections = stator, blackbox.Connection(servers[0].url)
     yield Pair(*connections)
     for connection in connections:
         connection.close()

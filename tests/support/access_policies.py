@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import closing
 from typing import Any
 
 from stator_core.policies.documents import parse
@@ -46,3 +47,14 @@ WATCHFUL = document(
         Condition={"ForAnyValue:StringEquals": {"dynamodb:Attributes": _NEVER}},
     ),
 )
+
+
+def watched_key(url: str) -> tuple[str, str]:
+    """The key of a new user of this open server, whose policy is `WATCHFUL`."""
+    from support.service_clients import client_of  # The fuzzers' world needs no botocore.
+
+    with closing(client_of("iam", url, "query")) as iam:
+        iam.create_user(UserName="watched")
+        iam.put_user_policy(UserName="watched", PolicyName="watchful", PolicyDocument=WATCHFUL)
+        made = iam.create_access_key(UserName="watched")["AccessKey"]
+    return made["AccessKeyId"], made["SecretAccessKey"]

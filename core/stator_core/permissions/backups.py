@@ -50,14 +50,25 @@ def _list_backups(body: Body, ground: Ground) -> list[Need]:
 
 
 def _export(body: Body, ground: Ground) -> list[Need]:
-    name = table_name_in(export_table.parse(body)["TableArn"], ground.account)
-    return [ground.on_table("ExportTableToPointInTime", name)]
+    asked = export_table.parse(body)
+    name = table_name_in(asked["TableArn"], ground.account)
+    prefix = asked.get("S3Prefix")
+    folder = f"{prefix.removesuffix('/')}/AWSDynamoDB/" if prefix else "AWSDynamoDB/"
+    writing = _in_bucket("PutObject", asked["S3Bucket"], folder)
+    return [ground.on_table("ExportTableToPointInTime", name), writing]
 
 
 def _import(body: Body, ground: Ground) -> list[Need]:
-    name = import_table.parse(body)[import_table.TABLE]["TableName"]
-    name = table_name({"TableName": name})
-    return [Need("dynamodb:ImportTable", table_arn(ground.region, ground.account, name))]
+    asked = import_table.parse(body)
+    arn = table_arn(ground.region, ground.account, table_name(asked[import_table.TABLE]))
+    source = asked["S3BucketSource"]
+    reading = _in_bucket("GetObject", source["S3Bucket"], source.get("S3KeyPrefix", ""))
+    return [Need("dynamodb:ImportTable", arn), reading]
+
+
+def _in_bucket(action: str, bucket: str, prefix: str) -> Need:
+    """The server's own key reads and writes buckets. Without this, any export could be imported."""
+    return Need(f"s3:{action}", f"arn:aws:s3:::{bucket}/{prefix}*")
 
 
 def _on_job(kind: str) -> Reader:

@@ -23,17 +23,24 @@ from stator_core.requests.members.return_values import NONE
 from stator_core.requests.tables.resource_policies import CONFIRM
 from stator_core.requests.transactions.actions import cancelled, reason_of
 from stator_core.tables.arn import region_in_arns, table_arn
-from stator_core.tables.table import Table
+from stator_core.tables.table import ResourcePolicy, Table
 from stator_node.access import explaining
 from stator_node.access.guard import POLICY_MEMBERS, QUESTIONS, KnownTables, Place
 from stator_node.access.lanes import Lane, lane_of
 from stator_node.accounts.directory import Directory
+from stator_node.backups.rehearsals import SCRATCH
 from stator_node.doors import Caller, Clock
 from stator_node.gateway.origins import connection_keys
 from stator_node.operations.items import Answer
 from stator_node.pending import as_pending, then
 
 GROUNDS_MAX: Final = 8  # Each keeps the plans of statements, and a client may sign for any Region.
+# A rehearsal's table has all items of another, and none of the Denies that name that one.
+_OF_REHEARSALS: Final = ResourcePolicy(
+    '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*",'
+    '"Condition":{"StringNotEquals":{"aws:PrincipalType":"Account"}}}}',
+    "0",
+)
 Refusals = dict[int, tuple[Need, AccessDeniedException]]  # by the number of the statement
 
 
@@ -133,6 +140,8 @@ class Hearing:
         table = self._known.tables.get(name)
         if table is None:
             self._known.check_informed()
+        elif name == SCRATCH + table.table_id:
+            return table.changed(policies=(_OF_REHEARSALS,))
         return table
 
     def _replica(self, region: str, name: str) -> Table | None:

@@ -210,6 +210,15 @@ def test_what_tells_of_every_table_does_not_pass_the_deny_of_one() -> None:
         Front().ask(ann, "StatorListHotKeys", {})
 
 
+def test_the_copy_that_a_rehearsal_makes_is_for_administrators() -> None:
+    name = f"stator-rehearsal-{MUSIC.table_id}"
+    front = Front(name=name)
+
+    assert front.ask(None, "Scan", {"TableName": name}) == b"{}"
+    with pytest.raises(AccessDeniedException):
+        front.ask(user(ACCOUNT, allow()), "Scan", {"TableName": name})
+
+
 def two_regions(near: dict[str, Any], far: dict[str, Any]) -> Front:
     endpoints = {REGION: "a:1", "far": "b:1"}
     nothing: Any = None

@@ -249,10 +249,12 @@ ROWS = [
     row("RestoreTableToPointInTime", TO_POINT, T, *TARGET),
     row("ListBackups", ON, f"{T}/backup/*"),
     row("ListBackups", {}, f"{HEAD}*/backup/*"),
-    row("ExportTableToPointInTime", EXPORT, T),
+    row(
+        "ExportTableToPointInTime", EXPORT, T, ("s3:PutObject", "arn:aws:s3:::bucket/AWSDynamoDB/*")
+    ),
     row("DescribeExport", {"ExportArn": f"{T}/export/{ID}"}, f"{T}/export/{ID}"),
     row("DescribeImport", {"ImportArn": f"{T}/import/{ID}"}, f"{T}/import/{ID}"),
-    row("ImportTable", IMPORT, T),
+    row("ImportTable", IMPORT, T, ("s3:GetObject", "arn:aws:s3:::bucket/*")),
     row("ListExports", {"TableArn": T}, T),
     row("ListImports", {}, "*"),
     ("StatorCreateBackup", {**GONE, "BackupName": "one"}, [("CreateBackup", NOWHERE)]),
