@@ -16,7 +16,8 @@ import pytest
 from cluster.separate import ZONES, Pods, Process, client_of, create_music, has, put
 from stator_node.commands.archive.endpoint import Endpoint
 from support import service_clients
-from support.blackbox import surely, switch_insights_on, wait_for
+from support.access_policies import deny, document
+from support.blackbox import Connection, surely, switch_insights_on, wait_for
 from support.figures import Figures
 
 
@@ -35,7 +36,7 @@ def start(pods: Pods) -> tuple[Process, Process]:
 
 
 def test_a_table_is_made_written_read_and_deleted(pods: Pods) -> None:
-    start(pods)
+    _, other = start(pods)
     gateway = pods.start_gateway("zone-2", "--audit=table:trail")
     client = client_of(gateway)
 
@@ -47,6 +48,8 @@ def test_a_table_is_made_written_read_and_deleted(pods: Pods) -> None:
         create_music(client)
     with pytest.raises(client.exceptions.ResourceNotFoundException):
         client.describe_table(TableName="Nothing")
+    with closing(Connection(other.url)) as elsewhere:
+        _a_policy_reaches(elsewhere, client)
 
     client.delete_table(TableName="Music")
     wait_for(lambda: client.list_tables()["TableNames"] == ["trail"] or None, "deleted")
@@ -54,6 +57,15 @@ def test_a_table_is_made_written_read_and_deleted(pods: Pods) -> None:
     assert [each["eventName"]["S"] for each in records].count("DeleteTable") == 2
     assert "stator_audit_failing 0" in gateway.figures()
     client.close()
+
+
+def _a_policy_reaches(elsewhere: Connection, client: Any) -> None:
+    of = {"ResourceArn": client.describe_table(TableName="Music")["Table"]["TableArn"]}
+    scan = lambda: elsewhere.call("Scan", {"TableName": "Music"}).error
+    client.put_resource_policy(**of, Policy=document(deny("dynamodb:Scan", Principal="*")))
+    wait_for(lambda: scan() == "AccessDeniedException" or None, "the policy at another gateway")
+    client.delete_resource_policy(**of)
+    wait_for(lambda: scan() is None or None, "its deletion there")
 
 
 def test_gateways_and_nodes_tell_their_figures(pods: Pods) -> None:

@@ -15,6 +15,7 @@ from stator_core.wishes import desired_table, table_steps
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.tables.object import FINALIZER
 from stator_operator.tables.request import desired_body
+from support.access_policies import deny, document
 from support.table_bodies import attributes, create_body, index
 
 BODY = create_body(TableName="music")
@@ -67,6 +68,25 @@ def test_what_boto3_makes_kubectl_sees_and_both_ways() -> None:
         await kept.until_rest()
         assert agrees(kept)
         assert "globalSecondaryIndexes" not in kept.object()["spec"]
+
+    play(scene)
+
+
+def test_an_object_leaves_a_clients_resource_policy_alone() -> None:
+    first, second = (document(deny(f"dynamodb:{it}", Principal="*")) for it in ("Scan", "Query"))
+
+    async def scene(kept: Kept) -> None:
+        await asked(kept, "CreateTable", **BODY, ResourcePolicy=first)
+        await kept.until_rest()
+        tables = kept.cluster.catalog.tables
+        assert tables["music"].policy_text(None) == first
+
+        arn = tables["music"].arn
+        await kept.client("PutResourcePolicy", ResourceArn=arn, Policy=second)  # No operator.
+        await asked(kept, "TagResource", ResourceArn=arn, Tags=TAGS)
+        await kept.until_rest()
+        assert agrees(kept)
+        assert tables["music"].policy_text(None) == second
 
     play(scene)
 
