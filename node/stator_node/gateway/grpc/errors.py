@@ -67,6 +67,7 @@ STATUS_OF: dict[type[DynamoDBError], grpc.StatusCode] = {
     # The position is behind: a new iterator is needed, not another try.
     errors.ExpiredIteratorException: Code.FAILED_PRECONDITION,
     errors.TrimmedDataAccessException: Code.OUT_OF_RANGE,
+    errors.PolicyNotFoundException: Code.NOT_FOUND,
     errors.TableNotFoundException: Code.NOT_FOUND,
     errors.BackupNotFoundException: Code.NOT_FOUND,
     errors.ExportNotFoundException: Code.NOT_FOUND,
