@@ -77,6 +77,8 @@ class Judge:
             decision = IN_DOUBT
         elif is_root and not decision.denied and decision is not IN_DOUBT:
             return None  # A table keeps its ARN where the server is started with another account.
+        if need.table is None and need.owner not in ("", principal.account):
+            return AccessDeniedException("Access is denied")  # There is no other account here.
         return AccessDeniedException(decision.message(principal, made.ask))
 
 

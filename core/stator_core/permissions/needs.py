@@ -46,6 +46,12 @@ class Need:
         fields = self.resource.split(":", 4)
         return fields[3] if len(fields) > 3 else ""
 
+    @property
+    def owner(self) -> str:
+        """The resource's account; empty if it has none."""
+        fields = self.resource.split(":", 5)
+        return fields[4] if len(fields) > 5 and fields[4].isdecimal() else ""
+
     def having(self, key: str, value: Value) -> Need:
         keys = {**self.keys, key: value}
         return Need(self.action, self.resource, keys, self.tags, self.policy, self.table)
