@@ -414,7 +414,7 @@ KEY_FILE = (
     b'[{"AccessKeyId": "A", "SecretAccessKey": "s", "SessionToken": "t", '
     b'"Expiration": "2027-01-01T00:00:00Z"}]'
 )
-_ALL = [(operation, body) for operation, bodies in seeds.BODIES.items() for body in bodies]
+_ALL = [(name, body) for name in seeds.BODIES if name in OPERATIONS for body in seeds.BODIES[name]]
 SEEDS: dict[str, list[bytes]] = {
     "http": list(_http_seeds()),
     "signature": [b"\n" + REQUEST.replace(b"\r", b""), QUERY_SIGNATURE, HEADER_SIGNATURE],
