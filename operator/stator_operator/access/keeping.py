@@ -120,6 +120,8 @@ class AccessKeeper:
         except Held as error:
             held = error
         flaws |= await self._administrators(pool.namespace, name, manifests) | declared.flaws
+        if bodies and await self._api.metadata("StoragePool", pool.namespace, name) is None:
+            return AWAY_SECONDS  # It has just gone, and `reconcile` says so.
         written = 0
         for manifest, body in manifests.items():
             if manifest in flaws:

@@ -250,6 +250,17 @@ async def test_a_change_is_not_called_done_until_the_supervisor_has_it(scene):
 
 
 @played
+async def test_a_pool_that_goes_is_told_of_once(scene):
+    scene.server.remove("storagepools", "shop", "default")
+    scene.change(*KEY, disabled=True)
+    before = len(scene.server.writes)
+    await asyncio.sleep(4)
+
+    assert scene.ready(*KEY) == "PoolUnknown"
+    assert [each.part for each in scene.server.writes[before:]].count("status") == 1
+
+
+@played
 async def test_what_was_deleted_without_an_operator_goes_and_then_nothing_is_asked(scene):
     await scene.end()
     for each in EXAMPLE:
