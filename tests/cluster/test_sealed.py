@@ -1,8 +1,10 @@
-"""Real processes with an encryption key: what their files show."""
+"""Real processes with an encryption key: what their files show, and kill -9 amid their work."""
 
 from __future__ import annotations
 
 import re
+import secrets
+import shutil
 import subprocess
 import time
 from pathlib import Path
@@ -10,9 +12,10 @@ from pathlib import Path
 import pytest
 from botocore.exceptions import ClientError
 
-from cluster.zones import Zones
+from cluster.load import under_load
+from cluster.zones import ZONES, Zones
 from stator_node.buckets.keyring import make_keys
-from support.blackbox import STATOR, Stator, boto3_client, wait_for, wait_until_active
+from support.blackbox import STATOR, Connection, Stator, boto3_client, wait_for, wait_until_active
 from support.sealed_stores import files_showing, wait_until_sealed
 
 VALUE, PARTITION_KEY, INDEX_KEY = "Vq7xLm2KpZ9w", "Pk4nRt8YcB3j", "Gi5sWd1HfU6e"
@@ -164,3 +167,61 @@ def test_one_process_starts_without_a_tables_key_and_loses_nothing(tmp_path: Pat
         server.stop()
 
     assert not re.search("damage|storage failed|Traceback", server.written), server.written
+
+
+def test_kills_amid_a_bring_over_and_a_rotation_lose_nothing(tmp_path: Path) -> None:
+    zones, key, old = Zones(tmp_path), tmp_path / "key", tmp_path / "old"
+    try:
+        zones.start()
+        zones.create_table()
+        zones.create_table("Ballast")
+        connection = Connection(zones.url)
+        for batch in range(200):
+            items = [{"pk": {"S": f"{batch} {at}"}, "value": {"S": VALUE}} for at in range(25)]
+            puts = [{"PutRequest": {"Item": each}} for each in items]
+            connection.surely("BatchWriteItem", {"RequestItems": {"Ballast": puts}})
+        connection.close()
+
+        with under_load(zones, tmp_path, seed=19) as load:
+            load.wait_for_success()
+            with_key(zones, key)
+            kill(zones, *ZONES)
+            load.wait_for_success(30)
+            wait_until_sealed(zones.data)
+
+            shutil.copy(key, old)
+            new = secrets.token_hex(32)
+            replace(key, f"{new}\n{old.read_text()}")
+            rings = [*zones.data.glob("*/keys/4294967295")]
+            wrappings = {each.read_bytes() for each in rings}
+            wait_for(lambda: {it.read_bytes() for it in rings} - wrappings or None, "the first")
+            kill(zones, *ZONES)
+            wait_for(lambda: wrappings.isdisjoint(map(Path.read_bytes, rings)) or None, "the rest")
+            replace(key, new)
+            kill(zones, zones.leader_zone())
+            load.wait_for_success(30)
+    finally:
+        zones.end()
+
+    assert files_showing(zones.data, VALUE) == []
+    counts = [
+        int(line.split()[3])
+        for line in verified(zones.data, key).splitlines()
+        if ";" in line and "sound" in line
+    ]
+    assert sum(count > 5_000 for count in counts) == len(ZONES)
+
+
+def replace(path: Path, text: str) -> None:
+    path.with_suffix(".new").write_text(text)
+    path.with_suffix(".new").replace(path)
+
+
+def kill(zones: Zones, *hurt: str) -> None:
+    pids = {zone: zones.kill_node(zone) for zone in hurt}
+    print(
+        "whole when killed:",
+        {zone: (zones.node_folder(zone) / "keys/whole").exists() for zone in hurt},
+    )
+    for zone, pid in pids.items():
+        zones.wait_for_new_process(zone, pid)
