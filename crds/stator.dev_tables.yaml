@@ -1436,7 +1436,7 @@ spec:
               tableStatus:
                 type: string
                 description: DynamoDB's TableStatus.
-                maxLength: 32
+                maxLength: 64
               tableId:
                 type: string
                 description: DynamoDB's TableId.

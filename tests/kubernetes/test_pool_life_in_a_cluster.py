@@ -13,7 +13,7 @@ import shlex
 import time
 import urllib.request
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -35,7 +35,7 @@ from pools import LIFE_SECONDS, POOL, ZONES, Pool, is_serving
 from stator_operator import naming
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import FOLDER
-from support.blackbox import wait_for
+from support.blackbox import surely, wait_for
 from support.history_load import Load
 from testbed.cluster import MACHINE_CLASS, STORAGE_CLASS, Cluster
 from testbed.kubectl import KubectlFailed
@@ -49,6 +49,7 @@ PAUSE_SECONDS_MAX = 10.0
 # Each of three pods waits until all has been whole for a while, more so where operators change.
 ROLLED_SECONDS = 420.0
 MEMORY_BYTES_MAX = 150 << 20
+WORD = "Xq7-easy-to-find-Zk4"
 
 pytestmark = pytest.mark.timeout(900, func_only=True)
 
@@ -159,12 +160,17 @@ def test_nobody_notices_that_the_operator_is_killed(
 def test_an_image_rolls_though_operators_are_killed(
     living: Living, own_pool: Pool, stator_image: str, tmp_path: Path
 ) -> None:
-    """Each time that a pod has gone, so has the operator."""
+    """Each time that a pod has gone, so has the operator. The new pods encrypt their volumes."""
     pool, operator, before = own_pool, living.operator, own_pool.uids("pods")
     image = f"{stator_image}-next"
     assert isinstance(pool.cluster, Cluster)
     pool.cluster.tag(stator_image, image)
     gone: set[str] = set()
+    keys = f"--from-literal=keys={os.urandom(32).hex()}"
+    pool.kubectl("create", "secret", "generic", "encryption-keys", keys, pool.own)
+    with pool.client() as client:
+        surely(client.put_item, TableName=TABLE, Item={"pk": {"S": WORD}, "v": {"S": WORD}})
+    wait_for(lambda: len(volumes_with(pool, WORD)) == len(ZONES) or None, "it is on the disks")
 
     def all_are_new() -> bool | None:
         now = pool.uids("pods")
@@ -177,13 +183,35 @@ def test_an_image_rolls_though_operators_are_killed(
         return True if len(new) == len(ZONES) else None
 
     with under_load(pool, tmp_path, seed=2):
-        pool.change(image=image)
+        pool.change(image=image, encryption={"keysSecretName": "encryption-keys"})
         wait_for(all_are_new, "every pod is a new one", ROLLED_SECONDS)
         pool.wait_until_well()
+        pool.wait_until("Encrypted")
+    pool.wait_until("KeysAvailable")
+    assert volumes_with(pool, WORD) == []
+    with pool.client() as client:
+        assert surely(client.get_item, TableName=TABLE, Key={"pk": {"S": WORD}})["Item"]["v"]
     status = pool.kubectl.get("storagepool", POOL, pool.own)["status"]
     assert [each["updatedPods"] for each in status["zones"]] == [1, 1, 1]
     assert {images_of(each) for each in pool.storage("pods").values()} == {image}
     assert operator.resident_bytes() < MEMORY_BYTES_MAX
+
+
+def volumes_with(pool: Pool, text: str) -> list[str]:
+    """The claims in whose raw files a text is found."""
+
+    def has_it(file: Path) -> bool:
+        with suppress(FileNotFoundError):  # compacted meanwhile
+            return file.is_file() and text.encode() in file.read_bytes()
+        return False
+
+    claims = pool.kubectl.items("pvc", pool.own)
+    volumes = pool.cluster.folder / "volumes"
+    return [
+        each["metadata"]["name"]
+        for each in claims
+        if any(map(has_it, (volumes / each["spec"]["volumeName"]).rglob("*")))
+    ]
 
 
 def serving(pool: Pool) -> int:

@@ -11,10 +11,11 @@ from stator_operator.resources.scaling_schema import has_fitting_units
 
 # What the comparison tells -> why no program that worked can notice it.
 HARMLESS: dict[str, str] = {
-    f"resource stator.dev/v1alpha1 {spec}: rules has(self.region) || !has(oldSelf.region)": (
-        "it holds for every object without a region, and the release had no such member"
+    f"resource stator.dev/v1alpha1 {spec}: rules has(self.{member}) || !has(oldSelf.{member})": (
+        "it holds for every object without this member, which the release did not have"
     )
     for spec in ("StoragePool.spec", "Table.spec.storage")
+    for member in ("region", "encryption")
 }
 HARMLESS |= {
     f"resource stator.dev/v1alpha1 Table.spec: rules {rule}": (

@@ -109,6 +109,11 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
     # By identity: a number from the command line is another object, even if it is equal.
     if parsed.strict and parsed.table_delay_seconds is EASY.table_delay_seconds:
         parsed.table_delay_seconds = STRICT.table_delay_seconds
+    if parsed.kms_socket and not (parsed.encryption_key or parsed.archive_keys):
+        parser.error(
+            "--kms-socket needs --archive-keys, a file outside the folder: move FOLDER/archive-keys"
+            " there if it exists, or make one with `openssl rand -base64 32`"
+        )
     store = options.store_of(parser, parsed, beside(parsed.folder))
     https, regions = options.https_of(parser, parsed), region_flags.of_local(parser, parsed)
     return LocalSettings(

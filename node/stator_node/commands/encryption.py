@@ -46,16 +46,17 @@ def key_source(
     return kms if file is None else KeyMove(file, kms)
 
 
-def with_key_files(settings: LocalSettings) -> LocalSettings:
-    """Make the files of keys that `stator local` makes. Raises FolderRefused."""
-    if settings.encryption_key is None and settings.kms_socket is None:
-        return settings
+def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, LocalSettings]:
+    """With the files of keys that `stator local` makes. Raises FolderRefused, StorageFailed."""
+    source, key = key_source(settings), settings.encryption_key
+    if source is None:
+        return Encryption(folder, None), settings
     from stator_node.encryption.local_files import archive_apart, provide_key
 
-    key = settings.encryption_key
     if key is not None and settings.kms_socket is None:
         provide_key(settings.folder, key)
-    return replace(settings, store=archive_apart(settings.folder, key, settings.store))
+    encryption = Encryption(folder, source)  # Nothing moves beside a key that is refused.
+    return encryption, replace(settings, store=archive_apart(settings.folder, key, settings.store))
 
 
 def key_flags(settings: LocalSettings) -> list[str]:

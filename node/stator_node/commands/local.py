@@ -21,7 +21,7 @@ from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.commands import process
 from stator_node.commands.declaring import LocalAccess
-from stator_node.commands.encryption import Encryption, key_source, with_key_files
+from stator_node.commands.encryption import of_local
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.guarding import behind_doors
 from stator_node.commands.local_figures import LocalFigures
@@ -67,8 +67,8 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
     try:
-        settings, budget = with_key_files(settings), MemoryBudget.of(allowance(settings.memory))
-        encryption = Encryption(folder, key_source(settings))
+        budget = MemoryBudget.of(allowance(settings.memory))
+        encryption, settings = of_local(folder, settings)
         below = RocksItemStore(folder.database_path, forgetful=encryption.forgetful, budget=budget)
         store = encryption.over(below)
     except FolderRefused as error:

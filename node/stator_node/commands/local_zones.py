@@ -31,7 +31,7 @@ from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
 from stator_node.commands.declaring import LocalAccess
-from stator_node.commands.encryption import Encryption, key_flags, key_source, with_key_files
+from stator_node.commands.encryption import key_flags, of_local
 from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.guarding import behind_doors
 from stator_node.commands.local_figures import LocalFigures
@@ -88,8 +88,7 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
     try:
-        settings = with_key_files(settings)
-        encryption = Encryption(folder, key_source(settings))
+        encryption, settings = of_local(folder, settings)
         store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
     except (FolderRefused, StorageFailed) as error:
         folder.close()

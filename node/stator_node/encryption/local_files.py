@@ -46,15 +46,10 @@ def archive_apart(
 ) -> StoreSettings | None:
     """The store, with its keys in `KEY-archive` unless a flag names them. Raises FolderRefused."""
     old = beside(folder).keys
-    if store is None or not store.makes_keys:
+    if key is None or store is None or not store.makes_keys:
         if store is not None:
             _warn_if_within(folder, old if old.exists() else store.keys)
         return store
-    if key is None:
-        raise FolderRefused(
-            "--kms-socket needs --archive-keys, a file outside the folder: "
-            f"move {old} there if it exists, or make one with `openssl rand -base64 32`"
-        )
     new = key.absolute().with_name(f"{key.name}-archive")
     try:
         if old.exists():

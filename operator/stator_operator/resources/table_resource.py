@@ -412,7 +412,7 @@ STATUS = Structure(
     "What there is.",
     {
         "observedGeneration": OBSERVED_GENERATION,
-        "tableStatus": Text("DynamoDB's TableStatus.", 32),
+        "tableStatus": Text("DynamoDB's TableStatus.", 64),
         "tableId": Text("DynamoDB's TableId.", 64),
         "tableArn": Text("DynamoDB's TableArn.", 1_024),
         "latestStreamArn": Text("DynamoDB's LatestStreamArn.", 1_024),

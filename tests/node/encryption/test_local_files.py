@@ -8,6 +8,7 @@ import pytest
 
 from stator_node.buckets.keyring import make_keys, read_keys
 from stator_node.buckets.settings import beside
+from stator_node.commands.cli import parse
 from stator_node.encryption.local_files import archive_apart, provide_key
 from stator_node.storage.folder import FolderRefused
 
@@ -59,9 +60,10 @@ def test_the_archives_key_stays_if_it_cannot_move(tmp_path):
     assert read_keys(tmp_path / "data" / "archive-keys")
 
 
-def test_with_a_kms_alone_the_archives_keys_must_be_named(tmp_path):
+def test_with_a_kms_alone_the_archives_keys_must_be_named(tmp_path, capsys):
     named = replace(beside(tmp_path / "data"), keys=tmp_path / "mine", makes_keys=False)
 
     assert archive_apart(tmp_path / "data", None, named) == named
-    with pytest.raises(FolderRefused, match="needs --archive-keys"):
-        archive_apart(tmp_path / "data", None, beside(tmp_path / "data"))
+    with pytest.raises(SystemExit):
+        parse(["local", "--kms-socket=kms.sock"])
+    assert "needs --archive-keys" in capsys.readouterr().err
