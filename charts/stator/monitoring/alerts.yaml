@@ -126,7 +126,7 @@ groups:
         expr: >-
           max by (namespace, name)
           (stator_operator_condition{kind="StoragePool", type="KeysAvailable"}) == 0
-        for: 2m
+        for: 5m
         labels:
           severity: critical
         annotations:
