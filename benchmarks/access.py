@@ -108,7 +108,7 @@ def compare(workload: str, server: Server, signers: dict[str, Signer], rounds: i
 
 def foreword(rounds: int) -> list[str]:
     load = load_average()
-    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
+    busy = ": others used the machine, so even the ratios are rough" if load > QUIET else ""
     return [
         "# Benchmark of policies: one process",
         "",

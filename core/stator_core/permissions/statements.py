@@ -46,9 +46,9 @@ def _needs(asked: members.Asked, ground: Ground, enclosing: str | None) -> list[
     """Raises ValidationException for a statement that cannot be read."""
     known, values = ground.plans.read(asked)
     statement = known.statement
-    keys: Keys = {RETURN_CONSUMED_CAPACITY: asked.capacity} | (
-        {ENCLOSING_OPERATION: enclosing} if enclosing else {}
-    )
+    keys: Keys = {RETURN_CONSUMED_CAPACITY: asked.capacity}
+    if enclosing is not None:
+        keys[ENCLOSING_OPERATION] = enclosing
     name = table_name_of(statement.table)
     need = ground.on_table(_ACTIONS[statement.verb], name, keys, statement.index)
     names, plan = [*_names(statement)], None

@@ -70,7 +70,7 @@ class Forwarding:
         """Answer what another Region has forwarded."""
         if sender not in self._endpoints:
             raise AccessDeniedException(f"The --regions of {self.region} do not name {sender}")
-        match members := members_of(request):
+        match members := members_of(request) or {}:
             case {
                 "operation": str(operation),
                 "body": dict(body),

@@ -118,7 +118,8 @@ def refusal(call: Callable[..., Any], *given: Any, **members: Any) -> str | None
             if isinstance(each, dict)
         ]
     except ClientError as error:
-        assert error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0) < 500  # noqa: PT017
+        if error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0) >= 500:
+            raise
         reasons = error.response.get("CancellationReasons") or [error.response["Error"]]
     return next(
         (r["Message"] for r in reasons if r.get("Code", "").startswith("AccessDenied")), None
