@@ -9,10 +9,11 @@ from stator_operator.resources.custom_resources import RESOURCES
 
 EXAMPLES = ROOT / "examples"
 WRITTEN_BY_THE_OPERATOR = {"Partition"}
+NO_MANIFESTS = ("values.yaml", "local.yaml")
 
 
 def test_every_kind_that_users_write_has_an_example():
-    files = [each for each in EXAMPLES.glob("*/*.yaml") if each.name != "values.yaml"]
+    files = [each for each in EXAMPLES.glob("*/*.yaml") if each.name not in NO_MANIFESTS]
     shown = {each["kind"] for file in files for each in yaml.safe_load_all(file.read_text())}
 
     assert {resource.kind for resource in RESOURCES} - shown == WRITTEN_BY_THE_OPERATOR
