@@ -159,12 +159,12 @@ async def _steer_on(
     operations |= {**region.operations(), HEAR: region.heard_by_gateway}
     oversight = Oversight(store, catalog, tables, view, clock, caller, settings.prices)
     operations |= {**oversight.operations(), TELL: oversight.told}
-    tell, want = oversight.accounts.tell, region.tables.want if region.tables else None
+    book, want = oversight.accounts, region.tables.want if region.tables else None
+    tell = book.tell
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations, tell)
     server = FrameServer(hello, requests, tls=for_listening(settings.tls))
     asked = OperatorRequests(
-        *(settings.cluster_id, view, supervisor, clock),
-        *(kept, server.senders, archived, want, oversight.accounts),
+        settings.cluster_id, view, supervisor, clock, kept, server.senders, archived, want, book
     )
     asked.more_facts = oversight.key_facts
     door = OperatorDoor(asked.answer, tls=for_listening(settings.tls))
