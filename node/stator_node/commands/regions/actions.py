@@ -13,7 +13,7 @@ from stator_node.commands.settings import ReplicationSettings
 
 READS = {"status": "StatorDescribeReplication", "conflicts": "StatorListConflicts"}
 # No Region has this name, so the endpoint's own answers, unless the environment names another.
-OWN_REGION = {"AWS_DEFAULT_REGION": "own_region"}
+OWN_REGION = {"AWS_DEFAULT_REGION": "own-region"}
 
 
 def run(settings: ReplicationSettings) -> int:

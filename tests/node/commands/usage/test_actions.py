@@ -37,3 +37,16 @@ def test_a_wrong_price_file_ends_the_command_with_its_line(command, tmp_path, ca
 
     assert cli.run([command, *place[command], "--prices", str(file)]) == 1
     assert f"{file}, line 10: " in capsys.readouterr().err
+
+
+def test_a_server_with_keys_is_asked_though_the_environment_names_no_region(
+    start_stator, tmp_path, monkeypatch
+):
+    (tmp_path / "keys").write_text("AKIDEXAMPLE secret\n")
+    server = start_stator(f"--access-keys={tmp_path}/keys")
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "AKIDEXAMPLE")
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "secret")
+    for name in ("AWS_REGION", "AWS_DEFAULT_REGION"):
+        monkeypatch.delenv(name, raising=False)
+
+    assert cli.run(["cost", f"--endpoint-url={server.url}"]) == 0
