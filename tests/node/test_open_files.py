@@ -45,7 +45,7 @@ def test_a_silent_newcomer_is_hung_up_on_without_a_word(secure, caplog):
         return ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER) if secure else None
 
     async def story():
-        unasked = SimpleNamespace(operations=frozenset(), verify=None)
+        unasked = SimpleNamespace(operations=frozenset(), verify=None, account="")
         http = HttpDoor(unasked, unasked, ManualClock())
         frames = FrameServer(Hello("cluster", "n1", "node", "z1"), unasked, tls=tls())
         await http.start("127.0.0.1", 0, tls=tls())

@@ -70,7 +70,7 @@ class Output:
             except BlockingIOError:
                 select.select([], [self._descriptor], [])
                 continue
-            self._is_torn, rest = rest[written - 1 : written] != b"\n", rest[written:]
+            self._is_torn, rest = bytes(rest[written - 1 : written]) != b"\n", rest[written:]
         if stat.S_ISREG(os.fstat(self._descriptor).st_mode):
             os.fsync(self._descriptor)
 

@@ -138,7 +138,8 @@ class AuditTable:
 
     async def _call(self, operation: str, body: dict[str, Any]) -> Any:
         answer = self._executor.execute(operation, body, self._caller)
-        return orjson.loads(await wait(as_pending(answer)))
+        text: bytes = await wait(as_pending(answer))
+        return orjson.loads(text)
 
 
 def items_of(record: Record) -> Iterator[dict[str, dict[str, str]]]:

@@ -34,6 +34,7 @@ class Held:
     def __init__(self, start: int = 0, end: int = HASH_SPACE) -> None:
         table = music()
         self.partition_id = 1
+        self.stopped = False
         self.state: PartitionState | None = PartitionState(partition(table, 1, start, end), table)
         self.log = SimpleNamespace(applied=1)
 

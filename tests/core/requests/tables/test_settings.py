@@ -124,7 +124,7 @@ def test_a_class_that_is_named_is_kept() -> None:
 
 def test_a_policy_is_a_json_object_of_a_size() -> None:
     """23.2"""
-    policy = '{"Version": "2012-10-17", "Statement": []}'
+    policy = '{"Statement": {"Effect": "Deny", "Principal": "*", "Action": "*", "Resource": "*"}}'
     assert policy_of(None) is None
     assert policy_of(policy) == policy
     for text in ("", "[]", "{", "null", "{" * 5_000):
