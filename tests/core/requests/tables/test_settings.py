@@ -128,7 +128,6 @@ def test_a_policy_is_a_json_object_of_a_size() -> None:
     assert policy_of(None) is None
     assert policy_of(policy) == policy
     for text in ("", "[]", "{", "null", "{" * 5_000):
-        assert refusal(policy_of, text) == (
-            P + "Invalid policy document: This policy contains invalid Json"
-        )
+        assert refusal(policy_of, text).startswith(P + "Invalid policy document: ")
+    assert "line 1, column 2: this is not JSON" in refusal(policy_of, "{")
     assert refusal(policy_of, " " * 20_481) == P + "Maximum policy size of 20480 bytes exceeded"
