@@ -29,9 +29,7 @@ FUNCTION_LINES_MAX = 70  # docstring not counted; 50 is the aim
 FILE_LINES_MAX = 600  # 400 is the aim
 
 # path -> why it may be longer than FILE_LINES_MAX.
-LONG_FILES: dict[str, str] = {
-    "tests/docs/test_differences.py": "one short test for each row of its page",
-}
+LONG_FILES: dict[str, str] = {}
 # path -> why its lines may be wider than LINE_COLUMNS_MAX.
 WIDE_FILES: dict[str, str] = {
     "tests/guides/item_commands.py": "commands to the letter, as guides print them",

@@ -1,0 +1,113 @@
+"""The operations and members that docs/differences.md calls missing, by botocore's model."""
+
+from __future__ import annotations
+
+import importlib
+import pkgutil
+from typing import Any
+
+import botocore.session
+import pytest
+
+from docs.pages import ROOT, table_rows
+from fuzz.world import World, run
+from stator_core import requests
+from stator_core.requests.members.shapes import Structure
+from stator_node.backups import service
+from stator_node.usage import operation_names
+from support.blackbox import Connection
+
+PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
+SERVICES = ("dynamodb", "dynamodbstreams")
+
+
+def model(service: str) -> Any:
+    return botocore.session.get_session().get_service_model(service)
+
+
+def service_of(operation: str) -> str:
+    return next(each for each in SERVICES if operation in model(each).operation_names)
+
+
+def served() -> frozenset[str]:
+    """The operations of the router."""
+    found: list[frozenset[str]] = []
+
+    async def look() -> None:
+        world = World()
+        found.append(world.router.operations)
+        await world.close()
+
+    run(look())
+    return found[0] | frozenset(service.OPERATIONS) | frozenset(operation_names.OPERATIONS)
+
+
+def first_cells(head: str) -> list[str]:
+    return [row[0].strip("`") for row in table_rows(PAGE, head)]
+
+
+def test_the_operations_on_the_page_are_all_of_awss_that_are_not_served() -> None:
+    known = {name for service in SERVICES for name in model(service).operation_names}
+
+    assert first_cells("operation") == sorted(known - served())
+
+
+@pytest.mark.parametrize("operation", first_cells("operation"))
+def test_an_operation_that_is_not_there_is_an_unknown_operation(
+    operation: str, connection: Connection
+) -> None:
+    answer = connection.call(operation, {})
+
+    assert (answer.status, answer.error) == (400, "UnknownOperationException")
+
+
+def known_members() -> dict[str, set[str]]:
+    """What each operation's shape knows, by operation."""
+    modules = [
+        importlib.import_module(module.name)
+        for module in pkgutil.walk_packages(requests.__path__, f"{requests.__name__}.")
+    ]
+    shapes = [shape for m in modules for shape in vars(m).values() if isinstance(shape, Structure)]
+    return {
+        shape.name.removesuffix("Input"): set(shape.members)
+        for shape in shapes
+        if shape.name.endswith("Input")
+    }
+
+
+def test_the_members_on_the_page_are_all_of_awss_that_are_not_known() -> None:
+    missing: dict[str, set[str]] = {}
+    for operation, known in known_members().items():
+        shape = model(service_of(operation)).operation_model(operation).input_shape
+        for member in set(shape.members) - known:
+            missing.setdefault(member, set()).add(operation)
+    page = {row[0].strip("`"): set(row[1].split(", ")) for row in table_rows(PAGE, "member")}
+
+    assert page == missing
+
+
+@pytest.mark.parametrize(
+    "member,operation",
+    [
+        (row[0].strip("`"), operation)
+        for row in table_rows(PAGE, "member")
+        for operation in row[1].split(", ")
+    ],
+)
+def test_a_member_that_is_not_there_is_refused_by_its_name(
+    member: str, operation: str, connection: Connection, client: Any, create_table: Any
+) -> None:
+    table = create_table()
+    body: dict[str, Any] = {"TableName": table, member: [{}]}
+    if operation == "CreateTable":
+        body |= {
+            "TableName": f"{table}.other",
+            "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
+            "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
+            "BillingMode": "PAY_PER_REQUEST",
+        }
+
+    answer = connection.call(operation, body)
+
+    assert answer.error == "ValidationException"
+    assert member in str(answer.message)
