@@ -87,9 +87,17 @@ class Kubectl:
 
     def wait(self, condition: str, *words: str, seconds: float = 120.0) -> None:
         """`kubectl wait --for=…`. Raises KubectlFailed."""
-        self(
-            "wait", f"--for={condition}", f"--timeout={seconds:.0f}s", *words, seconds=seconds + 10
-        )
+        deadline = time.monotonic() + seconds
+        asked = "wait", f"--for={condition}", f"--timeout={seconds:.0f}s", *words
+        while True:
+            try:
+                self(*asked, seconds=seconds + 10)
+                return
+            except KubectlFailed as failure:
+                # kubectl gives up on the `conditions: null` that a new definition has for a moment.
+                if "conditions accessor error" not in str(failure) or time.monotonic() > deadline:
+                    raise
+            time.sleep(0.2)
 
     @contextlib.contextmanager
     def namespace(self, purpose: str = "test", level: str = "restricted") -> Iterator[str]:
