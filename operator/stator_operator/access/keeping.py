@@ -36,7 +36,8 @@ from stator_operator.pools.supervisor_client import Members, SupervisorAway, Sup
 logger = logging.getLogger(__name__)
 
 ACCESS_KINDS: Final = tuple(KINDS)
-ROUND_SECONDS: Final = 10.0  # for Secrets, ends of keys, and a supervisor that has lost its store
+ROUND_SECONDS: Final = 10.0  # for ends of keys, and a supervisor that has lost its store
+SECRETS_SECONDS: Final = 1.0
 AWAY_SECONDS: Final = 1.0
 IDLE_SECONDS: Final = 300.0  # while a pool has no such objects
 PAUSE_SECONDS: Final = 0.2  # between two looks, however much happens
@@ -88,10 +89,15 @@ class AccessKeeper:
         secrets = KeySecrets(self._api, self._status_writer.metrics, task.get_loop().time)
         pool = self._pools.setdefault(task, _Pool(namespace, secrets))
         pool.woken.clear()
-        seconds = await self._look(pool, name)
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await pool.woken.wait()
+        left = await self._look(pool, name)
+        while left > 0:
+            seconds = min(left, SECRETS_SECONDS) if len(pool.secrets) else left
+            left -= seconds
+            with suppress(TimeoutError):
+                async with asyncio.timeout(seconds):
+                    await pool.woken.wait()
+            if pool.woken.is_set() or await pool.secrets.have_changed():
+                break
         return PAUSE_SECONDS
 
     def _wake(self, namespace: str) -> None:

@@ -7,6 +7,7 @@ never changed; a change of one object does not wait for the Secrets of all other
 from __future__ import annotations
 
 import asyncio
+import heapq
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
@@ -20,8 +21,8 @@ from stator_operator.objects.secrets import key_secret
 from stator_operator.pools.apply import write_refused
 from stator_operator.pools.secrets import new_access_key
 
-FRESH_SECONDS: Final = 4.0
-RENEWED_MAX: Final = 100  # in one look
+FRESH_SECONDS: Final = 1.5
+RENEWED_MAX: Final = 10  # at a time, which is once a second
 READS_AT_ONCE: Final = 8
 
 Entries = dict[str, str] | Flaw
@@ -30,7 +31,7 @@ Entries = dict[str, str] | Flaw
 @dataclass(frozen=True, slots=True)
 class _Read:
     entries: Entries = field(repr=False)
-    generation: int
+    key: Object
     at: float
 
 
@@ -39,23 +40,36 @@ class KeySecrets:
         self._api, self._metrics, self._clock = api, metrics, clock
         self._read: dict[str, _Read] = {}  # by the AccessKey's uid
 
+    def __len__(self) -> int:
+        return len(self._read)
+
     async def of(self, keys: list[Object]) -> dict[str, Entries]:
         """By uid, for all of them. Raises ApiError."""
-        bodies = {each["metadata"]["uid"]: each for each in keys}
+        bodies = {_uid(each): each for each in keys}
         self._read = {
             uid: read
             for uid, read in self._read.items()
-            if uid in bodies and read.generation == bodies[uid]["metadata"]["generation"]
+            if uid in bodies and _generation(read.key) == _generation(bodies[uid])
         }
+        await self._renew_all([key for uid, key in bodies.items() if uid not in self._read])
+        await self.have_changed()
+        return {uid: read.entries for uid, read in self._read.items()}
+
+    async def have_changed(self) -> bool:
+        """Read those again that were read longest ago. Raises ApiError."""
         before = self._clock() - FRESH_SECONDS
-        stale = sorted((read.at, uid) for uid, read in self._read.items() if read.at <= before)
-        due = [*(bodies.keys() - self._read.keys()), *(uid for _, uid in stale[:RENEWED_MAX])]
-        for first in range(0, len(due), READS_AT_ONCE):
-            reads = (self._renew(bodies[uid]) for uid in due[first : first + READS_AT_ONCE])
+        stale = (read for read in self._read.values() if read.at <= before)
+        due = heapq.nsmallest(RENEWED_MAX, stale, key=lambda read: read.at)
+        await self._renew_all([read.key for read in due])
+        # A flaw equals nothing but itself; its text does.
+        return any(str(it.entries) != str(self._read[_uid(it.key)].entries) for it in due)
+
+    async def _renew_all(self, keys: list[Object]) -> None:
+        for first in range(0, len(keys), READS_AT_ONCE):
+            reads = map(self._renew, keys[first : first + READS_AT_ONCE])
             for failure in await asyncio.gather(*reads, return_exceptions=True):
                 if failure is not None:
                     raise failure
-        return {uid: read.entries for uid, read in self._read.items()}
 
     async def _renew(self, key: Object) -> None:
         entries: Entries
@@ -66,8 +80,7 @@ class KeySecrets:
         except (Refused, WebhookFails) as error:
             refused = write_refused(error)
             entries = Flaw(refused.reason, refused.message)
-        own = key["metadata"]
-        self._read[own["uid"]] = _Read(entries, own["generation"], self._clock())
+        self._read[_uid(key)] = _Read(entries, key, self._clock())
 
     async def _secret(self, key: Object) -> Object:
         namespace = key["metadata"]["namespace"]
@@ -84,3 +97,11 @@ class KeySecrets:
             if found := await self._api.get("Secret", namespace, name):
                 return found
             raise
+
+
+def _uid(key: Object) -> str:
+    return str(key["metadata"]["uid"])
+
+
+def _generation(key: Object) -> int:
+    return int(key["metadata"]["generation"])

@@ -183,6 +183,23 @@ async def test_a_secret_is_imported_and_an_emptied_one_opens_no_door(scene):
 
 
 @played
+async def test_any_of_thirty_secrets_that_is_emptied_stops_its_key_in_four_seconds(scene):
+    for number in range(29):
+        scene.put("AccessUser", f"user-{number}", spec={})
+        scene.put("AccessKey", f"more-{number}", spec={"user": f"user-{number}"})
+    await asyncio.sleep(5)
+    scene.server.asked.clear()
+    await asyncio.sleep(20)
+    assert sum(each.plural == "secrets" for each in scene.server.asked) <= 20 * 12
+
+    for number in range(29):
+        assert len(scene.signers()) == 30 - number
+        scene.put_secret(f"more-{number}")
+        await asyncio.sleep(4)
+    assert len(scene.signers()) == 1
+
+
+@played
 async def test_a_bad_policy_is_told_of_and_closes(scene):
     statement = {"Effect": "Deny", "Action": "dynamodb:Scam", "Resource": "*"}
     scene.change("AccessPolicy", "read-customers", document={"Statement": [statement]})
