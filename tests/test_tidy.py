@@ -61,6 +61,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/audit/settings.py": "a dataclass alone; commands/test_audit_flags",
     "node/stator_node/commands/auditing.py": "wiring; tests/node/audit",
     "node/stator_node/access/lanes.py": "test_guard",
+    "node/stator_node/supervisor/creations.py": "test_operator_tables, operator/tables",
     "node/stator_node/borders/callers.py": "access/test_guard",
     "node/stator_node/sealing/": "one store: test_store, test_steward, test_folder and test_ring",
     "node/stator_node/commands/encryption.py": "wiring: node/sealing/test_folder",

@@ -65,7 +65,7 @@ class RealSupervisor:
 
     def __init__(self, cluster: SmallCluster, archive: bool, want_replicas=None) -> None:
         clock = cluster.clock
-        self.asks = TableAsks(cluster.tables)
+        self.asks = TableAsks(cluster.tables, cluster.store)
         backups, keeper = cluster.backups.operations(), cluster.keeper
         if not archive:
             parts = cluster.store, cluster.catalog, cluster.tables
@@ -79,7 +79,7 @@ class RealSupervisor:
             cluster.tables,
             clock,
             CALLER,
-            self.asks.is_open,
+            self.asks,
             backups,
         )
         self.operations = backups | self.asks.operations()

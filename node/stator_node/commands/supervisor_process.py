@@ -147,10 +147,8 @@ async def _steer_on(
     archived = OperatorBackups(backups.operations(), keeper if objects else None, caller)
     kept: OperatorTables | None = None
     if settings.tables_by_operator:
-        asks = TableAsks(tables)
-        wanted = WantedTables(
-            store, catalog, tables, clock, caller, asks.is_open, archived.operations
-        )
+        asks = TableAsks(tables, store)
+        wanted = WantedTables(store, catalog, tables, clock, caller, asks, archived.operations)
         kept = OperatorTables(catalog, view, supervisor, tables.shown, wanted, asks, clock)
         operations |= asks.operations()
         operations["UpdateContinuousBackups"] = wanted.update_continuous_backups

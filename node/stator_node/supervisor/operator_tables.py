@@ -74,6 +74,8 @@ class OperatorTables:
         """An object's wish."""
         members = check_members(request.members, _PUT, frozenset({"uid", "generation", "table"}))
         wish = Wanted(members["uid"], members["generation"], members["table"])
+        if "ask" in members:  # First: no wish is on record that has lost its request.
+            self._asks.creations.bind(members["ask"], wish.uid)
         self._wanted.put(request.path[1], wish, members.get("replaces"))
         return await self._accepted(request.path[1], members)
 

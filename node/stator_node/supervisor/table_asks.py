@@ -7,7 +7,8 @@ that into the object and accepts; then the client's own request is carried out a
 object says is done at once. Wired by `supervisor_process.py`.
 
 Invariants: nothing of a request is done before its ask is accepted; an ask lives for a few seconds,
-and its client is answered before it gives up; a table has one ask at a time.
+and its client is answered before it gives up; a table has one ask at a time; a CreateTable is on
+record before the operator hears of it (`creations.py`).
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import uuid
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -29,10 +31,12 @@ from stator_core.errors import (
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX
 from stator_core.tables.status import IN_USE
 from stator_core.wishes import desired_table
-from stator_node.doors import Caller, StorageFailed
+from stator_node.doors import Caller, ItemStore, StorageFailed
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending
+from stator_node.supervisor.creations import KIND, Creations
 from stator_node.tables.life import CHANGES, Change, TableLife
+from stator_node.usage.records import Records
 
 logger = logging.getLogger(__name__)
 
@@ -82,7 +86,8 @@ class Ask:
 class TableAsks:
     """The requests that wait for the operator."""
 
-    def __init__(self, tables: TableLife) -> None:
+    def __init__(self, tables: TableLife, store: ItemStore) -> None:
+        self.creations = Creations(Records(store, KIND, tables.storage_failed))
         self._tables = tables
         self._operations = tables.operations()
         self._asks: dict[str, Ask] = {}
@@ -130,7 +135,7 @@ class TableAsks:
         """No object will say it. `error`: one of REFUSALS. An ask that is over is let be."""
         ask = self._asks.pop(ask_id, None)
         if ask is not None:
-            ask.answer.fail(REFUSALS[error](message))
+            self._fail_undone(ask, REFUSALS[error](message))
 
     def _ask(self, operation: str, body: Members, caller: Caller) -> bytes | Pending[bytes]:
         change = self._tables.prepare(operation, body, caller)
@@ -146,6 +151,8 @@ class TableAsks:
         if before == after:
             return self._tables.carry_out(operation, body, caller)
         ask = Ask(str(uuid.uuid4()), operation, name, before, after, body, caller)
+        if before is None:
+            self.creations.note(ask.ask_id, name, body)
         self._asks[ask.ask_id] = ask
         self._more.set()
         asyncio.get_running_loop().call_later(ASK_SECONDS_MAX, self._give_up, ask.ask_id)
@@ -156,7 +163,14 @@ class TableAsks:
         if ask is None:
             return
         logger.error("%s of table %s: the operator has not decided", ask.operation, ask.name)
-        error = InternalServerError(UNKNOWN_OUTCOME) if ask.was_told else ServiceUnavailable(AWAY)
+        if ask.was_told:
+            ask.answer.fail(InternalServerError(UNKNOWN_OUTCOME))
+        else:
+            self._fail_undone(ask, ServiceUnavailable(AWAY))
+
+    def _fail_undone(self, ask: Ask, error: DynamoDBError) -> None:
+        with suppress(StorageFailed):  # A record without an object does nothing.
+            self.creations.withdraw(ask.ask_id)
         ask.answer.fail(error)
 
 

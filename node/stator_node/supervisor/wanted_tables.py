@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from http import HTTPStatus
 from typing import Any
@@ -39,6 +39,7 @@ from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending, as_pending
 from stator_node.scaling.objects import ObjectScaling
 from stator_node.supervisor.operator_http import Refused
+from stator_node.supervisor.table_asks import TableAsks
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
 
@@ -87,13 +88,12 @@ class WantedTables:
         tables: TableLife,
         clock: Clock,
         caller: Caller,
-        is_held: Callable[[str], bool],
+        asks: TableAsks,
         backups: Mapping[str, StreamOperation] | None = None,
     ) -> None:
         """Read what is on record. Raises log_format.LogDamaged.
 
-        `caller` is who asks for the steps; `is_held`: whether a table is left alone for now.
-        `backups`: the operations of `backups/service.py`.
+        `caller` is who asks for the steps. `backups`: the operations of `backups/service.py`.
         """
         self._store = store
         self._catalog = catalog
@@ -101,7 +101,7 @@ class WantedTables:
         self._unanswered: dict[str, tuple[Step, Pending[bytes]]] = {}
         self._clock = clock
         self._caller = caller
-        self._is_held = is_held
+        self._asks = asks
         self._scaling: ObjectScaling | None = None
         self._wanted: dict[str, Wanted] = {}
         self._desired: dict[str, DesiredTable | None] = {}
@@ -212,18 +212,22 @@ class WantedTables:
         if name in self._unanswered:
             self._take(name, *self._unanswered.pop(name))
             return
-        if self._is_held(name):
+        if self._asks.is_open(name):
             waiting = Progress(settled=False, waiting="a client's request is under way")
             self._rest(name, waiting, 0.0)
             return
         present, desired = self._catalog.visible(name), self._desired[name]
         step: Step | Waiting | None
+        if present is not None:
+            self._asks.creations.forget(name)
         if self._wanted[name].deleting:
             # A restore or an import may have taken the name since the last look.
             if present is None or (present.status == "CREATING" and present.fill is not None):
                 self._forget(name)
                 return
             step = _deletion(desired, present)
+        elif asked := self._asks.creations.body_of(self._wanted[name].uid):
+            step = Step("CreateTable", asked)
         else:
             assert desired is not None
             if self._scaling is not None and present is not None:

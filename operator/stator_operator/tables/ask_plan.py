@@ -9,18 +9,16 @@ carries its id, and a change that is in the object already is no change.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any
 
 from stator_core.tables.status import IN_USE
 from stator_operator import naming
-from stator_operator.resources.custom_resource import API_VERSION, GROUP
-from stator_operator.tables.object import FINALIZER, TableObject, table_object
+from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.tables.object import ASK_ANNOTATION, FINALIZER, TableObject, table_object
 from stator_operator.tables.request import spec_of_body
 from stator_operator.tables.spec_merging import spec_patch
 
 Object = dict[str, Any]
-
-ASK_ANNOTATION: Final = f"{GROUP}/ask"
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,9 +126,9 @@ def table_body(name: str, namespace: str, spec: Object, ask_id: str = "") -> Obj
 
 def _creation(ask: Ask, found: list[Object], namespace: str, pool: str) -> Decision:
     for each in found:
-        if each["metadata"].get("annotations", {}).get(ASK_ANNOTATION) == ask.ask_id:
-            return PatchObject(each, {})
         table = table_object(each)
+        if table.ask_id == ask.ask_id:
+            return PatchObject(each, {})
         has_more_to_do = table.storage is not None or table.deletes_backups
         if table.is_ending and table.has_finalizer and table.pool == pool and not has_more_to_do:
             # The client has seen the table go before the object's reconcile has.

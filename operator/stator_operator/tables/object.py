@@ -18,6 +18,7 @@ Object = dict[str, Any]
 
 # Only where deletion has something to do: with the policy Delete the items go first.
 FINALIZER: Final = f"{GROUP}/table"
+ASK_ANNOTATION: Final = f"{GROUP}/ask"
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +42,7 @@ class TableObject:
     body: Object  # what a supervisor is asked for
     table_id: str | None = None
     deletes_backups: bool = False
+    ask_id: str | None = None  # of the client's request that it was made for
 
     def is_told_of(self, entry: SupervisorEntry) -> bool:
         """Whether it is this object's table that a supervisor speaks of.
@@ -104,6 +106,7 @@ def table_object(found: Object) -> TableObject:
         body=desired_body({**spec, "attributeDefinitions": used_definitions(spec)}),
         table_id=found.get("status", {}).get("tableId"),
         deletes_backups=spec.get("backupsDeletionPolicy") == "Delete",
+        ask_id=metadata.get("annotations", {}).get(ASK_ANNOTATION),
     )
 
 

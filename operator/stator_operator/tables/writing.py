@@ -74,6 +74,8 @@ class TableWriter:
                 members = wish(found.observed.table)
                 if replaces is not None:
                     members["replaces"] = replaces
+                if ask_id := found.observed.table.ask_id:
+                    members["ask"] = ask_id
                 return await self._tell("PUT", members, found, outcome)
             case DeletePool(uid):
                 self.writer.metrics.wrote("StoragePool")

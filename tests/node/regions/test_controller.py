@@ -93,7 +93,7 @@ async def test_an_override_holds_for_one_replica_until_it_is_undone(west, east):
 @in_regions
 async def test_another_regions_changes_go_through_the_table_object(west, east):
     await linked(west, east)
-    asks = TableAsks(east.node.life)
+    asks = TableAsks(east.node.life, east.node.store)
     east.tables.change_by(asks.operations())
     await west.call("UpdateTimeToLive", **EXPIRES)
     asks.refuse((await asks.waiting(9))[0].ask_id, "ValidationException", "no")

@@ -32,9 +32,9 @@ class Operator:
     def __init__(self, cluster: SmallCluster) -> None:
         self.cluster = cluster
         clock = cluster.clock
-        self.asks = TableAsks(cluster.tables)
+        self.asks = TableAsks(cluster.tables, cluster.store)
         self.wanted = WantedTables(
-            cluster.store, cluster.catalog, cluster.tables, clock, CALLER, self.asks.is_open
+            cluster.store, cluster.catalog, cluster.tables, clock, CALLER, self.asks
         )
         work = ClusterTableWork(cluster.catalog, cluster.view, cluster.supervisor)
         tables = OperatorTables(
@@ -103,6 +103,24 @@ def test_an_object_makes_a_table_that_is_active_when_its_partitions_have_leaders
         entry = await operator.settled()
         assert (entry["description"], entry["object"]) == (None, None)
         assert await operator("GET", "tables") == {"tables": []}
+
+    with_operator(story)
+
+
+@pytest.mark.parametrize("is_its_object", [True, False])
+def test_a_request_outlives_its_supervisor_for_its_own_object_alone(is_its_object) -> None:
+    async def story(operator: Operator) -> None:
+        cluster = operator.cluster
+        operator.client("CreateTable", **create_body(), TableClass="STANDARD_INFREQUENT_ACCESS")
+        (ask,) = (await operator("GET", "asks"))["asks"]
+        made_for = {"ask": ask["id"]} if is_its_object else {}
+        await Operator(cluster)("PUT", "tables/Music", **wish(), **made_for)
+
+        third = Operator(cluster)
+        third.wanted.look()
+        assert (cluster.catalog.tables["Music"].table_class is not None) == is_its_object
+        third.wanted.look()
+        assert list(cluster.store.cursor("meta", b"asked/", b"asked0")) == []
 
     with_operator(story)
 

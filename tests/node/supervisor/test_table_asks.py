@@ -32,7 +32,7 @@ class Asked:
 
     def __init__(self) -> None:
         self.node = Node()
-        self.asks = TableAsks(self.node.life)
+        self.asks = TableAsks(self.node.life, self.node.store)
 
     def send(self, operation: str, **body: Any) -> bytes | Pending[bytes]:
         return self.asks.operations()[operation](body, CALLER)

@@ -12,6 +12,7 @@ import pytest
 from stator_core.formats import log_format
 from stator_core.wishes.desired_table import body_of
 from stator_node.supervisor.operator_http import Refused
+from stator_node.supervisor.table_asks import TableAsks
 from stator_node.supervisor.wanted_tables import WANTED_PREFIX, Wanted, WantedTables
 from support.one_node import CALLER, Node
 from support.table_bodies import attributes, create_body, index, keys, ranged_body
@@ -29,14 +30,9 @@ class Kept:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.held: set[str] = set()
-        self.tables = WantedTables(
-            node.store,
-            node.catalog,
-            node.life,
-            LoopClock(),
-            CALLER,
-            self.held.__contains__,
-        )
+        asks = TableAsks(node.life, node.store)
+        asks.is_open = self.held.__contains__
+        self.tables = WantedTables(node.store, node.catalog, node.life, LoopClock(), CALLER, asks)
         self._running = asyncio.ensure_future(self.tables.run())
 
     def want(

@@ -6,7 +6,6 @@ from typing import Any
 
 from sample_table import ending, table_body, with_metadata
 from stator_operator.tables.ask_plan import (
-    ASK_ANNOTATION,
     Ask,
     DeleteBare,
     DeleteObject,
@@ -16,6 +15,7 @@ from stator_operator.tables.ask_plan import (
     ask_of,
     decide,
 )
+from stator_operator.tables.object import ASK_ANNOTATION
 from stator_operator.tables.request import desired_body
 
 Object = dict[str, Any]

@@ -10,9 +10,15 @@ from aiohttp import web
 
 from pretended_api import Asked, refusal
 from real_supervisor import NAMESPACE, Kept, play
-from stator_core.errors import DynamoDBError, ResourceInUseException, ValidationException
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ResourceInUseException,
+    ValidationException,
+)
 from stator_core.wishes import desired_table, table_steps
 from stator_operator.kubernetes.errors import ApiError
+from stator_operator.tables.ask_plan import ask_of, decide
 from stator_operator.tables.object import FINALIZER
 from stator_operator.tables.request import desired_body
 from support.access_policies import deny, document
@@ -303,6 +309,30 @@ async def taken_up_killed_at(kept: Kept, number: int, *, after: bool) -> bool:
         if kept.supervisor.asks.is_open("music"):
             await kept.listener.once(NAMESPACE, "default")
     return was_killed
+
+
+def test_a_table_whose_ask_has_ended_is_made_with_all_that_its_client_said() -> None:
+    policy = document(deny("dynamodb:Scan", Principal="*"))
+    body = BODY | {"ResourcePolicy": policy, "OnDemandThroughput": {"MaxReadRequestUnits": 7}}
+
+    async def scene(kept: Kept) -> None:
+        asks = kept.supervisor.asks
+        answer = asyncio.ensure_future(kept.client("CreateTable", **body))
+        (ask,) = await asks.waiting(1)
+        made = decide(ask_of(ask.members()), [], None, NAMESPACE, "default")
+        kept.server.put(made.bodies[0])  # The operator's last act.
+        with pytest.raises(InternalServerError):
+            await answer
+        with pytest.raises(ResourceInUseException):
+            await asked(kept, "CreateTable", **body)  # As an SDK repeats it.
+
+        await kept.until_rest()
+
+        table = kept.cluster.catalog.tables["music"]
+        assert table.policy_text(None) == policy
+        assert table.on_demand_throughput.max_read_request_units == 7
+
+    play(scene)
 
 
 def test_a_client_that_nobody_takes_up_hears_it_and_nothing_is_done() -> None:

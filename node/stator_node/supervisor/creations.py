@@ -1,0 +1,44 @@
+"""Clients' CreateTable requests on Kubernetes, on record until their table is there.
+
+An object says less than the request: no resource policy, key or caps. If the ask ends after its
+object was made, the table is made from this record, and so never without them.
+
+    asked/ID   a record of `usage/records.py`: {"name": table, "body": request, "uid": object}
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_node.usage.records import Record, Records
+
+KIND: Final = "asked"
+
+
+class Creations:
+    """By the id of their ask. Every change raises StorageFailed."""
+
+    def __init__(self, records: Records) -> None:
+        self._records = records
+
+    def note(self, ask_id: str, name: str, body: Record) -> None:
+        self._records.save({ask_id: {"name": name, "body": body, "uid": None}})
+
+    def withdraw(self, ask_id: str) -> None:
+        """The ask is refused. If it has an object even so, that still needs the request."""
+        if ask_id in self._records and self._records[ask_id]["uid"] is None:
+            self._records.save({ask_id: None})
+
+    def bind(self, ask_id: str, uid: str) -> None:
+        """This object was made for the ask."""
+        record = self._records.get(ask_id)
+        if record is not None and record["uid"] is None:
+            self._records.save({ask_id: record | {"uid": uid}})
+
+    def body_of(self, uid: str) -> Record | None:
+        """The request that this object was made for."""
+        return next((each["body"] for each in self._records.values() if each["uid"] == uid), None)
+
+    def forget(self, name: str) -> None:
+        """A table of this name is there."""
+        self._records.save({key: None for key, it in self._records.items() if it["name"] == name})
