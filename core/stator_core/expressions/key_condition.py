@@ -225,6 +225,17 @@ def known_equality(text: str, placeholder: str) -> str | None:
     return template.equality[0]
 
 
+def known_operand(text: str, names: Mapping[str, str], attribute: str) -> str:
+    """The placeholder that the attribute must equal, by a text that was compiled lately.
+
+    Raises KeyError for every other text.
+    """
+    for name, operator, placeholders in _templates.entries[text, tuple(names.items())].clauses:
+        if name == attribute and operator == "=":
+            return placeholders[0]
+    raise KeyError(attribute)
+
+
 def _accepts(template: _Template, values: Mapping[str, AttributeValue]) -> bool:
     if not values.keys() >= template.used_values:
         return False

@@ -10,11 +10,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final, TypeAlias
 
-from stator_core.expressions.key_condition import known_equality
+from stator_core.expressions.key_condition import known_operand
 
-# A request's part for one table, and the name of that table's partition key -> LeadingKeys.
+# A request's part for one table, and the name of its or its index's partition key -> LeadingKeys.
 Glance: TypeAlias = Callable[[Any, str], tuple[str, ...]]
 UNUSUAL: Final = (LookupError, TypeError, ValueError, AttributeError)
+_NO_NAMES: Final[dict[str, str]] = {}
 
 
 def _text(value: Any) -> str:
@@ -36,10 +37,9 @@ def _in(member: str) -> Glance:
 
 
 def _query(body: Any, name: str) -> tuple[str, ...]:
-    ((placeholder, value),) = body["ExpressionAttributeValues"].items()
-    if len(body) != 3 or known_equality(body["KeyConditionExpression"], placeholder) != name:
-        raise ValueError
-    return (_text(value),)
+    names = body.get("ExpressionAttributeNames", _NO_NAMES)
+    placeholder = known_operand(body["KeyConditionExpression"], names, name)
+    return (_text(body["ExpressionAttributeValues"][placeholder]),)
 
 
 def _gets(wanted: Any, name: str) -> tuple[str, ...]:

@@ -72,7 +72,7 @@ class Guard:
         self._place = place
         self._others = place.others or ()
         self._clock = clock
-        self._lanes: dict[tuple[Principal | None, str, str], Lane] = {}
+        self._lanes: dict[tuple[Principal | None, str, str, str | None], Lane] = {}
         directory.watch(self._lanes.clear)
 
     def execute(
@@ -88,11 +88,11 @@ class Guard:
             if caller.region in self._others:
                 passes = False
             elif operation in OF_ONE_TABLE:
-                name = body["TableName"]
-                lane = self._lanes.get((principal, operation, name))
+                name, index = body["TableName"], body.get("IndexName")
+                lane = self._lanes.get((principal, operation, name, index))
                 if lane is None or lane.table is not self._known.tables[name]:
-                    lane = self._lane(principal, operation, name)
-                passes = "IndexName" not in body and lane.passes(body, caller)
+                    lane = self._lane(principal, operation, name, index)
+                passes = lane.passes(body, caller)
             else:
                 passes = operation in OF_BATCHES and self._batch_passes(operation, body, caller)
         except UNUSUAL:
@@ -104,18 +104,18 @@ class Guard:
     def _batch_passes(self, operation: str, body: dict[str, Any], caller: Caller) -> bool:
         parts = body["RequestItems"].items()
         return bool(parts) and all(
-            self._lane(caller.principal, operation, name).passes(part, caller)
+            self._lane(caller.principal, operation, name, None).passes(part, caller)
             for name, part in parts
         )
 
-    def _lane(self, principal: Principal | None, operation: str, name: str) -> Lane:
-        """Raises KeyError for what is not the name of a table."""
-        table, lane = self._known.tables[name], self._lanes.get((principal, operation, name))
+    def _lane(self, who: Principal | None, operation: str, name: str, index: str | None) -> Lane:
+        """Raises KeyError for what is not the name of a table, or of an index that is read."""
+        table, lane = self._known.tables[name], self._lanes.get((who, operation, name, index))
         if lane is None or lane.table is not table:
+            lane = self._hearing.lane(who, operation, table, index)
             if len(self._lanes) >= self._kept_max:
                 del self._lanes[next(iter(self._lanes))]
-            lane = self._hearing.lane(principal, operation, table)
-            self._lanes[principal, operation, name] = lane
+            self._lanes[who, operation, name, index] = lane
         return lane
 
     @cached_property

@@ -17,6 +17,7 @@ from stator_core.permissions import judge, statements
 from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE
 from stator_core.permissions.needs import Body, Ground, Need
 from stator_core.permissions.operations import OF_THE_ACCOUNT, READERS, needs_in_account
+from stator_core.permissions.shapes import Shapes
 from stator_core.policies.context import Context
 from stator_core.policies.principal import Principal, administrator
 from stator_core.requests.members.return_values import NONE
@@ -60,15 +61,23 @@ class Hearing:
         self._place = place
         self._clock = clock
         self._judge = judge.Judge(plans_max)
+        self._shapes = Shapes()
         self._administrator = administrator(place.account)
         self._ground = lru_cache(GROUNDS_MAX)(self._new_ground)
         directory.watch(self._judge.plans.clear)
 
-    def lane(self, principal: Principal | None, operation: str, table: Table) -> Lane:
-        need = self._ground(self._place.region).on_table(operation, table.name)
-        plan = self._judge.plan_of(principal or self._administrator, need)
-        glance = OF_ONE_TABLE.get(operation) or OF_BATCHES[operation]
-        return lane_of(plan, table, glance, self._clock)
+    def lane(self, who: Principal | None, operation: str, table: Table, index: str | None) -> Lane:
+        """Raises KeyError for an index that is not there, or that the operation ignores."""
+        read = table if index is None else table.index(index)
+        if read is None or (index is not None and operation not in ("Query", "Scan")):
+            raise KeyError(index)
+        ground, schema = self._ground(self._place.region), read.key_schema
+        need = ground.on_table(operation, table.name, index=index)
+        plan = self._judge.plan_of(who or self._administrator, need)
+        shared = partial(self._shapes.keys_of, operation, ground, (table.key_names, schema.names))
+        if operation in OF_BATCHES:
+            return lane_of(plan, table, schema, OF_BATCHES[operation], None, self._clock)
+        return lane_of(plan, table, schema, OF_ONE_TABLE[operation], shared, self._clock)
 
     def execute(self, operation: str, body: Body, caller: Caller) -> Answer:
         """Raises AccessDeniedException, and what the operation's parser raises."""

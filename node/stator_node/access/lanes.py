@@ -1,7 +1,7 @@
 """What is left to ask of one principal's requests of one kind to one table, without parsing them.
 
-A lane serves plans that need no more than the partition keys, the connection and the time. It holds
-for one descriptor of its table.
+A lane asks its plan with the partition keys, the connection, the time, and the keys that follow
+from the request's shape: each only if the plan needs it. It holds for one descriptor of its table.
 """
 
 from __future__ import annotations
@@ -11,16 +11,18 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from stator_core.permissions.glances import Glance
+from stator_core.permissions.needs import Body, Keys
 from stator_core.policies import context as keys
 from stator_core.policies.context import LEADING_KEYS
 from stator_core.policies.plans import Plan
 from stator_core.tables.arn import region_of
-from stator_core.tables.table import Table
+from stator_core.tables.table import KeySchema, Table
 from stator_node.doors import Caller, Clock
 from stator_node.gateway.origins import connection_keys
 
 Passes = Callable[[Any, Caller], bool]  # may raise one of `glances.UNUSUAL`
-_OF_PARSERS: Final = frozenset(
+Shared = Callable[[Body], list[Keys]]  # of `Shapes`
+_OF_SHAPE: Final = frozenset(
     (keys.ATTRIBUTES, keys.SELECT, keys.RETURN_VALUES, keys.RETURN_CONSUMED_CAPACITY)
 )
 _OF_SETTING: Final = frozenset(
@@ -37,19 +39,28 @@ class Lane:
     passes: Passes  # False is no verdict yet
 
 
-def lane_of(plan: Plan, table: Table, glance: Glance, clock: Clock) -> Lane:
-    allows, name, region = plan.allows, table.hash_key.name, region_of(table.arn)
-    if plan.always is not None or plan.needs & _OF_PARSERS:
+def lane_of(
+    plan: Plan, table: Table, read: KeySchema, glance: Glance, shared: Shared | None, clock: Clock
+) -> Lane:
+    """`read` is the key of the table or index. `shared` is None for the parts of a batch."""
+    allows, name, region = plan.allows, read.hash[0].name, region_of(table.arn)
+    needs_keys, needs_shape = LEADING_KEYS in plan.needs, bool(plan.needs & _OF_SHAPE)
+    needs_setting = bool(plan.needs & _OF_SETTING)
+    if plan.always is not None or (needs_shape and shared is None):
         always = bool(plan.always)
         return Lane(table, lambda _part, _caller: always)
-    if not plan.needs & _OF_SETTING:
+    if not needs_setting and not needs_shape:
         return Lane(table, lambda part, _: allows({LEADING_KEYS: glance(part, name)}))
-    needs_keys = LEADING_KEYS in plan.needs
 
     def passes(part: Any, caller: Caller) -> bool:
-        context = connection_keys(caller, clock.now(), region)
+        context = connection_keys(caller, clock.now(), region) if needs_setting else {}
         if needs_keys:
             context[LEADING_KEYS] = glance(part, name)
-        return allows(context)
+        if shared is None or not needs_shape:
+            return allows(context)
+        for each in shared(part):  # noqa: SIM110 -- the loop costs half of all()
+            if not allows(each | context):
+                return False
+        return True
 
     return Lane(table, passes)

@@ -13,6 +13,8 @@ from stator_core.errors import DynamoDBError
 from stator_core.permissions import glances
 from stator_core.permissions.needs import Ground
 from stator_core.permissions.operations import READERS
+from stator_core.permissions.shapes import Shapes
+from stator_core.policies.context import LEADING_KEYS
 from support.table_bodies import ACCOUNT, REGION, active, index, ranged_body
 
 TABLE = active(
@@ -238,9 +240,16 @@ WRITES = st.dictionaries(
     st.sampled_from(["PutRequest", "DeleteRequest", "Other"]), HOLDERS | st.none(), min_size=1
 )
 QUERIES = st.builds(
-    lambda text, value: {"KeyConditionExpression": text, **values(v=value)},
-    st.sampled_from(["pk = :v", ":v = pk", "sk = :v", "pk > :v"]),
+    lambda text, value, names: {
+        "KeyConditionExpression": text,
+        **values(v=value, **({"w": Q} if ":w" in text else {})),
+        **({"ExpressionAttributeNames": {"#a": names[0], "#b": names[1]}} if "#" in text else {}),
+    },
+    st.sampled_from(
+        ["pk = :v", ":v = pk", "sk = :v", "pk > :v", "sk = :w AND pk = :v", "#a = :v AND #b = :w"]
+    ),
     VALUES,
+    st.permutations(["pk", "sk"]),
 )
 PARTS = {
     "Query": QUERIES,
@@ -266,3 +275,26 @@ def test_a_glance_sees_the_keys_that_the_parser_does_or_nothing(data: Any, opera
     except glances.UNUSUAL:
         return
     assert " ".join(sorted(seen)) == parsed.get("leadingkeys", "")
+
+
+SHAPES = Shapes()
+NAMES = st.sampled_from("xy")
+SHAPED = st.fixed_dictionaries(
+    {"TableName": st.just("Music"), "ConditionExpression": st.just("#n = :v")}
+    | dict.fromkeys(("Key", "Item"), st.dictionaries(NAMES, st.just(P)).map(KEY.__or__))
+    | {"ExpressionAttributeValues": st.fixed_dictionaries({":v": st.sampled_from([P, TEN])})}
+    | {"ExpressionAttributeNames": st.fixed_dictionaries({"#n": NAMES})},
+    optional={"ReturnValues": st.just("ALL_OLD"), "ReturnConsumedCapacity": st.just("TOTAL")},
+)
+
+
+@given(st.sampled_from(["PutItem", "DeleteItem"]), SHAPED)
+def test_requests_of_one_shape_share_all_keys_but_the_leading(operation: str, body: Any) -> None:
+    [need] = READERS[operation](deepcopy(body), GROUND)
+
+    [shared] = SHAPES.keys_of(operation, GROUND, TABLE.key_names, body)
+
+    del need.keys[LEADING_KEYS]
+    assert {name: sorted(each) for name, each in shared.items()} == {
+        name: sorted(each) for name, each in need.keys.items()
+    }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from copy import deepcopy
 from dataclasses import replace
+from random import Random
 from types import SimpleNamespace
 from typing import Any
 
@@ -11,9 +12,11 @@ import orjson
 import pytest
 
 from fuzz import seeds
+from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, CALLER, REGION, World, run
 from stator_core.accounts.account import Account
 from stator_core.errors import AccessDeniedException, DynamoDBError, ValidationException
+from stator_core.permissions.glances import OF_ONE_TABLE
 from stator_core.permissions.operations import OF_THE_ACCOUNT, READERS
 from stator_core.tables.replication import Peer, Replication
 from stator_core.tables.table import ResourcePolicy
@@ -120,6 +123,43 @@ def test_a_kept_decision_asks_the_connection_and_the_key_each_time(
     assert not front.refuses(ann, origin=allowed)
     assert front.refuses(ann, origin=refused)
     assert front.refuses(ann, "q", origin=allowed)
+
+
+def test_lanes_let_through_what_a_hearing_would_and_spare_it() -> None:
+    names = ["pk", "sk", "a", "c"]
+    conditions = [
+        only_keys("p"),
+        {"ForAllValues:StringEquals": {"dynamodb:Attributes": names}},
+        {"ForAllValues:StringNotEquals": {"dynamodb:Attributes": "c"}},
+        {"ForAnyValue:StringEquals": {"dynamodb:LeadingKeys": "p", "dynamodb:Attributes": "a"}},
+        {"StringEqualsIfExists": {"dynamodb:Select": "SPECIFIC_ATTRIBUTES"}} | only_keys("p"),
+        {"StringEquals": {"dynamodb:ReturnValues": ["NONE", "UPDATED_NEW"]}},
+        {"StringEquals": {"dynamodb:ReturnConsumedCapacity": "NONE"}},
+    ]
+    users = [user(ACCOUNT, allow(Condition=each)) for each in conditions]
+    users += [user(ACCOUNT, allow(resource=seeds.ARN + each)) for each in ("", "/index/global")]
+    asked = [(operation, body) for operation in OF_ONE_TABLE for body in seeds.BODIES[operation]]
+    asked += [(operation, body | {"IndexName": "global"}) for operation, body in asked]
+
+    async def play() -> None:
+        world, random, spared = World(), Random(1), set()
+        front = Front(catalog=world.catalog)
+        hear, front.guard._hearing.execute = front.guard._hearing.execute, lambda *_: None
+        for operation, seed in asked * 12:
+            body = mutate(deepcopy(seed), random) if random.random() < 0.8 else seed
+            for number, who in enumerate(users if type(body) is dict else ()):
+                try:
+                    if front.ask(who, operation, deepcopy(body)):
+                        hear(operation, deepcopy(body), replace(CALLER, principal=who))
+                        spared.add(number)
+                except AccessDeniedException:
+                    pytest.fail(f"a lane of user {number} let through {operation} {body}")
+                except DynamoDBError:
+                    pass  # Nothing is executed.
+        await world.close()
+        assert spared == set(range(len(users)))
+
+    run(play())
 
 
 @pytest.mark.parametrize("key", ["aws:CurrentTime", "aws:EpochTime"])

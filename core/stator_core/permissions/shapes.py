@@ -1,0 +1,41 @@
+"""The condition keys that all requests of one shape share, read from the first of them.
+
+A request's *shape* is its body without the values. Attributes, Select and the like follow from it
+and from the table's key; LeadingKeys do not. Like `glances.py`, this raises one of `UNUSUAL` for
+what it does not know, such as the older parameters. Property tests hold it against the readers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+
+from stator_core.expressions.recent import Recent
+from stator_core.permissions.items import READERS
+from stator_core.permissions.needs import Body, Ground, Keys
+from stator_core.policies.context import LEADING_KEYS
+
+
+class Shapes:
+    def __init__(self) -> None:
+        self._known: Recent[list[Keys]] = Recent()
+
+    def keys_of(self, operation: str, ground: Ground, schema: Hashable, body: Body) -> list[Keys]:
+        """Those of each need. `schema` names the keys of the table and index that are asked.
+
+        Raises the parser's DynamoDBError, but only for a shape that is new.
+        """
+        members = body.copy()
+        members.pop("ExpressionAttributeValues", None)
+        for name in ("Key", "Item", "ExclusiveStartKey"):
+            if name in members:
+                members[name] = tuple(members[name].keys())
+        if "ExpressionAttributeNames" in members:
+            members["ExpressionAttributeNames"] = tuple(members["ExpressionAttributeNames"].items())
+        shape = operation, schema, *members.items()
+        found = self._known.entries.get(shape)
+        if found is None:
+            found = [need.keys for need in READERS[operation](body, ground)]
+            for keys in found:
+                keys.pop(LEADING_KEYS, None)
+            self._known.put(shape, found, len(repr(shape)))
+        return found
