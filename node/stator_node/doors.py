@@ -100,6 +100,14 @@ class Executor(Protocol):
         """The JSON answer, at once or later. Raises (or fails with) DynamoDBError."""
 
 
+# Told of a request that is refused before it is executed: operation or "", body, error.
+TurnedAway = Callable[[str, dict[str, Any], BaseException], None]
+
+
+def untold(operation: str, body: dict[str, Any], error: BaseException) -> None:
+    """A `TurnedAway` for where nothing is counted."""
+
+
 class Clock(Protocol):
     """Wall time and monotonic time, in seconds."""
 

@@ -127,6 +127,17 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
             f'{REQUESTS},error="ConditionalCheckFailedException"}}': "0+900x60",
         },
     ),
+    "StatorRequestsDenied": (
+        {
+            f'{REQUESTS},error=""}}': "0+800x60",
+            f'{REQUESTS},error="AccessDeniedException"}}': "0+50x60",
+            f'{REQUESTS},error="UnrecognizedClientException"}}': "0+50x60",
+        },
+        {
+            f'{REQUESTS},error=""}}': "0+900x60",
+            f'{REQUESTS},error="AccessDeniedException"}}': "0+50x60",
+        },
+    ),
     "StatorAccountStale": (
         of_table("account_age_seconds", "0+60x60") | of_table("account_signers", "3x60"),
         of_table("account_age_seconds", "0+60x60") | of_table("account_signers", "0x60"),

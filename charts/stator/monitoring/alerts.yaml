@@ -89,6 +89,16 @@ groups:
         annotations:
           summary: More than one request in a hundred fails in namespace {{ $labels.namespace }}.
           description: Clients are answered 500 or 503. Usually a partition has no leader, or a disk is full.
+      - alert: StatorRequestsDenied
+        expr: >-
+          sum by (namespace) (rate(stator_gateway_requests_total{error=~"AccessDenied.*|UnrecognizedClient.*|InvalidSignature.*|ExpiredToken.*"}[5m]))
+          / sum by (namespace) (rate(stator_gateway_requests_total[5m])) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: More than one request in ten is denied in namespace {{ $labels.namespace }}.
+          description: A key or session has ended, a policy has changed, or a client's clock is wrong.
       - alert: StatorAccountStale
         expr: >-
           max by (namespace, stator_dev_pool)

@@ -9,9 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 
+from stator_core.errors import DynamoDBError
 from stator_core.expressions.recent import Recent
 from stator_core.permissions.items import READERS
-from stator_core.permissions.needs import Body, Ground, Keys
+from stator_core.permissions.needs import Body, Ground, Keys, copied
 from stator_core.policies.context import LEADING_KEYS
 
 
@@ -20,10 +21,7 @@ class Shapes:
         self._known: Recent[list[Keys]] = Recent()
 
     def keys_of(self, operation: str, ground: Ground, schema: Hashable, body: Body) -> list[Keys]:
-        """Those of each need. `schema` names the keys of the table and index that are asked.
-
-        Raises the parser's DynamoDBError, but only for a shape that is new.
-        """
+        """Those of each need. `schema` names the keys of the table and index that are asked."""
         members = body.copy()
         members.pop("ExpressionAttributeValues", None)
         for name in ("Key", "Item", "ExclusiveStartKey"):
@@ -34,7 +32,10 @@ class Shapes:
         shape = operation, schema, *members.items()
         found = self._known.entries.get(shape)
         if found is None:
-            found = [need.keys for need in READERS[operation](body, ground)]
+            try:
+                found = [need.keys for need in READERS[operation](copied(body), ground)]
+            except DynamoDBError as error:
+                raise ValueError from error
             for keys in found:
                 keys.pop(LEADING_KEYS, None)
             self._known.put(shape, found, len(repr(shape)))

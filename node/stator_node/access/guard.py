@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE, UNUSUAL
 from stator_core.tables.table import Table
 from stator_node.accounts.directory import Directory
-from stator_node.doors import Caller, Clock, Executor
+from stator_node.doors import Caller, Clock, Executor, TurnedAway, untold
 from stator_node.pending import Pending
 
 if TYPE_CHECKING:
@@ -62,6 +62,7 @@ class Guard:
         directory: Directory,
         place: Place,
         clock: Clock,
+        turned_away: TurnedAway = untold,
         kept_max: int = KEPT_MAX,
     ) -> None:
         self._kept_max = kept_max
@@ -72,6 +73,7 @@ class Guard:
         self._place = place
         self._others = place.others or ()
         self._clock = clock
+        self._turned_away = turned_away
         self._lanes: dict[tuple[Principal | None, str, str, str | None], Lane] = {}
         directory.watch(self._lanes.clear)
 
@@ -123,4 +125,4 @@ class Guard:
         from stator_node.access.hearing import Hearing
 
         parts = self._known, self._directory, self._place, self._clock
-        return Hearing(self._execute, *parts, self._kept_max)
+        return Hearing(self._execute, *parts, self._turned_away, self._kept_max)

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import orjson
 
-from stator_core.errors import AccessDeniedException
+from stator_core.errors import AccessDeniedException, DynamoDBError
 from stator_core.permissions import judge, statements
 from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE
 from stator_core.permissions.needs import Body, Ground, Need
@@ -30,7 +30,7 @@ from stator_node.access.guard import POLICY_MEMBERS, QUESTIONS, KnownTables, Pla
 from stator_node.access.lanes import Lane, lane_of
 from stator_node.accounts.directory import Directory
 from stator_node.backups.rehearsals import SCRATCH
-from stator_node.doors import Caller, Clock
+from stator_node.doors import Caller, Clock, TurnedAway
 from stator_node.gateway.origins import connection_keys
 from stator_node.operations.items import Answer
 from stator_node.pending import as_pending, then
@@ -53,6 +53,7 @@ class Hearing:
         directory: Directory,
         place: Place,
         clock: Clock,
+        turned_away: TurnedAway,
         plans_max: int,
     ) -> None:
         self._execute = execute
@@ -60,6 +61,7 @@ class Hearing:
         self._directory = directory
         self._place = place
         self._clock = clock
+        self._turned_away = turned_away
         self._judge = judge.Judge(plans_max)
         self._shapes = Shapes()
         self._administrator = administrator(place.account)
@@ -84,11 +86,22 @@ class Hearing:
         if operation in QUESTIONS:
             parts = self._directory.account(), self._ground(self._place.region), self._judge
             return explaining.answer(operation, body, caller, *parts, self._clock.now())
+        try:
+            refused = self._refusals(operation, body, caller)
+        except DynamoDBError as error:
+            self._turned_away(operation, body, error)
+            raise
+        if refused:
+            return self._partly(operation, body, caller, refused)
+        return self._execute(operation, body, caller)
+
+    def _refusals(self, operation: str, body: Body, caller: Caller) -> Refusals:
+        """Of a batch's statements. Raises DynamoDBError where the whole request is refused."""
         others, principal = self._place.others, caller.principal or self._administrator
         is_own = others is not None and (caller.region not in others or operation in OF_THE_ACCOUNT)
         ground = self._ground(self._place.region if is_own else caller.region)
         if caller.principal is None and (ground.is_remote or operation not in READERS):
-            return self._execute(operation, body, caller)
+            return {}
         needs, now = self._needs(operation, body, caller, principal, ground), self._clock.now()
         refused: Refusals = {}
         settings: dict[str, Context] = {}
@@ -103,14 +116,15 @@ class Hearing:
                 raise error
             if error is not None:
                 refused.setdefault(need.member, (need, error))
-        if refused:
-            return self._partly(operation, body, caller, refused)
+        if refused and operation == statements.TRANSACTION:
+            numbers = range(len(body["TransactStatements"]))
+            raise cancelled([reason_of(refused[n][1]) if n in refused else None for n in numbers])
         document = body.get(POLICY_MEMBERS[operation]) if operation in POLICY_MEMBERS else None
         if document is not None and not ground.is_remote:
             judge.check_principals(document, self._directory.account())
             if operation == "PutResourcePolicy" and not body.get(CONFIRM):
                 judge.check_not_shut_out(principal, needs[0], document, settings[region])
-        return self._execute(operation, body, caller)
+        return refused
 
     def _needs(
         self, operation: str, body: Body, caller: Caller, principal: Principal, ground: Ground
@@ -125,10 +139,7 @@ class Hearing:
         )
 
     def _partly(self, operation: str, body: Body, caller: Caller, refused: Refusals) -> Answer:
-        """A transaction of statements is cancelled. Of a batch the other statements run."""
-        if operation == statements.TRANSACTION:
-            numbers = range(len(body["TransactStatements"]))
-            raise cancelled([reason_of(refused[n][1]) if n in refused else None for n in numbers])
+        """The other statements of the batch run."""
         rest = [each for number, each in enumerate(body["Statements"]) if number not in refused]
         if not rest:
             is_counted = (body.get("ReturnConsumedCapacity") or NONE) != NONE

@@ -14,7 +14,7 @@ from typing import Protocol
 from stator_node.accounts.directory import Directory
 from stator_node.commands.process import CannotStart
 from stator_node.commands.tracing import Tracing
-from stator_node.doors import Clock, Executor
+from stator_node.doors import Clock, Executor, TurnedAway, untold
 from stator_node.gateway.access_keys import AccessKeys
 from stator_node.gateway.door_certificate import CertificateRefused, DoorCertificate
 from stator_node.gateway.door_files import DoorFiles
@@ -72,6 +72,7 @@ class FrontDoors:
         clock: Clock,
         side_doors: Mapping[bytes, SideDoor] | None = None,
         directory: Directory | None = None,
+        turned_away: TurnedAway = untold,
     ) -> FrontDoors:
         """Listen on both ports. Raises CannotStart."""
         certificate = _certificate(settings.https)
@@ -87,6 +88,7 @@ class FrontDoors:
             side_doors=side_doors,
             deduplicate_retries=settings.deduplicate_retries,
             sample=tracing.sample,
+            turned_away=turned_away,
         )
         credentials = None if certificate is None else certificate.credentials
         grpc = GrpcDoor(
@@ -99,6 +101,7 @@ class FrontDoors:
             deduplicate_retries=settings.deduplicate_retries,
             sample=tracing.sample,
             bearers=None if directory is None else Bearers(directory, clock),
+            turned_away=turned_away,
         )
         tls = None if certificate is None else certificate.context
         try:

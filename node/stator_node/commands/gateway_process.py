@@ -89,11 +89,11 @@ async def _serve(settings: GatewaySettings) -> int:
     tell = partial(tables.answer, carrying.TELL, caller=Caller("", settings.account, ""))
     background.append(asyncio.create_task(carrying.bring(sources, tables.has_supervisor, tell)))
     region, take = Region(settings.regions), ClusterReplication(errands).arrivals.take
-    audit = Auditing(settings)
+    audit, away = Auditing(settings), counted.turned_away
     try:
         front = await region.listen(counted, settings.account, take, tables)
-        front = behind_doors(front, view, clock, access_keys, directory, settings, audit)
-        doors = await FrontDoors.open(settings, front, access_keys, clock, directory=directory)
+        front = behind_doors(front, view, clock, access_keys, directory, settings, audit, away)
+        doors = await FrontDoors.open(settings, front, access_keys, clock, None, directory, away)
         await pods.look()  # Who has not been met may know of tables that nobody else does.
         await view.first_news(lambda: not stopped.is_set())
         await fetching.first()

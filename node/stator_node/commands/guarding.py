@@ -7,7 +7,7 @@ from stator_node.accounts.directory import Directory
 from stator_node.borders.forwarding import Forwarding
 from stator_node.commands.auditing import Auditing
 from stator_node.commands.front_doors import DoorSettings
-from stator_node.doors import Clock, Executor
+from stator_node.doors import Clock, Executor, TurnedAway, untold
 from stator_node.gateway.access_keys import AccessKeys
 from stator_node.sessions.keys import SessionKeys
 from stator_node.sessions.service import TokenService
@@ -21,24 +21,29 @@ def behind_doors(
     directory: Directory,
     settings: DoorSettings,
     audit: Auditing,
+    turned_away: TurnedAway,
 ) -> Executor:
     """What the doors ask. Call it as soon as `executor` listens to other Regions, if it does."""
     sessions = SessionKeys(access_keys, clock)
     directory.sessions = sessions.find
-    guard = guard_before(
-        executor, known, directory, Place(settings.account, settings.region), clock
-    )
+    place = Place(settings.account, settings.region)
+    guard = guard_before(executor, known, directory, place, clock, turned_away)
     front = TokenService(guard, directory.account, sessions, clock)
     return audit.before(front, executor, known, clock)
 
 
 def guard_before(
-    executor: Executor, known: KnownTables, directory: Directory, place: Place, clock: Clock
+    executor: Executor,
+    known: KnownTables,
+    directory: Directory,
+    place: Place,
+    clock: Clock,
+    turned_away: TurnedAway = untold,
 ) -> Guard:
     """It judges what other Regions forward too."""
     if not isinstance(executor, Forwarding):
-        return Guard(executor, known, directory, place, clock)
+        return Guard(executor, known, directory, place, clock, turned_away)
     place = Place(place.account, executor.region, executor.others)
-    guard = Guard(executor, known, directory, place, clock)
+    guard = Guard(executor, known, directory, place, clock, turned_away)
     executor.arrive = guard.execute
     return guard

@@ -124,10 +124,11 @@ async def _serve_store(
     if isinstance(lasting, MovableClock):
         lasting.on_moved = expiries.wake
     directory = access.begin(oversight.accounts)
-    front = behind_doors(front, catalog, clock, access.keys, directory, settings, figures.audit)
+    audit, away = figures.audit, figures.counted.turned_away
+    front = behind_doors(front, catalog, clock, access.keys, directory, settings, audit, away)
     await figures.open(keeper.families, region.families)
     doors = await FrontDoors.open(
-        settings, front, access.keys, clock, side_doors(lasting), directory
+        settings, front, access.keys, clock, side_doors(lasting), directory, away
     )
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)

@@ -302,9 +302,10 @@ async def _serve_clients(
     await figures.open(keeper.families, region.families, view=view)
     front = await region.listen(figures.counted, settings.account, items.arrivals.take)
     directory = access.begin(oversight.accounts)
-    front = behind_doors(front, catalog, clock, access.keys, directory, settings, figures.audit)
+    audit, away = figures.audit, figures.counted.turned_away
+    front = behind_doors(front, catalog, clock, access.keys, directory, settings, audit, away)
     doors = await FrontDoors.open(
-        settings, front, access.keys, clock, side_doors(lasting), directory
+        settings, front, access.keys, clock, side_doors(lasting), directory, away
     )
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)

@@ -69,6 +69,10 @@ class CountedExecutor:
         answer.listen(partial(self._pass_on, operation, body, began, counted))
         return counted
 
+    def turned_away(self, operation: str, body: Body, error: BaseException) -> None:
+        """A `doors.TurnedAway`: for the doors and the guard, which stand before this."""
+        self._failed(operation, body, self._monotonic(), error)
+
     def _pass_on(
         self,
         operation: str,

@@ -11,12 +11,13 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from stator_core.errors import AccessDeniedException
+from stator_core.errors import AccessDeniedException, InvalidSignatureException
 from stator_core.permissions.backups import ON_TARGET
 from stator_core.permissions.operations import READERS
 from stator_node.client import Client
 from support import blackbox
 from support.access_policies import allow, deny, document, only_keys
+from support.figures import scraped
 from support.service_clients import client_of
 from support.table_bodies import attributes, create_body, index
 
@@ -101,9 +102,11 @@ class World:
 
 @pytest.fixture(scope="module")
 def world(tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
-    server = blackbox.Stator(tmp_path_factory.mktemp("stator")).start()
+    port = blackbox.free_port()
+    server = blackbox.Stator(tmp_path_factory.mktemp("stator"), f"--metrics-port={port}").start()
     try:
         with closing(World(server)) as made:
+            made.figures = lambda: scraped(port)
             yield made
     finally:
         server.kill()
@@ -404,6 +407,31 @@ def test_grpc_is_judged_alike(world: World) -> None:
                 await client.get_item(**ON, Key=key("bob"))
 
     asyncio.run(ask())
+
+
+def test_refusals_by_a_policy_and_for_a_signature_are_counted_once(world: World) -> None:
+    world.grant(allow("dynamodb:DeleteItem", T, Condition=OWN))
+    forged, asked = (world.keys["ann"][0], "another secret"), {**ON, "Key": key("bob")}
+    before = world.figures()
+
+    async def by_grpc() -> None:
+        async with Client(f"127.0.0.1:{world.server.grpc_port}", *forged, tls=False) as client:
+            with pytest.raises(InvalidSignatureException):
+                await client.delete_item(**asked)
+
+    asyncio.run(by_grpc())
+    with closing(blackbox.Connection(world.server.url, forged)) as forger:
+        forger.call("DeleteItem", asked)
+    world.raw.call("DeleteItem", asked)
+    world.raw.call("DeleteItem", {**ON, "Key": key("ann") | {"more": {"S": "x"}}})
+
+    def more(whose: str, error: str) -> float:
+        name, labels = f"stator_{whose}_requests_total", {"operation": "DeleteItem", "error": error}
+        return world.figures().of(name, **labels) - before.of(name, **labels)
+
+    errors = "InvalidSignatureException", "AccessDeniedException", "ValidationException"
+    assert [more("gateway", each) for each in errors] == [2, 1, 1]
+    assert [more("table", each) for each in errors] == [0, 1, 1]
 
 
 def test_the_policies_of_a_table_and_its_stream_grant_and_deny(world: World) -> None:

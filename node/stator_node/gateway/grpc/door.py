@@ -38,7 +38,7 @@ from stator_core.errors import (
 from stator_core.limits import REQUEST_BYTES_MAX
 from stator_core.values.rules import NESTING
 from stator_node import open_files
-from stator_node.doors import Caller, Clock, Executor, Origin
+from stator_node.doors import Caller, Clock, Executor, Origin, TurnedAway, untold
 from stator_node.gateway.access_keys import RELOAD_SECONDS, AccessKeys
 from stator_node.gateway.grpc import errors as grpc_errors
 from stator_node.gateway.grpc import signature as grpc_signature
@@ -135,6 +135,7 @@ class GrpcDoor:
         deduplicate_retries: bool = False,
         sample: Sample | None = None,
         bearers: Bearers | None = None,
+        turned_away: TurnedAway = untold,
     ) -> None:
         self.requests_under_way = 0
         self._executor = executor
@@ -148,6 +149,7 @@ class GrpcDoor:
         self._deduplicate_retries = deduplicate_retries
         self._sample = sample
         self._bearers = bearers
+        self._turned_away = turned_away
         self._reload_at = 0.0  # monotonic seconds
         self._stopping = False
         self._idle = asyncio.Event()
@@ -259,6 +261,22 @@ class GrpcDoor:
             raise DeadlinePassed("The deadline had passed before the request was begun")
         if self._stopping:
             raise ServiceUnavailable("This server is stopping; nothing was done")
+        try:
+            body, caller = self._read(operation, request, metadata, peer)
+        except DynamoDBError as error:
+            self._turned_away(operation.name, {}, error)
+            raise
+        result = self._executor.execute(operation.name, body, caller)
+        if isinstance(result, Pending):
+            result = await _wait_until(result, self._wait_seconds(remaining_seconds))
+        response = operation.response()
+        JSON.into_message(response, orjson.loads(result) if result else {})
+        serialized: bytes = response.SerializeToString()
+        return serialized
+
+    def _read(
+        self, operation: Operation, request: bytes, metadata: Metadata, peer: str
+    ) -> tuple[dict[str, Any], Caller]:
         origin = grpc_origin(peer, self._credentials is not None, metadata.get(USER_AGENT, ""))
         caller = self._bearer(metadata, origin)
         if caller is None:
@@ -270,16 +288,9 @@ class GrpcDoor:
         if operation.name not in self._executor.operations:
             raise UnknownOperationException(f"{operation.name} is not served here")
         try:
-            body = JSON.from_request(_parse(operation, request), self._limits.values_max)
+            return JSON.from_request(_parse(operation, request), self._limits.values_max), caller
         except TooManyValues:
             raise RequestEntityTooLargeException(TOO_MANY_VALUES) from None
-        result = self._executor.execute(operation.name, body, caller)
-        if isinstance(result, Pending):
-            result = await _wait_until(result, self._wait_seconds(remaining_seconds))
-        response = operation.response()
-        JSON.into_message(response, orjson.loads(result) if result else {})
-        serialized: bytes = response.SerializeToString()
-        return serialized
 
     def _bearer(self, metadata: Metadata, origin: Origin) -> Caller | None:
         """None: it shows no token, or one that is meant for a proxy."""

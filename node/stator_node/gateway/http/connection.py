@@ -17,7 +17,7 @@ from functools import partial
 from typing import Protocol, cast
 
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
-from stator_node.doors import Executor
+from stator_node.doors import Executor, TurnedAway
 from stator_node.gateway.http.answer import (
     CONTINUE,
     CORS_HEADERS,
@@ -58,6 +58,7 @@ class Door(Protocol):
 
     limits: HttpLimits
     executor: Executor
+    turned_away: TurnedAway
     answers: Answers
     reader: RequestReader
     held_bytes: int  # of all connections; each adds its own
@@ -257,6 +258,8 @@ class HttpConnection(asyncio.Protocol):
             self._busy = True
             other.answer.listen(self._settle_other)
         except Exception as error:  # noqa: BLE001  # _fail logs it
+            if not operation:
+                door.turned_away(door.reader.operation_in(headers), {}, error)
             self._fail(error, operation)
 
     def _settle(self, pending: Pending[bytes]) -> None:

@@ -13,7 +13,7 @@ import ssl
 from collections.abc import Callable, Mapping
 
 from stator_node import open_files
-from stator_node.doors import Clock, Executor
+from stator_node.doors import Clock, Executor, TurnedAway, untold
 from stator_node.gateway.http.answer import Answers
 from stator_node.gateway.http.connection import HttpConnection
 from stator_node.gateway.http.limits import HttpLimits
@@ -42,9 +42,11 @@ class HttpDoor:
         random_bytes: Callable[[int], bytes] = os.urandom,
         deduplicate_retries: bool = False,
         sample: Sample | None = None,
+        turned_away: TurnedAway = untold,
     ) -> None:
         self.limits = limits or HttpLimits()
         self.executor = executor
+        self.turned_away = turned_away
         self.answers = Answers(RequestIds(random_bytes).next)
         verify = noting_invocations(verifier.verify) if deduplicate_retries else verifier.verify
         verify = verify if sample is None else noting_traces(verify, sample)

@@ -134,6 +134,10 @@ class RequestReader:
             caller = replace(caller, endpoint=headers.get(b"host", b"").decode("latin-1"))
         return operation, document, peer.calling(caller, headers.get(b"user-agent", b""))
 
+    def operation_in(self, headers: Headers) -> str:
+        """Empty if they name none."""
+        return self._operation_of.get(headers.get(b"x-amz-target", b""), "")
+
     def _decoded(self, body: Body, encoding: bytes | None) -> Body:
         if encoding is None:
             return body
@@ -149,8 +153,7 @@ class RequestReader:
     def _check_tokens(self, headers: Headers, body: Body) -> None:
         """Refuse a body of too many values: building them all would stall everybody else."""
         limits = self._limits
-        operation = self._operation_of.get(headers.get(b"x-amz-target", b""))
-        carries_items = operation in CARRY_ITEMS
+        carries_items = self.operation_in(headers) in CARRY_ITEMS
         tokens = limits.body_tokens_max if carries_items else limits.body_without_items_tokens_max
         if not json_tokens.at_most(body, tokens):
             raise RequestEntityTooLargeException
