@@ -25,16 +25,17 @@ from backups import CLIENTS, call, head, send, until
 from clusters import load_average, stator_single, stator_zones
 from load import Connections, Outcome
 from report import QUIET, processor
-from run import ROUNDS
 from servers import ROOT, SIGNER, Server
 from workloads import key_of
 
 UNITS, AMPLE = 100, 1_000_000
 KEYS = 1_000
 PAUSE_SECONDS = 0.002  # between the neighbour's reads
-SETTLE_SECONDS = 1.0
-# The tables that are flooded, with their write units. None: the neighbour is alone.
-FLOODS = {"nobody": None, "a flood beyond its units": UNITS, "a flood within its units": AMPLE}
+SETTLE_SECONDS = 0.5
+ROUNDS = 7
+STEADY, BEYOND = f"{UNITS} writes a second", f"a flood beyond its {UNITS} units"
+# The write units of the other table. None: the neighbour is alone.
+FLOODS = {"nobody": None, STEADY: AMPLE, BEYOND: UNITS, "a flood within its units": AMPLE}
 
 
 def main() -> None:
@@ -48,7 +49,7 @@ def main() -> None:
         table = head(title, *columns, "p99 by that alone")
         for state, flags in (("enforced", ["--enforce-capacity"]), ("not enforced", [])):
             with running(kind(), flags, options.folder) as server:
-                rows = beside_floods(server, 1.0 if options.quick else 3.0, is_on=bool(flags))
+                rows = beside_floods(server, 1.0 if options.quick else 2.0, is_on=bool(flags))
                 table += [f"| {state} | {row} |" for row in rows]
         print("\n".join(table), flush=True)
         lines += table
@@ -89,6 +90,16 @@ def flood(port: int, requests: list[bytes], seconds: float) -> float:
     return (len(outcome.latencies) - outcome.errors) / outcome.seconds
 
 
+def steady(port: int, requests: list[bytes], seconds: float) -> float:
+    """What a flood's table is given, asked for without a flood."""
+    begun, count = time.monotonic(), int(seconds * UNITS)
+    with contextlib.closing(Connections(port, 1)) as opened:
+        for number in range(count):
+            opened.run([requests[number % KEYS]], 0.0, 1)
+            time.sleep(max(0.0, begun + (number + 1) / UNITS - time.monotonic()))
+    return count / (time.monotonic() - begun)
+
+
 def neighbour(server: Server, seconds: float) -> Outcome:
     """One client's strong reads, with a pause after each."""
     body = {"TableName": "neighbour", "Key": {"id": key_of(0)}, "ConsistentRead": True}
@@ -105,9 +116,11 @@ def neighbour(server: Server, seconds: float) -> Outcome:
 
 def beside_floods(server: Server, seconds: float, *, is_on: bool) -> list[str]:
     send(server, writes_to(server, "neighbour", AMPLE)[:CLIENTS])
-    floods = {name: units for name, units in FLOODS.items() if is_on or units != UNITS}
+    floods = {
+        name: units for name, units in FLOODS.items() if is_on or name not in (STEADY, BEYOND)
+    }
     requests = {
-        units: writes_to(server, f"of-{units}", units) for units in floods.values() if units
+        units: writes_to(server, f"of-{units}", units) for units in {*floods.values()} if units
     }
     while is_on and flood(server.port, requests[UNITS], SETTLE_SECONDS) > 2 * UNITS:
         pass  # The burst.
@@ -119,7 +132,9 @@ def beside_floods(server: Server, seconds: float, *, is_on: bool) -> list[str]:
                 flood(server.port, requests[units], SETTLE_SECONDS)  # What it has saved meanwhile.
             if units:
                 lasting = seconds + 2 * SETTLE_SECONDS
-                flooding = pool.submit(flood, server.port, requests[units], lasting)
+                flooding = pool.submit(
+                    steady if name == STEADY else flood, server.port, requests[units], lasting
+                )
             time.sleep(SETTLE_SECONDS)
             seen = neighbour(server, seconds)
             rate = flooding.result() if flooding else 0.0
@@ -143,8 +158,8 @@ def foreword() -> list[str]:
         "",
         f"One client reads its table while {CLIENTS} others put items of one unit into another,",
         f"and retry at once. The table that is flooded beyond its units has {UNITS}, and has used",
-        "up its burst. The latencies are the reader's, by the middle of three turns. The aim is a",
-        "p99 of at most 1.2 times that alone. Servers and clients share the machine's cores.",
+        f"up its burst. The latencies are the reader's, by the middle of {ROUNDS} turns. The aim",
+        "is a p99 of at most 1.2 times that alone. Servers and clients share the cores.",
     ]
 
 

@@ -114,6 +114,8 @@ async def _serve_store(
     oversight.watches(meters)
     ruled = guarded(settings, router, catalog, lasting)
     figures = LocalFigures(settings, ruled, catalog, oversight)
+    if figures.fair is not None:
+        commit.is_shared = figures.fair.is_shared
     front: Executor = figures.counted
     if region.calls is not None:
         front = await region.listen(front, settings.account, items.arrivals.take)

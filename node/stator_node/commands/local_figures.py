@@ -21,7 +21,7 @@ from stator_node.operations.request_figures import CountedExecutor
 from stator_node.printing import host_and_port
 from stator_node.tables.catalog import Catalog
 from stator_node.telemetry.metrics import Figures, Metrics
-from stator_node.throttling.fairness import in_turns
+from stator_node.throttling.fairness import FairExecutor, in_turns
 
 logger = logging.getLogger(__name__)
 
@@ -33,6 +33,7 @@ class LocalFigures:
         self, settings: LocalSettings, router: Executor, catalog: Catalog, oversight: Oversight
     ) -> None:
         fair, turns = in_turns(router, SystemClock(), is_on=settings.enforce_capacity)
+        self.fair = fair if isinstance(fair, FairExecutor) else None
         self.counted = CountedExecutor(fair, SystemClock(), lambda: catalog.tables)
         oversight.sources.add_samples(self.counted.samples)
         self._settings = settings

@@ -3,9 +3,9 @@
 In: evaluated writes from `replica.py`. Out: batches to the item store, and their answers once
 synced. All writes of one turn of the event loop, and all that arrive while a sync is under way,
 form one group. A group of one is written and synced in place (no thread to wake) while the disk is
-quick (`sync_pace.py`); a larger one, and all on a slow disk, is written in place and synced in a
-thread, where RocksDB lets go of the interpreter. While the store is behind with its flushes the
-group stays open and is offered again, and reads go on.
+quick (`sync_pace.py`) and no other table would wait for it; any other is written in place and
+synced in a thread, where RocksDB lets go of the interpreter. While the store is behind with its
+flushes the group stays open and is offered again, and reads go on.
 
 Invariants: groups become durable in order; an answer leaves after the sync of its group; what a
 read returns is durable (reads of keys in the syncing group wait for it, and run before the next
@@ -132,6 +132,7 @@ class GroupCommit:
         self.open = OpenRecords()
         self.on_written: Callable[[Group], None] | None = None  # It may not be durable yet.
         self.watch: Watch | None = None
+        self.is_shared: Callable[[], bool] = lambda: False  # by tables that are owed fairness
         self.collecting = Group()
         self.syncing: Group | None = None
         self.failed: str | None = None  # the store's own words, while it refuses
@@ -272,7 +273,7 @@ class GroupCommit:
         if mark is not None:
             group.operations.append(mark)
         is_lone = len(group.waiters) <= INLINE_WRITES_MAX and self._pace.is_quick
-        inline = not self._sync or is_lone
+        inline = not self._sync or (is_lone and not self.is_shared())
         self._pace.begin()
         try:
             taken = self.store.offer(group.operations, sync=inline and self._sync)

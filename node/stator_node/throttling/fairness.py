@@ -83,6 +83,10 @@ class FairExecutor:
         queue.append(Waiting(now, operation, body, caller, Pending()))
         return queue[-1].answer
 
+    def is_shared(self) -> bool:
+        """Whether several tables are in use."""
+        return self._now() < self._shared_until
+
     def families(self) -> Iterator[Family]:
         waiting = one(sum(map(len, self._queues.values())))
         said = "requests that wait for their table's turn"

@@ -80,6 +80,17 @@ def test_a_lone_write_is_synced_in_place() -> None:
     run(story())
 
 
+def test_beside_another_table_a_lone_write_does_not_hold_up_the_loop() -> None:
+    async def story() -> None:
+        writer = Writer()
+        writer.commit.is_shared = lambda: True
+        assert await wait(writer.put("a")) == OK
+
+        assert writer.store.done == [("write", [key("a")], False), ("sync",)]
+
+    run(story())
+
+
 def test_on_a_slow_disk_even_a_lone_write_is_synced_in_the_thread() -> None:
     async def story() -> None:
         writer = Writer()

@@ -73,6 +73,9 @@ async def test_a_table_without_neighbours_waits_for_no_turn(send, work, fair):
     await asyncio.sleep(2)
 
     assert all(send("Flood", number).done for number in range(100))
+    assert not fair.is_shared()
+    send("Quiet")
+    assert fair.is_shared()
 
 
 @on_fair
