@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from pathlib import Path
+from typing import Any
 
 from botocore.exceptions import ClientError
 
@@ -33,7 +35,7 @@ Answers = list[tuple[float, str]]  # when a request was sent, and what came of i
 
 
 def access_is_declared(pool: Pool, image: str, folder: Path) -> None:
-    pool.change(gateway={"replicas": GATEWAYS})
+    pool.change(gateway={"replicas": GATEWAYS}, audit={"table": "audit", "data": ["refusals"]})
     the_page_is_true(pool, folder)
     events = pool.kubectl.items("events.events.k8s.io", pool.own)
     (told,) = {each["note"] for each in events if each["reason"] == "InvalidPolicy"}
@@ -44,6 +46,27 @@ def access_is_declared(pool: Pool, image: str, folder: Path) -> None:
     with pool.client() as client:
         surely(client.put_item, TableName="Customers", Item=CUSTOMER)
     check_pods_without_keys(pool.kubectl, pool.namespace, pool.name, image, "Customers", CUSTOMER)
+    the_audit_has_the_change_and_the_refusal(pool)
+
+
+def the_audit_has_the_change_and_the_refusal(pool: Pool) -> None:
+    def records() -> dict[str, Any] | None:
+        found = surely(
+            client.query,
+            TableName="audit",
+            KeyConditionExpression="tableName = :table",
+            ExpressionAttributeValues={":table": {"S": "Customers"}},
+        )
+        by_name = {it["eventName"]["S"]: json.loads(it["event"]["S"]) for it in found["Items"]}
+        return by_name if "DeleteItem" in by_name else None
+
+    with pool.client() as client:
+        expiry = {"AttributeName": "ends", "Enabled": True}
+        client.update_time_to_live(TableName="Customers", TimeToLiveSpecification=expiry)
+        told = wait_for(records, "the pod's refusal is on record")
+    assert told["UpdateTimeToLive"]["userIdentity"]["type"] == "Root"
+    assert told["DeleteItem"]["errorCode"] == "AccessDenied"
+    assert ":assumed-role/shop/" in told["DeleteItem"]["userIdentity"]["arn"]
 
 
 def the_page_is_true(pool: Pool, folder: Path) -> None:
@@ -60,7 +83,9 @@ def gateway_urls(pool: Pool) -> list[str]:
     """Of each pod, past the Service."""
 
     def serving() -> list[str] | None:
-        pods = filter(is_serving, pool.of_component(naming.GATEWAY).values())
+        pods = [*filter(is_serving, pool.of_component(naming.GATEWAY).values())]
+        if not all("--audit" in str(each["spec"]) for each in pods):
+            return None
         urls = [f"http://{each['status']['podIP']}:{HTTP_PORT}" for each in pods]
         return urls if len(urls) == GATEWAYS else None
 

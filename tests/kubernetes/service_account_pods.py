@@ -1,12 +1,16 @@
 """A step for a test that has a pool: pods as docs/how-to/give-pods-access.md shows them.
 
-The cluster has no image with an SDK. So the pods make an SDK's first request themselves, from the
-same variables, and read with the project's client. tests/conformance/test_sessions.py has boto3.
+The cluster has no image with an SDK, so the pods are handed the boto3 that the tests use.
 """
 
 from __future__ import annotations
 
+import base64
+import io
 import json
+import zipfile
+from importlib.util import find_spec
+from pathlib import Path
 
 import yaml
 
@@ -14,48 +18,34 @@ from docs.pages import ROOT, blocks
 from pods import Object, pod, pod_spec, restricted_container
 from stator_operator.kubernetes.token_issuer import audience_of
 from stator_operator.naming import gateway_name
-from support.blackbox import wait_for
 from testbed.kubectl import Kubectl
 
 PAGE = ROOT / "docs" / "how-to" / "give-pods-access.md"
+SDK = ("boto3", "botocore", "s3transfer", "jmespath", "dateutil", "urllib3", "six")
+MODELS = ("dynamodb", "sts")
 APPLICATION = """
-import asyncio, json, os, re, socket, sys, time, urllib.error, urllib.parse, urllib.request
+import base64, io, json, socket, sys, time, zipfile
 
-url, form = os.environ["AWS_ENDPOINT_URL"], {
-    "Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleSessionName": "pod",
-    "RoleArn": os.environ["AWS_ROLE_ARN"],
-    "WebIdentityToken": open(os.environ["AWS_WEB_IDENTITY_TOKEN_FILE"]).read(),
-}
+zipfile.ZipFile(io.BytesIO(base64.b64decode(sys.stdin.read()))).extractall("/sdk")
+sys.path.insert(0, "/sdk")
+import boto3, botocore.exceptions
+
+client, asked = boto3.client("dynamodb"), {"TableName": sys.argv[1], "Key": json.loads(sys.argv[2])}
 for _ in range(20):  # The gateway may not have the role yet.
     try:
-        with urllib.request.urlopen(url, urllib.parse.urlencode(form).encode(), 30) as answer:
-            said = answer.read().decode()
+        said = "read" if "Item" in client.get_item(**asked, ConsistentRead=True) else "nothing"
         break
-    except urllib.error.HTTPError as error:
-        said = error.read().decode()
-        if "AccessDenied" in said and socket.gethostname() == "stranger":
+    except botocore.exceptions.ClientError as error:
+        said = "{Code} {Message}".format(**error.response["Error"])
+        if socket.gethostname() == "stranger":
             break
         time.sleep(0.5)
-member = lambda name: re.search(f"<{name}>(.*?)</", said)[1]
-if "<Error>" in said:
-    print(member("Code"), member("Message"))
-    sys.exit()
-
-from stator_core.errors import AccessDeniedException
-from stator_node.client import Client
-
-async def main():
-    target, key = urllib.parse.urlsplit(url).hostname + ":8001", json.loads(sys.argv[2])
-    session = member("AccessKeyId"), member("SecretAccessKey")
-    async with Client(target, *session, session_token=member("SessionToken"), tls=False) as client:
-        found = await client.get_item(TableName=sys.argv[1], Key=key, ConsistentRead=True)
-        print("read" if "Item" in found else "found nothing")
-        try:
-            await client.delete_item(TableName=sys.argv[1], Key=key)
-        except AccessDeniedException:
-            print("may not delete")
-
-asyncio.run(main())
+print(said)
+if said == "read":
+    try:
+        client.delete_item(**asked)
+    except botocore.exceptions.ClientError as error:
+        print(error.response["Error"]["Code"])
 """
 
 
@@ -83,19 +73,33 @@ def check_pods_without_keys(
         namespace=namespace,
     )
     kubectl.wait("condition=Ready", "accessrole/shop", own)
-    command = ["python3", "-c", APPLICATION, table, json.dumps(key)]
-    kubectl.apply(*(_pod(n, namespace, pool, image, command) for n in names), namespace=namespace)
+    kubectl.apply(*(_pod(n, namespace, pool, image) for n in names), namespace=namespace)
+    kubectl.wait("condition=Ready", "pod", *names, own)
+    command, sdk = ("python3", "-c", APPLICATION, table, json.dumps(key)), _packed_sdk()
 
     def printed(name: str) -> str:
-        ended = lambda: kubectl.get("pod", name, own)["status"]["phase"] in ("Succeeded", "Failed")
-        wait_for(lambda: ended() or None, f"the end of the pod {name}", 120)
-        return kubectl("logs", name, own).strip()
+        return kubectl("exec", "--stdin", name, own, "--", *command, given=sdk).strip()
 
     assert [printed(name) for name in names] == [
-        "read\nmay not delete",
+        "read\nAccessDeniedException",
         "AccessDenied Not authorized to perform sts:AssumeRoleWithWebIdentity",
     ]
     kubectl("delete", "pod", *names, own, "--wait=false")
+
+
+def _packed_sdk() -> str:
+    """A zip file in base64, without the models of other services."""
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w") as archive:
+        for name in SDK:
+            origin = Path(find_spec(name).origin)
+            top = origin.parent if origin.stem == "__init__" else origin
+            for path in (top, *top.rglob("*")):
+                parts = path.relative_to(top.parent).parts
+                is_other = len(parts) > 3 and parts[1] == "data" and parts[2] not in MODELS
+                if path.is_file() and path.suffix != ".pyc" and not is_other:
+                    archive.write(path, "/".join(parts))
+    return base64.b64encode(packed.getvalue()).decode()
 
 
 def _shown() -> list[Object]:
@@ -107,12 +111,15 @@ def _object(kind: str, name: str, spec: Object) -> Object:
     return {"apiVersion": "stator.dev/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec}
 
 
-def _pod(account: str, namespace: str, pool: str, image: str, command: list[str]) -> Object:
+def _pod(account: str, namespace: str, pool: str, image: str) -> Object:
     text = json.dumps(_shown()[1]["spec"])
     text = text.replace(audience_of("stator-system", "default"), audience_of(namespace, pool))
     text = text.replace("default-gateway.stator-system", f"{gateway_name(pool)}.{namespace}")
     shown = json.loads(text)
     members = {name: shown["containers"][0][name] for name in ("env", "volumeMounts")}
+    members["volumeMounts"].append({"name": "sdk", "mountPath": "/sdk"})
+    shown["volumes"].append({"name": "sdk", "emptyDir": {}})
+    command = ["python3", "-c", "import signal; signal.pause()"]
     container = restricted_container("main", image, command=command, **members)
     spec = pod_spec(
         container, serviceAccountName=account, volumes=shown["volumes"], restartPolicy="Never"
