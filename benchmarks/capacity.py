@@ -33,9 +33,12 @@ KEYS = 1_000
 PAUSE_SECONDS = 0.002  # between the neighbour's reads
 SETTLE_SECONDS = 0.5
 ROUNDS = 7
-STEADY, BEYOND = f"{UNITS} writes a second", f"a flood beyond its {UNITS} units"
-# The write units of the other table. None: the neighbour is alone.
-FLOODS = {"nobody": None, STEADY: AMPLE, BEYOND: UNITS, "a flood within its units": AMPLE}
+# The write units of the tables that are flooded.
+FLOODS = {f"a flood beyond its {UNITS} units": UNITS, "a flood within its units": AMPLE}
+COLUMNS = (
+    *("units are", "beside", "the flood's writes a second", "p50 ms", "p99 ms", "by that alone"),
+    *("p99 ms with the flood elsewhere", "by that"),
+)
 
 
 def main() -> None:
@@ -45,11 +48,14 @@ def main() -> None:
     options = parser.parse_args()
     lines = foreword()
     for title, kind in (("One process", stator_single), ("Three zones", stator_zones)):
-        columns = "units are", "beside", "the flood's writes a second", "p50 ms", "p99 ms"
-        table = head(title, *columns, "p99 by that alone")
+        table = head(title, *COLUMNS)
         for state, flags in (("enforced", ["--enforce-capacity"]), ("not enforced", [])):
-            with running(kind(), flags, options.folder) as server:
-                rows = beside_floods(server, 1.0 if options.quick else 2.0, is_on=bool(flags))
+            with (
+                running(kind(), flags, options.folder) as server,
+                running(kind(), flags, options.folder) as other,
+            ):
+                seconds = 0.5 if options.quick else 2.0
+                rows = beside_floods(server, other, seconds, is_on=bool(flags))
                 table += [f"| {state} | {row} |" for row in rows]
         print("\n".join(table), flush=True)
         lines += table
@@ -90,16 +96,6 @@ def flood(port: int, requests: list[bytes], seconds: float) -> float:
     return (len(outcome.latencies) - outcome.errors) / outcome.seconds
 
 
-def steady(port: int, requests: list[bytes], seconds: float) -> float:
-    """What a flood's table is given, asked for without a flood."""
-    begun, count = time.monotonic(), int(seconds * UNITS)
-    with contextlib.closing(Connections(port, 1)) as opened:
-        for number in range(count):
-            opened.run([requests[number % KEYS]], 0.0, 1)
-            time.sleep(max(0.0, begun + (number + 1) / UNITS - time.monotonic()))
-    return count / (time.monotonic() - begun)
-
-
 def neighbour(server: Server, seconds: float) -> Outcome:
     """One client's strong reads, with a pause after each."""
     body = {"TableName": "neighbour", "Key": {"id": key_of(0)}, "ConsistentRead": True}
@@ -114,36 +110,37 @@ def neighbour(server: Server, seconds: float) -> Outcome:
     return Outcome(seconds, sorted(latencies), 0, None)
 
 
-def beside_floods(server: Server, seconds: float, *, is_on: bool) -> list[str]:
+def beside_floods(server: Server, other: Server, seconds: float, *, is_on: bool) -> list[str]:
+    """The neighbour stays at `server`. A flood at `other` shares only the machine with it."""
     send(server, writes_to(server, "neighbour", AMPLE)[:CLIENTS])
-    floods = {
-        name: units for name, units in FLOODS.items() if is_on or name not in (STEADY, BEYOND)
-    }
+    floods = {name: units for name, units in FLOODS.items() if is_on or units != UNITS}
     requests = {
-        units: writes_to(server, f"of-{units}", units) for units in {*floods.values()} if units
+        (at.port, units): writes_to(at, f"of-{units}", units)
+        for units in floods.values()
+        for at in (server, other)
     }
-    while is_on and flood(server.port, requests[UNITS], SETTLE_SECONDS) > 2 * UNITS:
-        pass  # The burst.
-    turns: dict[str, list[tuple[float, ...]]] = {name: [] for name in floods}
+    alone = (server.port, 0)
+    turns: dict[tuple[int, int], list[tuple[float, ...]]] = {it: [] for it in (alone, *requests)}
     with ProcessPoolExecutor(1) as pool:
-        for name, units in [*floods.items()] * ROUNDS:
+        for port, units in [*turns] * ROUNDS:
             flooding = None
-            if units == UNITS:
-                flood(server.port, requests[units], SETTLE_SECONDS)  # What it has saved meanwhile.
+            while units == UNITS and flood(port, requests[port, units], 1.0) > 2 * UNITS:
+                pass  # The burst, and what it has saved since.
             if units:
                 lasting = seconds + 2 * SETTLE_SECONDS
-                flooding = pool.submit(
-                    steady if name == STEADY else flood, server.port, requests[units], lasting
-                )
+                flooding = pool.submit(flood, port, requests[port, units], lasting)
             time.sleep(SETTLE_SECONDS)
             seen = neighbour(server, seconds)
             rate = flooding.result() if flooding else 0.0
-            turns[name].append((rate, seen.percentile_ms(50), seen.percentile_ms(99)))
-    middle = {name: [*map(statistics.median, zip(*turns[name], strict=True))] for name in turns}
-    return [
-        f"{name} | {rate:,.0f} | {p50:.2f} | {p99:.2f} | {p99 / middle['nobody'][2]:.2f}"
-        for name, (rate, p50, p99) in middle.items()
-    ]
+            turns[port, units].append((rate, seen.percentile_ms(50), seen.percentile_ms(99)))
+    middle = {it: [*map(statistics.median, zip(*turns[it], strict=True))] for it in turns}
+    _, p50, least = middle[alone]
+    rows = [f"nobody | | {p50:.2f} | {least:.2f} | | |"]
+    for name, units in floods.items():
+        (rate, p50, p99), apart = middle[server.port, units], middle[other.port, units][2]
+        figures = p50, p99, p99 / least, apart, p99 / apart
+        rows.append(" | ".join((name, f"{rate:,.0f}", *(f"{each:.2f}" for each in figures))))
+    return rows
 
 
 def foreword() -> list[str]:
@@ -159,7 +156,11 @@ def foreword() -> list[str]:
         f"One client reads its table while {CLIENTS} others put items of one unit into another,",
         f"and retry at once. The table that is flooded beyond its units has {UNITS}, and has used",
         f"up its burst. The latencies are the reader's, by the middle of {ROUNDS} turns. The aim",
-        "is a p99 of at most 1.2 times that alone. Servers and clients share the cores.",
+        "is a p99 of at most 1.2 times that alone.",
+        "",
+        "Servers and clients share the machine's cores. So the same flood is also sent",
+        "*elsewhere*, to a second server on this machine. The last column leaves out what that",
+        "costs the reader, and shows what sharing the server adds.",
     ]
 
 
