@@ -427,7 +427,7 @@ def test_refusals_by_a_policy_and_for_a_signature_are_counted_once(world: World)
 
     def more(whose: str, error: str) -> float:
         name, labels = f"stator_{whose}_requests_total", {"operation": "DeleteItem", "error": error}
-        return world.figures().of(name, **labels) - before.of(name, **labels)
+        return (world.figures().of(name, **labels) or 0) - (before.of(name, **labels) or 0)
 
     errors = "InvalidSignatureException", "AccessDeniedException", "ValidationException"
     assert [more("gateway", each) for each in errors] == [2, 1, 1]
