@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import signal
-import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -17,6 +15,7 @@ from cluster.zones import TABLE, Zones
 from stator_node.storage.rocksdb import RocksItemStore
 from support.blackbox import boto3_client, wait_for
 from support.damaged_files import flip
+from support.small_disks import mounted
 
 DISK_BYTES = 96 * 1024 * 1024
 BALLAST = "ballast"
@@ -84,25 +83,17 @@ def fill(path: Path) -> None:
 @pytest.fixture
 def small_disk(tmp_path: Path) -> Iterator[Zones]:
     """A cluster one of whose folders is a small file system in memory."""
-    if os.geteuid() != 0:
-        pytest.skip("a small disk cannot be mounted: not root")
     folder = tmp_path / "zones"
     folder.mkdir()
     cluster = Zones(folder)
-    disk = cluster.node_folder("zone-3")
-    disk.mkdir(parents=True)
-    mount = ["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", str(disk)]
-    mounted = subprocess.run(mount, capture_output=True, text=True, check=False)
-    if mounted.returncode != 0:
-        pytest.skip(f"a small disk cannot be mounted: {mounted.stderr.strip()}")
-    try:
-        cluster.start()
-        cluster.create_table()
-        cluster.wait_until_whole()
-        yield cluster
-    finally:
-        cluster.end()
-        subprocess.run(["umount", "--lazy", str(disk)], check=True)
+    with mounted(cluster.node_folder("zone-3"), DISK_BYTES):
+        try:
+            cluster.start()
+            cluster.create_table()
+            cluster.wait_until_whole()
+            yield cluster
+        finally:
+            cluster.end()
 
 
 def test_damaged_bytes_are_read_from_a_peer_and_replaced(zones: Zones, tmp_path: Path) -> None:

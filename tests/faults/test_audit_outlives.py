@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import os
 import subprocess
 import threading
 from contextlib import suppress
@@ -14,20 +13,13 @@ from botocore.exceptions import BotoCoreError, ClientError
 from support.audits import client, create, id_of, records_in
 from support.blackbox import free_port, wait_for
 from support.figures import scraped
+from support.small_disks import mounted
 
 
 @pytest.fixture
 def small_disk(tmp_path):
-    if os.geteuid() != 0:
-        pytest.skip("a small disk cannot be mounted: not root")
-    path = tmp_path / "disk"
-    path.mkdir()
-    mount = ["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", path]
-    mounted = subprocess.run(mount, capture_output=True, text=True)
-    if mounted.returncode != 0:
-        pytest.skip(f"a small disk cannot be mounted: {mounted.stderr.strip()}")
-    yield path
-    subprocess.run(["umount", "--lazy", path], check=True)
+    with mounted(tmp_path / "disk", 1024 * 1024) as path:
+        yield path
 
 
 @pytest.mark.long

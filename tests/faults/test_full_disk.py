@@ -26,6 +26,7 @@ from support.blackbox import (
     wait_for,
 )
 from support.faulty_load import call
+from support.small_disks import mounted
 from support.stream_reader import StreamReader
 
 DISK_BYTES = 72 * 1024 * 1024
@@ -44,17 +45,9 @@ CREATE_TABLE = {
 @pytest.fixture
 def disk(tmp_path: Path) -> Iterator[Path]:
     """A small file system with some ballast on it, to be thrown overboard."""
-    if os.geteuid() != 0:
-        pytest.skip("a small disk cannot be mounted: not root")
-    path = tmp_path / "disk"
-    path.mkdir()
-    mount = ["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", path]
-    mounted = subprocess.run(mount, capture_output=True, text=True)
-    if mounted.returncode != 0:
-        pytest.skip(f"a small disk cannot be mounted: {mounted.stderr.strip()}")
-    (path / "ballast").write_bytes(bytes(BALLAST_BYTES))
-    yield path
-    subprocess.run(["umount", "--lazy", path], check=True)
+    with mounted(tmp_path / "disk", DISK_BYTES) as path:
+        (path / "ballast").write_bytes(bytes(BALLAST_BYTES))
+        yield path
 
 
 def put(connection: Connection, number: int, size: int = NOISE_BYTES) -> Answer:
