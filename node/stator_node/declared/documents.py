@@ -60,13 +60,15 @@ class Items(list[Any]):
 
 def place_of(value: Members | Items, path: Iterable[str | int]) -> Place:
     """Where that member stands, or the nearest one above it that is there."""
-    place, inner = value.place, value
+    place = value.place
+    inner: Any = value
     for step in path:
         if step == 0 and isinstance(inner, Members):
             continue  # One statement, where a list of them may stand.
-        if not isinstance(inner, Members | Items) or step not in inner.places:
+        places = inner.places if isinstance(inner, Members | Items) else {}
+        if step not in places:
             break
-        place, inner = inner.places[step], inner[step]  # type: ignore[index]
+        place, inner = places[step], inner[step]
     return place
 
 

@@ -123,8 +123,9 @@ def _inner(outer: Members, key: str) -> Members:
     if given is not None and not isinstance(given, Members):
         raise FileRefused(place, f"{key} must be a mapping, with lines of `name: value`")
     inner = Members(place)
-    for name, value in (given or {}).items():
-        inner.put(name, value, given.places[name])  # type: ignore[union-attr]
+    if given is not None:
+        for name, value in given.items():
+            inner.put(name, value, given.places[name])
     return inner
 
 
