@@ -8,6 +8,7 @@ refused, since the first may have denied; no message quotes a value, which may b
 from __future__ import annotations
 
 import codecs
+import json
 import re
 from collections.abc import Iterable, Iterator
 from typing import Any, Final, NamedTuple
@@ -21,6 +22,9 @@ CHARACTERS_MAX: Final = 8 << 20  # likewise
 _LOADER: Final = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
 _NULLS: Final = ("", "~", "null", "Null", "NULL")
 _MERGE: Final = "<<"
+# Byte-order marks, also of files that were joined, and what comes along from a web page.
+_INVISIBLE: Final = "\ufeff\u200b"
+_JSON_TOKEN: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|[\[\]{}\n]|[^\s"\[\]{},:]+')
 _BLANKS: Final = re.compile("^[ \xa0]+|\xa0*:\xa0+|\xa0+:", re.MULTILINE)
 
 
@@ -74,9 +78,17 @@ def place_of(value: Members | Items, path: Iterable[str | int]) -> Place:
 
 def documents(data: bytes, file: str) -> list[Any]:
     """Those that hold something. Raises FileRefused."""
-    text = _text(data, file)
+    written = _text(data, file)
+    text = re.sub(f"[{_INVISIBLE}]", "", written)
+    if _is_json(text):
+        return _Reader(_json_events(written), file).documents()
+    text = _BLANKS.sub(lambda blanks: blanks[0].replace("\xa0", " "), text)
+    if not text.strip():
+        raise FileRefused(Place(file), "is empty; to declare nothing, leave a comment in it")
+    if text.lstrip().startswith(("{", "[")):  # JSON with comments may be indented by tabs.
+        text = text.replace("\t", " ")
     try:
-        return [each for each in _Reader(text, file).documents() if each is not None]
+        return _yaml_documents(text, file)
     except yaml.MarkedYAMLError as error:
         raise _unreadable(error, text, file) from None
     except yaml.YAMLError:
@@ -91,13 +103,56 @@ def _text(data: bytes, file: str) -> str:
         text = data.decode("utf-16" if is_wide else "utf-8")
     except UnicodeDecodeError as error:
         raise FileRefused(Place(file, data.count(b"\n", 0, error.start) + 1), "not UTF-8") from None
-    # Byte-order marks, also of files that were joined, and what comes along from a web page.
-    text = re.sub("\r\n?", "\n", re.sub("[\ufeff\u200b]", "", text))
-    text = _BLANKS.sub(lambda blanks: blanks[0].replace("\xa0", " "), text)
-    if not text.strip():
-        raise FileRefused(Place(file), "is empty; to declare nothing, leave a comment in it")
-    # JSON may be indented by tabs, and has none inside its strings.
-    return text.replace("\t", " ") if text.lstrip().startswith(("{", "[")) else text
+    return re.sub("\r\n?", "\n", text)
+
+
+def _is_json(text: str) -> bool:
+    try:
+        json.loads(text, parse_int=str)
+    except (ValueError, RecursionError):
+        return False
+    return True
+
+
+def _json_events(text: str) -> Iterator[Any]:
+    """Valid JSON as YAML's events. YAML's own parser refuses some of it, and changes strings."""
+    line = 0
+    yield yaml.DocumentStartEvent()
+    for found in _JSON_TOKEN.finditer(text):
+        token, mark = found[0].strip(_INVISIBLE), yaml.Mark("", 0, line, 0, None, 0)
+        if token == "\n":
+            line += 1
+        elif token in ("{", "["):
+            start = yaml.MappingStartEvent if token == "{" else yaml.SequenceStartEvent
+            yield start(None, None, True, mark)
+        elif token in ("}", "]"):
+            yield yaml.MappingEndEvent() if token == "}" else yaml.SequenceEndEvent()
+        elif token.startswith('"'):
+            value = json.loads(f'"{token[1:-1].strip(_INVISIBLE)}"')
+            yield yaml.ScalarEvent(None, None, (False, True), value, mark, style='"')
+        elif token:
+            yield yaml.ScalarEvent(None, None, (True, False), token, mark)
+
+
+def _yaml_documents(text: str, file: str) -> list[Any]:
+    try:
+        return _Reader(yaml.parse(text, _LOADER), file).documents()
+    except yaml.MarkedYAMLError as error:
+        if "Unicode character escape" not in (error.problem or ""):
+            raise
+    # JSON that was pasted into YAML has surrogate pairs, which only the slower parser takes.
+    try:
+        return _Reader(yaml.parse(text, yaml.BaseLoader), file).documents()
+    except (ValueError, OverflowError):
+        raise FileRefused(Place(file), "an escape with \\U names no character") from None
+
+
+def _paired(text: str, place: Place) -> str:
+    """With each pair of surrogates as the character that it stands for."""
+    try:
+        return text if text.isascii() else text.encode("utf-16", "surrogatepass").decode("utf-16")
+    except UnicodeDecodeError:
+        raise FileRefused(place, "half of a surrogate pair; write the character itself") from None
 
 
 def _unreadable(error: yaml.MarkedYAMLError, text: str, file: str) -> FileRefused:
@@ -121,16 +176,16 @@ def _unreadable(error: yaml.MarkedYAMLError, text: str, file: str) -> FileRefuse
 class _Reader:
     """Builds from the parser's events, so it can stop before anything large is made."""
 
-    def __init__(self, text: str, file: str) -> None:
-        self._events: Iterator[Any] = yaml.parse(text, _LOADER)
+    def __init__(self, events: Iterator[Any], file: str) -> None:
+        self._events = events
         self._file = file
         self._anchors: dict[str, tuple[Any, int, int, int]] = {}
         self._values = self._characters = self._deepest = 0
 
-    def documents(self) -> Iterator[Any]:
-        for event in self._events:
-            if isinstance(event, yaml.DocumentStartEvent):
-                yield self._value(next(self._events), 0)
+    def documents(self) -> list[Any]:
+        starts = (each for each in self._events if isinstance(each, yaml.DocumentStartEvent))
+        found = (self._value(next(self._events), 0) for _ in starts)
+        return [each for each in found if each is not None]
 
     def _place(self, event: Any) -> Place:
         return Place(self._file, event.start_mark.line + 1)
@@ -159,7 +214,8 @@ class _Reader:
         self._deepest = 0
         self._count(place, 1, len(getattr(event, "value", "")), depth)
         if isinstance(event, yaml.ScalarEvent):
-            value = None if not event.style and event.value in _NULLS else event.value
+            is_null = not event.style and event.value in _NULLS
+            value: Any = None if is_null else _paired(event.value, place)
         elif isinstance(event, yaml.MappingStartEvent):
             value = self._members(place, depth + 1)
         else:
@@ -178,7 +234,7 @@ class _Reader:
         return items
 
     def _members(self, place: Place, depth: int) -> Members:
-        members = Members(place)
+        members, merges = Members(place), False
         while not isinstance(event := next(self._events), yaml.MappingEndEvent):
             key, at = self._value(event, depth), self._place(event)
             if not isinstance(key, str):
@@ -187,6 +243,9 @@ class _Reader:
                 before = members.places[key].line
                 raise FileRefused(at, f"{key} is in line {before} already; is a --- missing?")
             members.put(key, self._value(next(self._events), depth), at)
+            merges |= key == _MERGE and not getattr(event, "style", None)
+        if not merges:
+            return members
         merged = members.pop(_MERGE, [])
         merged_at = members.places.pop(_MERGE, place)
         for other in merged if isinstance(merged, list) else [merged]:
