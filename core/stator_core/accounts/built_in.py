@@ -7,7 +7,7 @@ from hashlib import sha256
 from typing import Final
 
 from stator_core.accounts.entities import BUILT_IN, ManagedPolicy, identifier
-from stator_core.policies.managed import ARN_PREFIX, managed_policies
+from stator_core.policies.managed import ARN_PREFIX, managed_policies, name_of
 
 _SINCE: Final = 1_423_247_940  # 2015-02-06
 
@@ -16,7 +16,8 @@ _SINCE: Final = 1_423_247_940  # 2015-02-06
 def built_in() -> tuple[ManagedPolicy, ...]:
     return tuple(
         ManagedPolicy(
-            name=BUILT_IN + arn.removeprefix(ARN_PREFIX),
+            name=BUILT_IN + name_of(arn),
+            path="/" + arn.removeprefix(ARN_PREFIX).removesuffix(name_of(arn)),
             id=identifier(ManagedPolicy.PREFIX, sha256(arn.encode()).digest()),
             created=_SINCE,
             is_declared=True,

@@ -168,7 +168,7 @@ def _members(kind: str, given: Members) -> Members:
 
 def _policy_name(given: str, own: set[str]) -> str:
     if given.startswith(managed.ARN_PREFIX):
-        return BUILT_IN + given.removeprefix(managed.ARN_PREFIX)
+        return BUILT_IN + managed.name_of(given)
     return BUILT_IN + given if given in managed.NAMES and given.lower() not in own else given
 
 

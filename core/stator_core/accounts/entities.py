@@ -84,7 +84,7 @@ class ManagedPolicy(Entity):
 
     def arn(self, account: str) -> str:
         if self.name.startswith(BUILT_IN):
-            return f"arn:aws:iam::aws:policy/{self.name.removeprefix(BUILT_IN)}"
+            return f"arn:aws:iam::aws:policy{self.path}{self.name.removeprefix(BUILT_IN)}"
         return Entity.arn(self, account)
 
 

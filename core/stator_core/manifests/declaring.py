@@ -107,7 +107,7 @@ def _lack(
     entity: Members, named: Mapping[Name, Manifest], flaws: Mapping[Manifest, Flaw]
 ) -> Flaw | None:
     for kind, name, path in _names_in(entity):
-        if kind == POLICY and name.removeprefix(managed.ARN_PREFIX) in managed.NAMES:
+        if kind == POLICY and managed.name_of(name) in managed.NAMES:
             continue
         found = named.get((kind, name.lower()))
         if found is None:

@@ -159,13 +159,14 @@ def test_a_token_needs_its_provider_named_and_its_claims_met() -> None:
 @pytest.mark.parametrize(
     "name, expected",
     [
-        ("AmazonDynamoDBReadOnlyAccess", 3),
+        ("AmazonDynamoDBReadOnlyAccess", 2),
+        ("AmazonDynamoDBFullAccess_v2", 5),
         ("AmazonDynamoDBFullAccess", 5),
         ("AdministratorAccess", 6),
     ],
 )
 def test_the_managed_policies_allow_more_and_more(name: str, expected: int) -> None:
-    actions = [GET, "dynamodb:GetRecords", "cloudwatch:GetMetricData"]
+    actions = [GET, "cloudwatch:GetMetricData", "dynamodb:GetRecords"]
     actions += ["dynamodb:PutItem", "dynamodb:StatorRestore", "iam:CreateUser"]
     policies = (Named(name, managed_policies()[ARN_PREFIX + name]),)
     principal = Principal(PrincipalType.USER, USER, ACCOUNT, "id", policies=policies)
