@@ -6,6 +6,7 @@ the bound that it is given, whatever the body holds.
 
 from __future__ import annotations
 
+import re
 import zlib
 from typing import Final
 
@@ -15,6 +16,8 @@ GZIP: Final = b"gzip"
 DEFLATE: Final = b"deflate"
 # zlib: 15 bits of window, 16 more for the gzip wrapper. The one that is preferred comes first.
 _WINDOW_BITS: Final = {GZIP: 31, DEFLATE: 15}
+_UNREADABLE: Final = frozenset((b"br", b"zstd", b"compress", b"x-compress"))
+_WEIGHT: Final = re.compile(rb"\s*q\s*=\s*(\d+\.?\d*|\.\d+)\s*")
 # zlib copies all that it was given behind the end of a member, so it is given little at a time.
 _SLICE_BYTES: Final = 16 * 1024
 
@@ -24,16 +27,17 @@ class InflatedTooLarge(Exception):
 
 
 def accepted_coding(accept_encoding: bytes | None) -> bytes | None:
-    """The coding that an Accept-Encoding header names (RFC 9110, 12.5.3); `*` names none."""
+    """The coding with the greatest weight in an Accept-Encoding header (RFC 9110, 12.5.3)."""
     if accept_encoding is None or accept_encoding == b"identity":
         return None
-    accepted = set()
+    weights = {}
     for coding in accept_encoding.lower().split(b","):
-        name, _, weight = coding.partition(b";")
-        quality = weight.partition(b"=")[2].strip()
-        if quality.strip(b"0.") or not quality:
-            accepted.add(name.strip())
-    return next((coding for coding in _WINDOW_BITS if coding in accepted), None)
+        name, _, parameter = coding.partition(b";")
+        weight = _WEIGHT.fullmatch(parameter)
+        weights[name.strip()] = float(weight[1]) if weight else 1.0
+    others = weights.get(b"*", 0.0)
+    best = max((*_WINDOW_BITS, b"identity"), key=lambda each: weights.get(each, others))
+    return best if best in _WINDOW_BITS and weights.get(best, others) else None
 
 
 def compress(body: bytes, coding: bytes) -> bytes:
@@ -44,13 +48,16 @@ def compress(body: bytes, coding: bytes) -> bytes:
 def inflate(body: bytes | bytearray, content_encoding: bytes, bytes_max: int) -> bytes | bytearray:
     """A body without its Content-Encoding, never inflated beyond `bytes_max`.
 
-    Raises InflatedTooLarge, or ValueError for an unknown coding and for what is not whole.
+    What names no compression is passed over: clients that sign by hand send `amz-1.0` or `UTF-8`.
+    Raises InflatedTooLarge, or ValueError for another compression and for what is not whole.
     """
-    coding = content_encoding.strip().lower()
-    if coding in (b"", b"identity"):
+    named = (each.strip() for each in content_encoding.lower().split(b","))
+    codings = [each for each in named if each in _WINDOW_BITS or each in _UNREADABLE]
+    if not codings:
         return body
-    if coding not in _WINDOW_BITS:
-        raise ValueError("only gzip and deflate are known")
+    coding = codings[0]
+    if len(codings) > 1 or coding in _UNREADABLE:
+        raise ValueError("only gzip and deflate are known, one at a time")
     inflated = bytearray()
     position = 0
     for _ in range(GZIP_MEMBERS_MAX):

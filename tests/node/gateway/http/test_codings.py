@@ -26,12 +26,18 @@ each_coding = pytest.mark.parametrize("coding, library", [(GZIP, gzip), (DEFLATE
         (b"gzip", GZIP),
         (b"deflate", DEFLATE),
         (b"identity", None),
-        (b"deflate, GZIP;q=0.5", GZIP),
+        (b"deflate, GZIP", GZIP),
+        (b"deflate, gzip;q=0.5", DEFLATE),
+        (b"identity, gzip;q=0.5", None),
+        (b"identity, gzip", GZIP),
+        (b"gzip;q=0, *", DEFLATE),
+        (b"*;q=0", None),
+        (b"br", None),
         (b"gzip;q=0, deflate", DEFLATE),
         (b"gzip;q=0", None),
         (b"gzip; q=0.000", None),
         (b"x-gzip-like", None),
-        (b"*", None),
+        (b"*", GZIP),
         (b"", None),
         (None, None),
     ],
@@ -88,5 +94,7 @@ def test_what_is_not_whole_is_refused(coding, library):
             inflate(broken, coding, 1_000)
 
 
-def test_identity_is_no_coding():
-    assert inflate(b"{}", b"Identity ", 1_000) == b"{}"
+@pytest.mark.parametrize("name", [b"Identity ", b"", b"amz-1.0", b"UTF-8", b"application/json"])
+def test_what_names_no_compression_is_passed_over(name):
+    assert inflate(b"{}", name, 1_000) == b"{}"
+    assert inflate(gzip.compress(b"{}"), name + b", gzip", 1_000) == b"{}"
