@@ -21,9 +21,11 @@ import contextlib
 import logging
 from collections.abc import Callable, Coroutine
 from enum import Enum
+from functools import partial
 from ipaddress import IPv6Address, ip_address
 from typing import Any
 
+from stator_node.listening import EVERY_ADDRESS, Listener
 from stator_node.telemetry.metrics import Figures, Metrics
 
 logger = logging.getLogger(__name__)
@@ -124,20 +126,20 @@ class HealthDoor:
 
     def __init__(self, health: Health) -> None:
         self._health = health
-        self._server: asyncio.Server | None = None
+        self._server: Listener | None = None
         self._open = 0
 
     @property
     def port(self) -> int:
         assert self._server is not None
-        port: int = self._server.sockets[0].getsockname()[1]
-        return port
+        return self._server.port
 
-    async def start(self, port: int, host: str | None = None) -> None:
+    async def start(self, port: int, host: str = EVERY_ADDRESS) -> None:
         """By default on every address: a kubelet asks from outside. Raises OSError."""
-        self._server = await asyncio.start_server(
-            self._serve, host, port, limit=REQUEST_BYTES_MAX, backlog=CONNECTIONS_MAX
+        serve = partial(
+            asyncio.start_server, self._serve, limit=REQUEST_BYTES_MAX, backlog=CONNECTIONS_MAX
         )
+        self._server = await Listener.open(serve, host, port)
 
     async def stop(self) -> None:
         if self._server is not None:

@@ -36,14 +36,7 @@ def with_door(body: Callable[[Health, int], Awaitable[None]]) -> None:
         door = HealthDoor(health)
         await door.start(0)
         try:
-            # Of a door on all addresses with any port, each kind of address has its own.
-            assert door._server is not None
-            (port,) = {
-                each.getsockname()[1]
-                for each in door._server.sockets
-                if each.family.name == "AF_INET"
-            }
-            await body(health, port)
+            await body(health, door.port)
         finally:
             await door.stop()
 

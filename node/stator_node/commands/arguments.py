@@ -135,7 +135,7 @@ def verify_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace
 
 def add_node(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--folder", type=Path, required=True, help="where the data is kept")
-    parser.add_argument("--host", default="127.0.0.1", help="address to listen on (127.0.0.1)")
+    options.add_host(parser)
     options.add_port(parser, "--port", "port for other pods (any)", default=0)
     options.add_cluster_id(parser)
     parser.add_argument("--zone", required=True, help="the zone that this pod stands in")
@@ -202,7 +202,7 @@ def gateway_settings(
 
 def add_supervisor(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--folder", type=Path, required=True, help="where the tables are on record")
-    parser.add_argument("--host", default="127.0.0.1", help="address to listen on (127.0.0.1)")
+    options.add_host(parser)
     options.add_port(parser, "--port", "port for gateways (any)", default=0)
     options.add_port(
         parser,

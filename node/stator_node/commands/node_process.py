@@ -152,9 +152,9 @@ async def _refuse_a_twin(settings: NodeSettings, identity: NodeIdentity) -> None
     await Seeds(settings.seeds, asking, met, lambda _: False, lambda: tls).look()
     if twins:
         raise FolderRefused(
-            f"node {identity.node_id} answers at {twins[0].host}:{twins[0].port} already: this"
-            " volume is a copy of its, or its pod has not ended; wait for its end, or give this"
-            " pod an empty volume"
+            f"node {identity.node_id} answers at {host_and_port(twins[0].host, twins[0].port)}"
+            " already: this volume is a copy of its, or its pod has not ended; wait for its end,"
+            " or give this pod an empty volume"
         )
 
 

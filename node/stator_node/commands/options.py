@@ -29,8 +29,17 @@ from stator_node.transport.tls_files import TlsFiles
 SIZE_UNITS = {"": 1, "M": 10**6, "G": 10**9, "Mi": 2**20, "Gi": 2**30}
 
 
+def add_host(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--host",
+        type=lambda text: text.removeprefix("[").removesuffix("]"),
+        default="127.0.0.1",
+        help="address to listen on; loopback, 0.0.0.0 and :: serve IPv4 and IPv6 (127.0.0.1)",
+    )
+
+
 def add_doors(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--host", default="127.0.0.1", help="address to listen on (127.0.0.1)")
+    add_host(parser)
     add_port(parser, "--port", "HTTP port, 0 for any (8000)", default=8000)
     add_port(parser, "--grpc-port", "gRPC port, 0 for any (8001)", default=8001)
     parser.add_argument(

@@ -11,13 +11,13 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-import os
-import socket
 import ssl
 from collections.abc import Awaitable, Callable
+from functools import partial
 from http import HTTPStatus
 
 from stator_node import open_files
+from stator_node.listening import Listener, Serve
 from stator_node.supervisor.operator_http import (
     Members,
     OperatorRequest,
@@ -55,31 +55,24 @@ class OperatorDoor:
         self._complaints = Complaints()
         if tls is not None:
             say_failed_handshakes(tls, self._complaints)
-        self._server: asyncio.Server | None = None
+        self._server: Listener | None = None
         self._open: set[asyncio.Task[None]] = set()
 
     @property
     def port(self) -> int:
         assert self._server is not None
-        port: int = self._server.sockets[0].getsockname()[1]
-        return port
+        return self._server.port
 
     async def start(self, host: str, port: int) -> None:
         """Listen. Raises OSError."""
-        self._server = await self._listening(host=host, port=port)
+        self._server = await Listener.open(self._serving(), host, port)
 
     async def renew(self, tls: ssl.SSLContext) -> None:
-        """Take connections under this context from now on. Raises OSError.
-
-        Another server takes over the listening socket: see `transport.server.FrameServer.renew`.
-        """
+        """Take connections under this context from now on. Raises OSError."""
         assert self._server is not None
         say_failed_handshakes(tls, self._complaints)
-        self._tls, old = tls, self._server
-        self._server = await self._listening(
-            sock=socket.socket(fileno=os.dup(old.sockets[0].fileno()))
-        )
-        old.close()
+        self._tls = tls
+        await self._server.hand_over(self._serving())
 
     async def stop(self) -> None:
         """Stop listening, and give up what is waited for."""
@@ -91,14 +84,10 @@ class OperatorDoor:
             task.cancel()
         await asyncio.gather(*waiting, return_exceptions=True)
 
-    async def _listening(
-        self, *, host: str | None = None, port: int | None = None, sock: socket.socket | None = None
-    ) -> asyncio.Server:
-        return await asyncio.start_server(
+    def _serving(self) -> Serve:
+        return partial(
+            asyncio.start_server,
             self._begin,
-            host,
-            port,
-            sock=sock,
             limit=HEAD_BYTES_MAX,
             ssl=open_files.guarded(self._tls),
             ssl_handshake_timeout=None if self._tls is None else HANDSHAKE_SECONDS_MAX,

@@ -18,6 +18,7 @@ from stator_core.partitions.state import index_follower
 from stator_core.placement.types import NodeState
 from stator_core.tables.status import DELETED, DELETED_MARK
 from stator_node.cluster.view import ClusterView, NodeView
+from stator_node.printing import host_and_port
 
 Report = dict[str, Any]
 
@@ -35,7 +36,7 @@ def nodes_of(view: ClusterView, states: dict[str, NodeState], now: float) -> lis
                 "node_id": node.node_id,
                 "zone": node.zone,
                 "pod": node.pod,
-                "address": f"{node.address.host}:{node.address.port}",
+                "address": host_and_port(node.address.host, node.address.port),
                 "state": states[node.node_id].name,
                 "silent_seconds": silent,
                 "leads": len(leads),

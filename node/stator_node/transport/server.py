@@ -11,13 +11,13 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
-import socket
 import ssl
 from collections.abc import Callable
+from functools import partial
 from typing import Protocol
 
 from stator_node import open_files
+from stator_node.listening import Listener, Serve
 from stator_node.transport.complaints import Complaints, say_failed_handshakes
 from stator_node.transport.connection import FrameConnection
 from stator_node.transport.frame_format import (
@@ -112,7 +112,7 @@ class FrameServer:
         if tls is not None:
             say_failed_handshakes(tls, self.complaints)
         self._tls = tls
-        self._server: asyncio.Server | None = None
+        self._server: Listener | None = None
         self._connections: dict[FrameConnection, Hello | None] = {}  # None: no HELLO yet
         self._sweeping: asyncio.TimerHandle | None = None
         self._stopped = False
@@ -120,8 +120,7 @@ class FrameServer:
     @property
     def port(self) -> int:
         assert self._server is not None
-        port: int = self._server.sockets[0].getsockname()[1]
-        return port
+        return self._server.port
 
     def senders(self) -> set[str]:
         """Who keeps a link to this process. One that only asks who is here names no receiver."""
@@ -130,33 +129,22 @@ class FrameServer:
 
     async def start(self, host: str, port: int) -> None:
         """Listen. Raises OSError."""
-        loop = asyncio.get_running_loop()
-        self._server = await loop.create_server(
-            self._connection,
-            host,
-            port,
-            ssl=open_files.guarded(self._tls),
-            ssl_handshake_timeout=None if self._tls is None else HELLO_SECONDS_MAX,
-        )
-        self._sweeping = loop.call_later(SWEEP_SECONDS, self._sweep)
+        self._server = await Listener.open(self._serving(self._tls), host, port)
+        self._sweeping = asyncio.get_running_loop().call_later(SWEEP_SECONDS, self._sweep)
 
     async def renew(self, tls: ssl.SSLContext) -> None:
-        """Take connections under this context from now on. Raises OSError.
-
-        A context keeps the authorities that it once trusted, and a server its context. So another
-        server takes over the listening socket; for a moment both take connections.
-        """
+        """Take connections under this context from now on. Raises OSError."""
         assert self._server is not None
         say_failed_handshakes(tls, self.complaints)
-        loop, old = asyncio.get_running_loop(), self._server
-        listening = socket.socket(fileno=os.dup(old.sockets[0].fileno()))
-        self._server = await loop.create_server(
+        await self._server.hand_over(self._serving(tls))
+
+    def _serving(self, tls: ssl.SSLContext | None) -> Serve:
+        return partial(
+            asyncio.get_running_loop().create_server,
             self._connection,
-            sock=listening,
             ssl=open_files.guarded(tls),
-            ssl_handshake_timeout=HELLO_SECONDS_MAX,
+            ssl_handshake_timeout=None if tls is None else HELLO_SECONDS_MAX,
         )
-        old.close()
 
     def _connection(self) -> FrameConnection:
         return FrameConnection(_InboundOwner(self))

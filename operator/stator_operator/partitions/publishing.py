@@ -81,7 +81,7 @@ class PartitionPublisher:
         selector = ",".join(f"{name}={value}" for name, value in labels.items())
         found = await self.api.items("Pod", namespace, selector)
         names = {each.get("status", {}).get("podIP"): each["metadata"]["name"] for each in found}
-        hosts = {each["node_id"]: each["address"].rpartition(":")[0] for each in nodes}
+        hosts = {each["node_id"]: each["address"].rpartition(":")[0].strip("[]") for each in nodes}
         return {node_id: names[host] for node_id, host in hosts.items() if host in names}
 
     async def _objects(self, view: PoolView) -> _Known:

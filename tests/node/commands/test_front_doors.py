@@ -16,6 +16,7 @@ from stator_node.commands.front_doors import FrontDoors
 from stator_node.commands.process import CannotStart
 from stator_node.commands.settings import LocalSettings
 from stator_node.gateway.access_keys import AccessKeys
+from stator_node.listening import hosts_of
 from stator_node.pending import Pending
 from support.blackbox import AUTHORIZATION
 from support.small_table import SmallTable
@@ -112,3 +113,18 @@ def test_what_runs_when_the_doors_close_is_answered() -> None:
         writer.close()
 
     asyncio.run(run())
+
+
+@pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0", "::", "[::]", "localhost"])
+def test_http_and_grpc_serve_both_families(host, caplog):
+    async def run():
+        doors = await opened(cli.parse(["local", f"--host={host}", "--port=0", "--grpc-port=0"]))
+        try:
+            for address in hosts_of("localhost"):
+                for port in (doors.http.port, doors.grpc_port):
+                    socket.create_connection((address, port), 5).close()
+        finally:
+            await doors.close()
+
+    asyncio.run(run())
+    assert "not served" not in caplog.text

@@ -37,7 +37,7 @@ from stator_core.errors import (
 )
 from stator_core.limits import REQUEST_BYTES_MAX
 from stator_core.values.rules import NESTING
-from stator_node import open_files
+from stator_node import listening, open_files
 from stator_node.doors import Caller, Clock, Executor, Origin, TurnedAway, untold
 from stator_node.gateway.access_keys import RELOAD_SECONDS, AccessKeys
 from stator_node.gateway.grpc import errors as grpc_errors
@@ -173,7 +173,14 @@ class GrpcDoor:
         reflection.enable_server_reflection(
             (SERVICE.full_name, health.SERVICE_NAME, reflection.SERVICE_NAME), server
         )
-        bound = self._listen(server, host_and_port(host, port))
+        first, *others = listening.hosts_of(host)
+        bound = self._listen(server, host_and_port(first, port))
+        # gRPC itself takes every address to be those of both families.
+        for other in others if first != listening.EVERY_ADDRESS else ():
+            try:
+                self._listen(server, host_and_port(other, bound))
+            except OSError as error:
+                listening.warn_unserved(other, bound, error)
         self._address = host_and_port(host, bound)
         await self._health.set(SERVICE.full_name, health_pb2.HealthCheckResponse.SERVING)
         await server.start()

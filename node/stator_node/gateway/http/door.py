@@ -11,6 +11,7 @@ import asyncio
 import os
 import ssl
 from collections.abc import Callable, Mapping
+from functools import partial
 
 from stator_node import open_files
 from stator_node.doors import Clock, Executor, TurnedAway, untold
@@ -23,6 +24,7 @@ from stator_node.gateway.request_ids import RequestIds
 from stator_node.gateway.sigv4 import SignatureVerifier
 from stator_node.gateway.strangers import Strangers
 from stator_node.gateway.trace_context import Sample, noting_traces
+from stator_node.listening import Listener
 
 BACKLOG = 1_024  # connections that the kernel has accepted and the loop has not seen
 
@@ -60,7 +62,7 @@ class HttpDoor:
         self.port = 0  # that is listened on, once started
         self._clock = clock
         self._connections: set[HttpConnection] = set()
-        self._server: asyncio.Server | None = None
+        self._server: Listener | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._all_gone = asyncio.Event()
         self.answers.set_date(clock.now())
@@ -80,15 +82,15 @@ class HttpDoor:
     ) -> None:
         """Listen; port 0 takes any free one. Raises OSError."""
         loop = asyncio.get_running_loop()
-        self._server = await loop.create_server(
+        serve = partial(
+            loop.create_server,
             lambda: HttpConnection(self),
-            host,
-            port,
             ssl=open_files.guarded(tls),
             reuse_port=reuse_port,
             backlog=BACKLOG,
         )
-        self.port = self._server.sockets[0].getsockname()[1]
+        self._server = await Listener.open(serve, host, port)
+        self.port = self._server.port
         self._timer = loop.call_later(self.limits.sweep_seconds, self._sweep_again)
 
     async def stop(self, grace_seconds: float) -> None:
