@@ -114,7 +114,9 @@ class ImportRun:
     def _note(self, row: Row) -> None:
         done, arn = self._progress, self._job.name
         if done.errors < ERRORS_IN_OWN_LOG_MAX:
-            logger.warning("import %s: %r, line %d: %r", arn, done.name, row.line, row.fault)
+            # Not the fault: it quotes the row.
+            what = "cannot be read, nor the rest of the file" if row.ends_file else "is a wrong row"
+            logger.warning("import %s: %r, line %d %s", arn, done.name, row.line, what)
         if done.errors < ERRORS_IN_BUCKET_MAX:
             place = {"key": done.name, "itemIndex": done.rows, "line": row.line}
             pointer = {"bucket": self._source["S3Bucket"], **place}

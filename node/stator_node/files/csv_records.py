@@ -18,7 +18,10 @@ _START, _BARE, _QUOTED, _CLOSED = range(4)
 
 
 class Records:
-    """`line` is where the record begins that was given last, or is being read."""
+    """`line` is where the record begins that was given last, or is being read.
+
+    `is_marked`: it began with a byte-order mark, as where files were joined.
+    """
 
     def __init__(self, delimiter: str, is_spaced: bool = False) -> None:
         """`is_spaced`: blanks before a field are no part of it."""
@@ -29,10 +32,13 @@ class Records:
         self._fields: list[str] = []
         self._field: list[str] = []
         self._length = 0
+        self.is_marked = False
 
     def feed(self, text: str, is_last: bool) -> Iterator[list[str] | None]:
         """The fields of each record; None for one that is too long. Raises Unreadable."""
         for content, end in _LINES.findall(text):
+            if not self._length and content.startswith("\ufeff"):
+                content, self.is_marked = content.lstrip("\ufeff"), True
             self._read(content)
             self._length += len(content) + len(end)
             if is_too_long := self._length > RECORD_CHARACTERS_MAX:
@@ -45,7 +51,7 @@ class Records:
                 continue
             yield None if is_too_long else [*self._fields, "".join(self._field)]
             self._fields, self._field, self._length = [], [], 0
-            self._state, self.line = _START, self._lines
+            self._state, self.line, self.is_marked = _START, self._lines, False
         if is_last and self._state == _QUOTED:
             raise Unreadable("A quote that opens in this row is never closed")
 

@@ -1,27 +1,22 @@
 """CSV as people save it. Keys have their defined types; all other values are strings, as written.
 
-The header is the first row that names the table's keys. That passes over a title, and shows the
-delimiter where the request gave none. What could mean two things is refused.
+`csv_header.py` finds the header. Where files were joined it comes again, and is passed over; one
+with other columns ends the file. What could mean two things is refused.
 """
 
 from __future__ import annotations
 
-import itertools
-import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from typing import Any, Final
 
 from stator_core.tables.table import Table
 from stator_core.values.number import NumberRefused, canonical
+from stator_node.files.csv_header import BLANK, check_header_encoding, find_header, plain
 from stator_node.files.csv_records import Records
 from stator_node.files.rows import TOO_LONG, Row, Unreadable, WrongRow, check_encoding, shown
 
-HEAD_ROWS: Final = 20
 HEAD_CHARACTERS: Final = 128 << 10
-_USUAL_DELIMITERS: Final = ",;\t|"
-_BLANK: Final = " \t\xa0\ufeff\x1a"
 
 
 class CsvRows:
@@ -33,7 +28,8 @@ class CsvRows:
         self._names = list(header or ())
         self._head: str | None = None if header else ""  # kept until the header is looked for
         self._header_line = 0
-        self._header: list[str] = []
+        self._titles: list[list[str]] = []
+        self._learn_names()
 
     @property
     def line(self) -> int:
@@ -45,68 +41,63 @@ class CsvRows:
             if len(self._head) < HEAD_CHARACTERS and not is_last:
                 return
             text, self._head = self._head, None
-            if text.strip(_BLANK + "\r\n") or not is_last:
-                self._find_header(text)
+            if text.strip(BLANK + "\r\n") or not is_last:
+                header = find_header(text, self._keys, self._delimiter)
+                self._header_line = header.line
+                self._records = Records(header.delimiter, header.is_spaced)
         for fields in self._records.feed(text, is_last):
             if fields is None:
                 yield Row(self.line, None, TOO_LONG)
+            elif self.line < self._header_line:
+                self._titles.append(fields)
             elif self.line == self._header_line:
                 self._take_header(fields)
-            elif self.line > self._header_line and not self._repeats_header(fields):
+            elif (content := "".join(fields).strip(BLANK)) and fields not in self._titles:
                 try:
-                    if content := "".join(fields).strip(_BLANK):
-                        check_encoding(content)
+                    check_encoding(content)
+                    if not self._repeats_header(fields):
                         yield Row(self.line, self._item(fields))
                 except WrongRow as wrong:
                     yield Row(self.line, None, str(wrong))
 
-    def _find_header(self, head: str) -> None:
-        found = [
-            (line, delimiter)
-            for delimiter in (self._delimiter or "") + _USUAL_DELIMITERS
-            for is_spaced in (False, True)
-            if (line := self._line_of_keys(head, Records(delimiter, is_spaced)))
-        ]
-        if not found:
-            first = head.lstrip().partition("\n")[0]
-            _check_header_encoding(first)
-            raise Unreadable(
-                f"None of the first {HEAD_ROWS} rows is a header with the key "
-                f"{' and '.join(map(repr, self._keys))}. The file begins {shown(first)}. "
-                "Check the spelling and Delimiter, or give a HeaderList"
-            )
-        if self._delimiter is None:
-            found.sort(key=lambda each: each[0])
-        self._header_line, delimiter = found[0]
-        if self._delimiter not in (None, delimiter):
-            raise Unreadable(f"Delimiter is {self._delimiter!r}, but the header has {delimiter!r}")
-        header = re.split(r"\r\n?|\n", head)[self._header_line - 1]
-        is_spaced = 0 < header.count(delimiter) == header.count(f"{delimiter} ")
-        self._records = Records(delimiter, is_spaced)
-
-    def _line_of_keys(self, head: str, records: Records) -> int:
-        with suppress(Unreadable):
-            for fields in itertools.islice(records.feed(head, False), HEAD_ROWS):
-                if set(map(self._name, fields or ())).issuperset(self._keys):
-                    return records.line
-        return 0
-
-    def _name(self, field: str) -> str:
-        return field if field in self._types else field.strip(_BLANK)
-
     def _take_header(self, fields: list[str]) -> None:
-        _check_header_encoding("".join(fields))
-        self._header, self._names = fields, list(map(self._name, fields))
+        check_header_encoding("".join(fields))
+        self._names = [each if each in self._types else each.strip(BLANK) for each in fields]
         while not self._names[-1]:
             self._names.pop()
         ((name, times),) = Counter(filter(None, self._names)).most_common(1)
         if times > 1:
             raise Unreadable(f"The header has {times} columns named {shown(name)}")
+        if len(self._names) == 1:
+            self._titles = []  # Any value may equal a title there.
+        self._learn_names()
+
+    def _learn_names(self) -> None:
+        self._header, self._plain_keys = plain(self._names), set(plain(self._keys))
+        self._key_columns = [at for at, name in enumerate(self._names) if name in self._keys]
 
     def _repeats_header(self, fields: list[str]) -> bool:
-        """As where files were joined. In a single column it may well be a value."""
-        is_like = len(fields) > 1 and fields[1:] == self._header[1:]
-        return is_like and self._name(fields[0]) == self._names[0]
+        """Raises Unreadable for a header with other columns, and WrongRow where it is in doubt."""
+        names, is_marked = plain(fields), self._records.is_marked
+        if not self._plain_keys.issubset(names):
+            return False
+        if names == self._header and (len(names) > 1 or is_marked):
+            return True
+        if not self._header_line and not is_marked:  # With a HeaderList the rest is data.
+            return False
+        if names == self._header:
+            if fields[0].strip(BLANK) != self._names[0]:
+                return False
+            raise WrongRow("This row repeats the header. If it is a value, give a HeaderList")
+        is_in_place = all(names[at : at + 1] == [self._header[at]] for at in self._key_columns)
+        has_number = any(name.lstrip("-+")[:1].isdigit() for name in names)
+        shared = set(filter(None, names)).intersection(self._header)
+        if is_marked or (not has_number and (is_in_place or shared > self._plain_keys)):
+            raise Unreadable(
+                "This row looks like a second header, with other columns. Put what follows into "
+                "a file of its own; if it is data, give a HeaderList"
+            )
+        return False
 
     def _item(self, fields: list[str]) -> dict[str, Any]:
         columns = len(self._names)
@@ -125,16 +116,9 @@ class CsvRows:
         return item
 
 
-def _check_header_encoding(text: str) -> None:
-    try:
-        check_encoding(text)
-    except WrongRow as wrong:
-        raise Unreadable(str(wrong)) from None
-
-
 def _number(name: str, field: str) -> str:
     try:
-        return canonical(field.strip(_BLANK))
+        return canonical(field.strip(BLANK))
     except NumberRefused:
         raise WrongRow(
             f"The key {name!r} is a number, and {shown(field)} is none. Write up to 38 digits "

@@ -6,10 +6,19 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from stator_core.limits import ITEM_SIZE_BYTES_MAX, NESTING_LEVELS_MAX
+from stator_core.limits import NESTING_LEVELS_MAX
 from stator_core.values.item import AttributeValue, Item
-from stator_node.files.rows import TOO_LONG, Unreadable, WrongRow, shown
+from stator_node.files.rows import (
+    ITEM_TWICE,
+    ROW_TOKENS_MAX,
+    TOO_MANY_VALUES,
+    Unreadable,
+    WrongRow,
+    check_only_item,
+    shown,
+)
 
+_VALUES_MAX: Final = ROW_TOKENS_MAX // 4
 _SETS: Final = {"$dynamodb_SS": "SS", "$dynamodb_NS": "NS", "$dynamodb_BS": "BS"}
 _LETTERS: Final = dict(zip("0abtnvfr\\\"'", "\0\a\b\t\n\v\f\r\\\"'", strict=True))
 _UNESCAPED: Final = {**_LETTERS, "/": "/", "?": "?", "\n": ""}
@@ -74,9 +83,13 @@ def _decimal(number: str) -> str:
 
 def item_of(text: str) -> dict[str, Any]:
     """The item of `{Item:{...}}`. Raises WrongRow, and Unreadable for what is no Ion."""
-    item: Item | None = _Parser(text).value(-2).get("M", {}).get("Item", {}).get("M")
+    members = _Parser(text).row()
+    item: Item | None = dict(members).get("Item", {}).get("M")
     if item is None:
         raise WrongRow(f"Each row must be one {{Item:{{...}}}}, not {shown(text)}")
+    check_only_item(name for name, _ in members)
+    if len(members) > 1:
+        raise WrongRow(ITEM_TWICE)
     return item
 
 
@@ -86,14 +99,17 @@ class _Parser:
         self._next = next(self._tokens, "")
         self._values = 0
 
+    def row(self) -> list[tuple[str, AttributeValue]]:
+        self._expect("{")
+        return [(self._name(), self.value(-1)) for _ in self._until("}")]
+
     def value(self, depth: int) -> AttributeValue:
-        self._values += 1
-        if self._values > ITEM_SIZE_BYTES_MAX:
-            raise WrongRow(TOO_LONG)
+        self._count()
         if depth > NESTING_LEVELS_MAX:
             raise WrongRow("Nesting Levels have exceeded supported limits")
         token, kind = self._take(), None
         while self._next == "::":
+            self._count()
             kind = _SETS.get(token.strip("'"), kind)
             self._take()
             token = self._take()
@@ -110,6 +126,11 @@ class _Parser:
         if len(token) > 1 and token.startswith(('"', "'''")):
             return {"S": self._string(token)}
         return _scalar(token)
+
+    def _count(self) -> None:
+        self._values += 1
+        if self._values > _VALUES_MAX:
+            raise WrongRow(TOO_MANY_VALUES)
 
     def _take(self) -> str:
         token, self._next = self._next, next(self._tokens, "")
@@ -140,6 +161,7 @@ class _Parser:
             return _unescaped(token[1:-1])
         parts = [token[3:-3]]
         while self._next.startswith("'''"):
+            self._count()
             parts.append(self._take()[3:-3])
         return _unescaped("".join(parts))
 

@@ -2,12 +2,24 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from typing import Any
 
 import orjson
 
-from stator_node.files.rows import Row, RowText, Unreadable, WrongRow, shown
+from stator_node.files.rows import (
+    ITEM_TWICE,
+    ROW_TOKENS_MAX,
+    TOO_MANY_VALUES,
+    Row,
+    RowText,
+    Unreadable,
+    WrongRow,
+    check_only_item,
+    shown,
+)
+from stator_node.gateway.http import json_tokens
 
 _FORM = 'Each line must be one {"Item": {...}}'
 
@@ -33,6 +45,8 @@ class JsonRows:
 
 
 def _item(line: str) -> dict[str, Any]:
+    if len(line) > ROW_TOKENS_MAX and not json_tokens.at_most(line.encode(), ROW_TOKENS_MAX):
+        raise WrongRow(TOO_MANY_VALUES)
     try:
         row = orjson.loads(line)
     except orjson.JSONDecodeError as error:
@@ -40,4 +54,16 @@ def _item(line: str) -> dict[str, Any]:
     item = row.get("Item") if isinstance(row, dict) else None
     if not isinstance(item, dict):
         raise WrongRow(f"{_FORM}, not {shown(line)}")
+    check_only_item(row)
+    if line.count('"Item"') > 1 and _count_members(line) > 1:
+        raise WrongRow(ITEM_TWICE)
     return item
+
+
+def _count_members(line: str) -> int:
+    """orjson keeps the last of two members with one name."""
+    try:
+        count: int = json.loads(line, object_pairs_hook=len, parse_int=str)
+    except RecursionError:  # The item is refused for its depth.
+        return 1
+    return count

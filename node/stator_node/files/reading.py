@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterable, AsyncIterator, Mapping
+import asyncio
+from collections.abc import AsyncIterable, AsyncIterator, Iterator, Mapping
 from typing import Any, Final
 
 from stator_core.errors import DynamoDBError
@@ -16,6 +17,8 @@ from stator_node.files.rows import Format, Row, Unreadable
 from stator_node.files.unpacking import decoded, unpacked
 
 FAULT_CHARACTERS_MAX: Final = 500  # DynamoDB's errors may quote a whole value.
+# A longer row may take a second to parse and check, so a thread does it and others are served.
+LONG_ROW_CHARACTERS: Final = 96 << 10
 
 
 async def rows_of(
@@ -25,14 +28,36 @@ async def rows_of(
     reader = _format(asked, table)
     if (compression := asked.get("InputCompressionType", "NONE")) != "NONE":
         chunks = unpacked(chunks, compression)
+    held = 0  # characters since the last row
     try:
-        async for text in decoded(chunks):
-            for row in reader.feed(text, False):
-                yield _checked(row, table)
-        for row in reader.feed("\n", True):
+        async for text, is_last in _pieces(chunks):
+            held += len(text)
+            rows = _rows(reader, text, is_last, table)
+            for row in await asyncio.to_thread(list, rows) if held > LONG_ROW_CHARACTERS else rows:
+                held = len(text)
+                yield row
+                if row.ends_file:
+                    return
+    except Unreadable as error:
+        yield _unreadable(reader, error)
+
+
+async def _pieces(chunks: AsyncIterable[bytes]) -> AsyncIterator[tuple[str, bool]]:
+    async for text in decoded(chunks):
+        yield text, False
+    yield "\n", True
+
+
+def _rows(reader: Format, text: str, is_last: bool, table: Table) -> Iterator[Row]:
+    try:
+        for row in reader.feed(text, is_last):
             yield _checked(row, table)
     except Unreadable as error:
-        yield Row(reader.line, None, f"{error}. The rest of the file was not read")
+        yield _unreadable(reader, error)
+
+
+def _unreadable(reader: Format, error: Unreadable) -> Row:
+    return Row(reader.line, None, f"{error}. The rest of the file was not read", ends_file=True)
 
 
 def _format(asked: Mapping[str, Any], table: Table) -> Format:

@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Final, NamedTuple, Protocol
 
+from stator_node.gateway.http.limits import HttpLimits
+
 ROW_CHARACTERS_MAX: Final = 4 << 20  # 400 KB take up to 3.7 million with types and escapes
+# What one request may hold. A value is about four tokens of JSON, so this is any item of 400 KB
+# but one of empty strings.
+ROW_TOKENS_MAX: Final = HttpLimits().body_tokens_max
+TOO_MANY_VALUES: Final = "The row has more values than an item can hold"
+ITEM_TWICE: Final = "The row has Item twice. Give each item a row of its own"
 TOO_LONG: Final = "Item size has exceeded the maximum allowed size"
 
 
@@ -15,6 +22,7 @@ class Row(NamedTuple):
     line: int
     item: dict[str, Any] | None
     fault: str = ""
+    ends_file: bool = False
 
 
 class WrongRow(Exception):
@@ -70,6 +78,12 @@ def check_encoding(text: str) -> None:
             f"The byte 0x{ord(text[error.start]) & 0xFF:02X} is not UTF-8. The file may be in an "
             "old code page such as Windows-1252: save it as UTF-8"
         ) from None
+
+
+def check_only_item(members: Iterable[str]) -> None:
+    """Raises WrongRow for a member beside `Item`: its value would be lost."""
+    if (other := next((name for name in members if name != "Item"), None)) is not None:
+        raise WrongRow(f"{shown(other)} stands beside Item. Move it into the item, or remove it")
 
 
 def shown(text: str) -> str:

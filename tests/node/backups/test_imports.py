@@ -89,14 +89,15 @@ def test_while_it_waits_for_the_store_its_table_and_token_are_taken():
             await start(harbour, ClientToken="t")
 
 
-def test_wrong_rows_of_a_read_only_bucket_are_in_the_servers_log(caplog):
+def test_the_servers_log_has_the_places_of_wrong_rows_and_none_of_their_values(caplog):
     @in_a_harbour
     async def _(harbour):
-        harbour.bucket.objects["a.csv"] = b"name\nPip\nwrong,1"
+        harbour.bucket.objects["a.csv"] = b'name,berth\nPip,1\nLena,secret\n"a"secret'
         harbour.bucket.before = failing(AccessRefused, "put")
 
         assert (await harbour.ended(await start(harbour)))["FailureCode"] == "ItemValidationError"
-        assert "'a.csv', line 3: 'The header has" in caplog.text
+        assert "'a.csv', line 3 is a wrong row" in caplog.text
+        assert "'a.csv', line 4 cannot be read" in caplog.text and "secret" not in caplog.text
 
 
 def test_limits_on_objects_and_imports():

@@ -1,12 +1,14 @@
 """What holds for every format: compression, checks of items, and bounded memory."""
 
 import gzip
+import threading
 import tracemalloc
 
 import pytest
 import zstandard
 
-from stator_node.files.rows import TOO_LONG
+from stator_node.files import reading
+from stator_node.files.rows import TOO_LONG, TOO_MANY_VALUES
 from support.file_rows import boat, read, read_chunks
 
 JSON = "DYNAMODB_JSON"
@@ -42,6 +44,8 @@ def test_an_empty_file_has_no_rows(input_format):
         (b'{"Item":{"name":{"S":1}}}', "cannot be converted to String"),
         (b'{"Item":{"name":{"S":"M\xf6we"}}}', "0xF6 is not UTF-8"),
         (b'{"name":{"S":"a"}}', 'one {"Item"'),
+        (b'{"Item":{"name":{"S":"a"}},"crew":{"S":"Jo"}}', "'crew' stands beside Item"),
+        (b'{"Item":{"name":{"S":"a"}},"Item":{"name":{"S":"b"}}}', "Item twice"),
         (b"[]", 'one {"Item"'),
         (b'{"Item":{"name":{"S":"a"},"n":' + b'{"L":[' * 500 + b"]}" * 500 + b"}}", "Nesting"),
     ],
@@ -98,3 +102,30 @@ def test_a_huge_row_is_refused_without_being_held(input_format, compression):
 
     assert rows == [f"2: {TOO_LONG}", boat("Pip")]
     assert peak < 20 << 20
+
+
+def test_no_member_of_an_ion_row_is_dropped():
+    beside, twice = read('{Item:{name:"a"},crew:1} {Item:{name:"a"},Item:{name:"b"}}', "ION")
+
+    assert "'crew' stands beside Item" in beside and "Item twice" in twice
+
+
+@pytest.mark.parametrize("input_format", [JSON, pytest.param("ION", marks=pytest.mark.long)])
+def test_a_row_has_no_more_values_than_a_request(input_format):
+    wide = b'{"Item":{"name":{"S":"a"},"v":{"L":[' + b"{}," * 430_000 + b"{}]}}}\n"
+
+    assert read_chunks([wide], input_format) == [f"1: {TOO_MANY_VALUES}"]
+
+
+@pytest.mark.parametrize("input_format", AROUND_A_VALUE)
+def test_a_long_row_is_not_checked_in_the_event_loop(input_format, monkeypatch):
+    threads, checked = [], reading._checked
+
+    def noting(*arguments):
+        threads.append(threading.current_thread())
+        return checked(*arguments)
+
+    monkeypatch.setattr(reading, "_checked", noting)
+    read_chunks([(b"x" * 200_000).join(AROUND_A_VALUE[input_format])], input_format)
+
+    assert threads[0] is not threading.current_thread()
