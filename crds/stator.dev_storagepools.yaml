@@ -436,9 +436,13 @@ spec:
                     minLength: 1
                     maxLength: 40
                     pattern: ^[a-z0-9][-a-z0-9._]*$
-                    x-kubernetes-validations:
-                    - rule: self == oldSelf
-                      message: kmsSocketName cannot be changed
+                  oldKmsSocketName:
+                    type: string
+                    description: The socket that kmsSocketName named before. It unwraps until the new
+                      plugin has wrapped all data keys.
+                    minLength: 1
+                    maxLength: 40
+                    pattern: ^[a-z0-9][-a-z0-9._]*$
                 x-kubernetes-validations:
                 - rule: has(self.keysSecretName) || has(self.kmsSocketName)
                   message: encryption needs keysSecretName or kmsSocketName
@@ -447,6 +451,12 @@ spec:
                   message: 'keysSecretName stays: change the keys in the Secret'
                 - rule: has(self.kmsSocketName) || !has(oldSelf.kmsSocketName)
                   message: kmsSocketName cannot be taken away
+                - rule: '!has(oldSelf.kmsSocketName) || !has(self.kmsSocketName) || self.kmsSocketName
+                    == oldSelf.kmsSocketName || has(self.oldKmsSocketName) && self.oldKmsSocketName ==
+                    oldSelf.kmsSocketName'
+                  message: to change kmsSocketName, give its present value as oldKmsSocketName
+                - rule: has(self.kmsSocketName) || !has(self.oldKmsSocketName)
+                  message: oldKmsSocketName needs kmsSocketName
               region:
                 type: object
                 description: Makes the pool a Region of global tables. It can be added later, and then

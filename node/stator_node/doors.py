@@ -32,11 +32,12 @@ class StorageDamaged(StorageFailed):
 
 
 class StorageLocked(StorageFailed):
-    """What is stored under `key` is whole, but its table's key is away."""
+    """What is stored under `key` is whole, but its table's key is away, perhaps `briefly`."""
 
-    def __init__(self, text: str, key: bytes = b"") -> None:
+    def __init__(self, text: str, key: bytes = b"", *, briefly: bool = False) -> None:
         super().__init__(text)
         self.key = key
+        self.briefly = briefly
 
 
 class TraceParent(NamedTuple):

@@ -1,10 +1,15 @@
-"""A KMS plugin of the tests' own: a real gRPC server on a Unix socket, with keys in memory."""
+"""KMS plugins of the tests' own: real gRPC servers on Unix sockets, with keys in memory.
+
+`Google`, `Aws` and `Azure` differ as the clouds' plugins do by their source. All three hand on
+whatever their vault says as UNKNOWN, be it a throttled call or a disabled key.
+"""
 
 from __future__ import annotations
 
 import os
 import tempfile
 import threading
+from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -28,7 +33,8 @@ class KmsServer:
         self.key_id, self.encrypts_with = "", ""
         self.answers = threading.Event()  # cleared, every call hangs
         self.hangs = threading.Event()  # one has
-        self.decrypted = 0
+        self.fault = ""  # what the vault answers to every call
+        self.calls: Counter[str] = Counter()
         self._server: grpc.Server | None = None
         self.answers.set()
         self.rotate("one")
@@ -57,6 +63,9 @@ class KmsServer:
             if not self.answers.is_set():
                 self.hangs.set()
                 self.answers.wait()
+            self.calls[name] += 1
+            if self.fault and name != "Status":
+                context.abort(grpc.StatusCode.UNKNOWN, self.fault)
             return method(request, context)
 
         asked = getattr(contract, f"{name}Request")
@@ -77,18 +86,57 @@ class KmsServer:
         return contract.EncryptResponse(ciphertext=text, key_id=key_id, annotations={NONCE: nonce})
 
     def _decrypt(self, request, context):
-        self.decrypted += 1
         if request.key_id not in self.keys:
             context.abort(grpc.StatusCode.NOT_FOUND, f"no key {request.key_id}")
         cipher, nonce = AESGCM(self.keys[request.key_id]), request.annotations[NONCE]
         return contract.DecryptResponse(plaintext=cipher.decrypt(nonce, request.ciphertext, None))
 
 
+class Google(KmsServer):
+    """Status names the id of its last Encrypt, and before any the key without a version."""
+
+    def start(self) -> KmsServer:
+        self._last = "projects/p/locations/l/keyRings/r/cryptoKeys/k"
+        return super().start()
+
+    def _status(self, request, context):
+        healthz = "Cloud KMS key is not reachable" if self.fault else self.healthz
+        answer = contract.StatusResponse(version="v2beta1", healthz=healthz, key_id=self._last)
+        self._last = self._last if self.fault else self.key_id
+        return answer
+
+    def _encrypt(self, request, context):
+        self._last = self.key_id
+        return super()._encrypt(request, context)
+
+
+class Aws(KmsServer):
+    """Status says "err" for half a minute after a failed call: set `healthz` for that."""
+
+    def _status(self, request, context):
+        healthz = "err" if self.fault else self.healthz
+        return contract.StatusResponse(version="v2beta1", healthz=healthz, key_id=self.key_id)
+
+
+class Azure(KmsServer):
+    """It has one version of its key, and Status itself fails when the vault does."""
+
+    def _status(self, request, context):
+        if self.fault:
+            context.abort(grpc.StatusCode.UNKNOWN, self.fault)
+        return super()._status(request, context)
+
+    def _decrypt(self, request, context):
+        if request.key_id != self.key_id:
+            context.abort(grpc.StatusCode.UNKNOWN, f"key id {request.key_id} does not match")
+        return super()._decrypt(request, context)
+
+
 @contextmanager
-def running_kms() -> Iterator[KmsServer]:
+def running_kms(kind: type[KmsServer] = KmsServer) -> Iterator[KmsServer]:
     """In a folder of its own: the path of a socket has about a hundred characters at most."""
     with tempfile.TemporaryDirectory() as folder:
-        server = KmsServer(Path(folder, "kms.sock")).start()
+        server = kind(Path(folder, "kms.sock")).start()
         try:
             yield server
         finally:

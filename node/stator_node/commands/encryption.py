@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 def key_source(
     settings: LocalSettings | NodeSettings | SupervisorSettings | VerifySettings,
 ) -> KeySource | None:
-    """What `--encryption-key` and `--kms-socket` name."""
+    """What `--encryption-key` and the sockets' flags name."""
     file = None
     if settings.encryption_key is not None:
         from stator_node.sealing.key_file import KeyFile
@@ -42,7 +42,7 @@ def key_source(
     from stator_node.sealing.key_move import KeyMove
     from stator_node.sealing.kms_plug import KmsPlug
 
-    kms = KmsPlug(settings.kms_socket)
+    kms = KmsPlug(settings.kms_socket, settings.old_kms_socket)
     return kms if file is None else KeyMove(file, kms)
 
 
@@ -61,7 +61,11 @@ def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, L
 
 def key_flags(settings: LocalSettings) -> list[str]:
     """The flags that give a storage process these keys."""
-    flags = {"encryption-key": settings.encryption_key, "kms-socket": settings.kms_socket}
+    flags = {
+        "encryption-key": settings.encryption_key,
+        "kms-socket": settings.kms_socket,
+        "old-kms-socket": settings.old_kms_socket,
+    }
     return [f"--{flag}={path}" for flag, path in flags.items() if path is not None]
 
 

@@ -227,6 +227,12 @@ def add_encryption_key(parser: argparse.ArgumentParser) -> None:
         metavar="PATH",
         help="the Unix socket of a plugin of Kubernetes' KMS v2, which wraps in the file's place",
     )
+    parser.add_argument(
+        "--old-kms-socket",
+        type=Path,
+        metavar="PATH",
+        help="with --kms-socket: the plugin of the key before, which only unwraps",
+    )
 
 
 def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:

@@ -117,7 +117,12 @@ class Oversight:
         own = partial(standing.standing_of, steward)
         records = Records(store, AWAY, life.storage_failed)
         life.keys = keys = TableKeys(
-            steward.source, self._catalog, records, self._clock, lambda: steward.away, nodes
+            steward.source,
+            self._catalog,
+            records,
+            self._clock,
+            lambda: (steward.away, steward.failing),
+            nodes,
         )
         self._runs.append(partial(keys.run, life.save))
         self._families.append(lambda: standing.families(own()))

@@ -58,6 +58,7 @@ class LocalSettings:
     access: Path | None = None
     encryption_key: Path | None = None  # with neither, the folder is not encrypted
     kms_socket: Path | None = None
+    old_kms_socket: Path | None = None
     audit: AuditSettings | None = None
 
 
@@ -68,6 +69,7 @@ class VerifySettings:
     folder: Path
     encryption_key: Path | None = None  # None: only the files of an encrypted one are checked
     kms_socket: Path | None = None
+    old_kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +95,7 @@ class NodeSettings:
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     encryption_key: Path | None = None  # with neither, the folder is not encrypted
     kms_socket: Path | None = None
+    old_kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +146,7 @@ class SupervisorSettings:
     prices: Path | None = None  # None: those that come with Stator
     encryption_key: Path | None = None  # with neither, the folder is not encrypted
     kms_socket: Path | None = None
+    old_kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)

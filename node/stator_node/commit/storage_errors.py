@@ -14,7 +14,12 @@ from collections.abc import Iterable
 
 import orjson
 
-from stator_core.errors import InternalServerError, ValidationException
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ServiceUnavailable,
+    ValidationException,
+)
 from stator_core.formats.item_format import Damaged
 from stator_core.keys import keys
 from stator_core.keys.key_format import IDENTIFIER_BYTES
@@ -27,6 +32,7 @@ logger = logging.getLogger(__name__)
 DAMAGED = "The request processing has failed because a stored item is damaged."
 STORAGE_FAILED = "The request processing has failed because the storage failed."
 KEY_AWAY = "KMS key disabled error: the key of the table cannot be used."
+KEY_FAILING = "The KMS of the table's key fails at the moment. Try again."
 # What the storage raises and `for_client` translates.
 STORAGE_ERRORS = (Damaged, StorageFailed)
 
@@ -52,13 +58,19 @@ def for_client(error: Exception, tables: Iterable[Table]) -> Exception:
         logger.error("%s is damaged: %s; see `stator verify`", name_of(error.key, tables), error)
         return StorageTrouble(DAMAGED, damaged=True)
     if isinstance(error, StorageLocked):
-        table = next(iter(tables), None)
-        return ValidationException(KEY_AWAY) if table is None else inaccessible(table)
+        return key_refusal(error, next(iter(tables), None))
     if isinstance(error, StorageFailed):
         names = ", ".join(table.name for table in tables)
         logger.error("the storage failed a request%s: %s", names and f" to table {names}", error)
         return StorageTrouble(STORAGE_FAILED, damaged=isinstance(error, StorageDamaged))
     return error
+
+
+def key_refusal(locked: StorageLocked, table: Table | None) -> DynamoDBError:
+    """SDKs retry the answer for a KMS that fails briefly, and not that for a key that is away."""
+    if locked.briefly:
+        return ServiceUnavailable(KEY_FAILING)
+    return ValidationException(KEY_AWAY) if table is None else inaccessible(table)
 
 
 def inaccessible(table: Table) -> ValidationException:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Final, TypedDict
+from typing import TYPE_CHECKING, Final, NotRequired, TypedDict
 
 from stator_core.exposition import Family, by, one
 
@@ -22,6 +22,7 @@ class Standing(TypedDict):
     plain_tables: int
     versions: dict[str, list[str]]
     away: dict[str, str]
+    failing: NotRequired[list[str]]  # Earlier releases do not say.
 
 
 def standing_of(steward: Steward) -> Standing:
@@ -32,6 +33,7 @@ def standing_of(steward: Steward) -> Standing:
         plain_tables=len(progress.plain_tables),
         versions=progress.versions,
         away={name: str(why) for name, why in steward.away.items()},
+        failing=sorted(steward.failing),
     )
 
 

@@ -2,7 +2,8 @@
 
     key-away/NAME   a record beside the catalog: {"since": epoch seconds}
 
-A key is away if this process cannot use it, or two storage nodes cannot.
+A key is away if two storage nodes cannot use it, or this process cannot; but of a table's key, two
+nodes that unwrap with it know better. After a restart, a key that was away stays so while it fails.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ import asyncio
 import logging
 import uuid
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final
 
 from stator_core.tables import encryption
@@ -39,10 +40,10 @@ class TableKeys(Keys):
         catalog: Catalog,
         records: Records,
         clock: Clock,
-        own: Callable[[], Mapping[str, object]],
+        own: Callable[[], tuple[Collection[str], Collection[str]]],
         nodes: Callable[[], Mapping[str, Standing | None]],
     ) -> None:
-        """`own`: the keys that are away for this process."""
+        """`own`: the keys that are away for this process, and those that are failing."""
         self._source = source
         self._catalog = catalog
         self._records = records
@@ -91,5 +92,14 @@ class TableKeys(Keys):
                 save(table.changed(key_name=DEFAULT_KEY))
 
     def _away(self) -> set[str]:
-        said = Counter(name for each in self._nodes().values() if each for name in each["away"])
-        return {*self._own(), *(name for name, count in said.items() if count >= NODES_MIN)}
+        (away, failing), nodes = self._own(), [each for each in self._nodes().values() if each]
+        down = [{*each["away"], *each.get("failing", ())} for each in nodes]
+        well = _of_most(it["versions"].keys() - bad for it, bad in zip(nodes, down, strict=True))
+        well.discard(DEFAULT_KEY)
+        still_away = ({*failing} - well | _of_most(down)) & self._records.keys()
+        return {*away} - well | _of_most(each["away"] for each in nodes) | still_away
+
+
+def _of_most(said: Iterable[Iterable[str]]) -> set[str]:
+    counts = Counter(name for each in said for name in each)
+    return {name for name, count in counts.items() if count >= NODES_MIN}

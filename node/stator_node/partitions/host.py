@@ -30,7 +30,7 @@ from stator_core.raft.messages import (
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_core.raft.settings import Settings
 from stator_core.tables.table import Table
-from stator_node.doors import Clock, ItemStore, StorageFailed
+from stator_node.doors import Clock, ItemStore, StorageFailed, StorageLocked
 from stator_node.partitions.docking import check_free
 from stator_node.partitions.hosted import HostedPartition
 from stator_node.partitions.lives import Lives
@@ -61,7 +61,7 @@ HELD_MILLISECONDS_MAX = 10_000
 class Keys(Protocol):
     """What `sealing/steward.py` knows of the keys of an encrypted folder."""
 
-    def refusal(self, table: Table) -> Exception | None: ...
+    def refusal(self, table: Table) -> StorageLocked | None: ...
 
     def is_locked(self, identifier: int) -> bool: ...
 

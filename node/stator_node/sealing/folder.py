@@ -7,8 +7,10 @@ entries are sealed, the plain ones are purged, and the shelf says that it is who
 from __future__ import annotations
 
 import asyncio
+import logging
+import time
 
-from stator_node.sealing.key_source import KeyRefused, KeySource
+from stator_node.sealing.key_source import KeyFailing, KeyRefused, KeySource
 from stator_node.sealing.purge import purge
 from stator_node.sealing.ring import FOLDER_RING
 from stator_node.sealing.rings import Rings
@@ -20,6 +22,11 @@ from stator_node.storage.folder import DataFolder, FolderRefused
 from stator_node.storage.queued_store import QueuedStore
 from stator_node.storage.rocksdb import RocksItemStore
 
+logger = logging.getLogger(__name__)
+
+START_SECONDS = 15.0  # for which a start waits for a KMS that fails
+RETRY_SECONDS = 0.25
+
 
 def open_rings(folder: DataFolder, source: KeySource) -> Rings:
     """It writes only to a folder that is not encrypted yet. Raises FolderRefused, StorageFailed."""
@@ -28,10 +35,17 @@ def open_rings(folder: DataFolder, source: KeySource) -> Rings:
         raise FolderRefused(
             f"{folder.path} is encrypted, but keys/{FOLDER_RING} is gone; restore it from a copy"
         )
-    try:
-        return Rings(shelf, source)
-    except KeyRefused as error:
-        raise FolderRefused(f"{folder.path} cannot be opened with this key: {error}") from None
+    deadline, said = time.monotonic() + START_SECONDS, ""
+    while True:
+        try:
+            return Rings(shelf, source)
+        except KeyRefused as error:
+            if not isinstance(error, KeyFailing) or time.monotonic() >= deadline:
+                text = f"{folder.path} cannot be opened with this key: {error}"
+                raise FolderRefused(text) from None
+            if said != (said := str(error)):
+                logger.warning("the start waits for the default key: %s", error)
+            time.sleep(RETRY_SECONDS)
 
 
 class SealedFolder:

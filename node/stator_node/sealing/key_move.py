@@ -6,7 +6,7 @@ The KMS wraps. The file unwraps what it once wrapped, and keeps the named keys t
 from __future__ import annotations
 
 from stator_node.sealing.key_source import KeySource, KeyUnknown, Wrapped
-from stator_node.sealing.kms_plug import PREFIX
+from stator_node.sealing.kms_plugin import PREFIX
 
 
 class KeyMove:

@@ -22,6 +22,10 @@ class KeyAway(KeyRefused):
     """It is disabled or out of reach, or lacks the version that is needed."""
 
 
+class KeyFailing(KeyRefused):
+    """A KMS fails, but not yet for long. Data keys in memory serve, and other requests retry."""
+
+
 class KeyUnknown(KeyRefused):
     """No key has this name."""
 
@@ -34,7 +38,7 @@ class Wrapped(NamedTuple):
 
 
 class KeySource(Protocol):
-    """Keys by name. Each method raises KeyAway or KeyUnknown, and nothing else."""
+    """Keys by name. Each method raises a KeyRefused, and nothing else."""
 
     def check(self, name: str) -> None:
         """Whether there is such a key. The only call that waits for no other process."""

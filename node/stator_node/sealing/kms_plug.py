@@ -1,136 +1,143 @@
-"""The `KeySource` of `--kms-socket PATH`: a plugin of Kubernetes' KMS v2, over a Unix socket.
+"""The `KeySource` of `--kms-socket PATH`: when its plugins are asked, and what a failure means.
 
-A plugin has one key, so the key NAME is the plugin at `PATH.NAME`.
-
-    a version          "kms:" and the plugin's key_id
-    a wrapped secret   the plugin's EncryptResponse, as protobuf
-
-A plugin that restarts must not close its tables, so for a while its last answers stand for it.
-Invariant: a key_id that this process has seen succeeded by another never wraps again.
+A plugin has one key, so the key NAME is the plugin at `PATH.NAME`. What it cannot unwrap is given
+to the plugin of `--old-kms-socket`. Plugins report a throttled call and a disabled key alike, so
+only time tells them apart: a failure is `KeyFailing` until it has lasted, and then `KeyAway`.
+Invariant: a key_id that this process has seen Encrypt replace by another never wraps again.
 """
 
 from __future__ import annotations
 
 import os
-import threading
 import time
-import uuid
 from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final
-from urllib.parse import quote
+from typing import Any, Final, TypeVar
 
-import grpc
-from google.protobuf.message import DecodeError
-
-from stator_node.gateway.generated.stator.kms import plugin_pb2 as contract
-from stator_node.sealing.key_source import DEFAULT_KEY, KeyAway, KeyUnknown, Wrapped, path_of
-
-PREFIX: Final = "kms:"
-CALL_SECONDS_MAX: Final = 3.0
-PATIENCE_SECONDS: Final = 60.0  # with a plugin that does not answer; a refusal counts at once
-DECRYPT_SECONDS: Final = 10.0  # between two questions for one secret: a KMS may charge for each
-SILENT: Final = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
-KEY_ID_BYTES_MAX: Final = 1_024
-ANSWER_BYTES_MAX: Final = 40_000  # the contract allows 32 kB of annotations
-SAID_CHARACTERS_MAX: Final = 200
-CONTRACTS: Final = ("v2", "v2beta1")
-_OPTIONS: Final = (
-    ("grpc.max_receive_message_length", ANSWER_BYTES_MAX),
-    ("grpc.default_authority", "localhost"),  # Some servers refuse a path in its place.
-    ("grpc.enable_http_proxy", 0),
-    ("grpc.use_local_subchannel_pool", 1),  # No back-off is inherited from an earlier call.
+from stator_node.sealing.key_source import (
+    DEFAULT_KEY,
+    KeyAway,
+    KeyFailing,
+    KeyUnknown,
+    Wrapped,
+    path_of,
 )
+from stator_node.sealing.kms_plugin import PREFIX, KmsPlugin
+
+CALL_SECONDS_MAX: Final = 3.0
+ANSWER_SECONDS: Final = 60.0  # for which an answer stands: a KMS charges for calls, and throttles
+RETRY_SECONDS_MIN: Final = 1.0
+RETRY_SECONDS_MAX: Final = 10.0
+PATIENCE_SECONDS: Final = 120.0  # of failures without one success
+FORGET_SECONDS: Final = 300.0  # a question that nobody asks any more
+
+_Answer = TypeVar("_Answer")
+_Question = tuple[str, str | bytes]  # a key's name, and "version", "wrap" or a text to unwrap
 
 
-class _Silent(KeyAway):
-    """The plugin has said neither yes nor no."""
+@dataclass(frozen=True, slots=True)
+class _Outcome:
+    until: float  # The plugin is not asked again before.
+    answer: Any = None
+    failure: str | None = None
+    failed_since: float = 0.0
 
 
 class KmsPlug:
-    def __init__(self, socket: Path, monotonic: Callable[[], float] = time.monotonic) -> None:
-        self._monotonic = monotonic
-        self._last: dict[tuple[str, bytes], tuple[float, Any]] = {}  # by name and ciphertext
+    """For one thread at a time; `check` alone may be called by another."""
+
+    def __init__(
+        self,
+        socket: Path,
+        old_socket: Path | None = None,
+        monotonic: Callable[[], float] = time.monotonic,
+    ) -> None:
         self._socket = socket.absolute()
+        self._old_socket = old_socket and old_socket.absolute()
+        self._monotonic = monotonic
         self.call_seconds = CALL_SECONDS_MAX
-        self._seen: dict[str, list[str]] = {}  # by name: key_ids, the newest last
-        self._lock = threading.Lock()
+        self._outcomes: dict[_Question, _Outcome] = {}
+        self._versions: dict[str, list[str]] = {}  # by name: those of Encrypt, the newest last
+        self._known = {DEFAULT_KEY}  # A plugin that restarts has no socket for a moment.
 
     def check(self, name: str) -> None:
-        path = path_of(self._socket, name)
-        if name != DEFAULT_KEY and name not in self._seen and not os.path.exists(path):
-            raise KeyUnknown(f"there is no socket {path}")
+        if name not in self._known:
+            path = path_of(self._socket, name)
+            if not os.path.exists(path):
+                raise KeyUnknown(f"there is no socket {path}")
+            self._known.add(name)
 
     def version(self, name: str) -> str:
-        status = self._patiently(name, b"", contract.StatusRequest())
-        if status.version not in CONTRACTS:
-            raise self._away(name, f"speaks {status.version!r}, not v2")
-        if status.healthz != "ok":
-            raise self._away(name, f"is not well: {status.healthz!r}")
-        if not 0 < len(status.key_id.encode()) <= KEY_ID_BYTES_MAX:
-            raise self._away(name, f"names no key_id of 1 to {KEY_ID_BYTES_MAX} bytes")
-        with self._lock:
-            seen = self._seen.setdefault(name, [])
-            if status.key_id not in seen:
-                seen.append(status.key_id)
-            return PREFIX + seen[-1]
+        self._patiently((name, "version"), lambda: self._look_for_rotation(name), ANSWER_SECONDS)
+        return self._versions[name][-1]
 
     def wrap(self, name: str, secret: bytes) -> Wrapped:
-        version = self.version(name)
-        asked = contract.EncryptRequest(plaintext=secret, uid=str(uuid.uuid4()))
-        answer = self._call(name, asked)
-        if PREFIX + answer.key_id != version:
-            newest = version.removeprefix(PREFIX)
-            raise self._away(name, f"encrypts with {answer.key_id!r}, not with {newest!r}")
-        return Wrapped(version, answer.SerializeToString(deterministic=True))
+        wrapped = self._patiently((name, "wrap"), lambda: self._wrap(name, secret), 0.0)
+        self._outcomes[name, wrapped.text] = _Outcome(self._monotonic() + ANSWER_SECONDS, secret)
+        return wrapped
 
     def unwrap(self, name: str, wrapped: Wrapped) -> bytes:
         if not wrapped.version.startswith(PREFIX):
             raise KeyAway(f"the key {wrapped.version} is a file's: give --encryption-key too")
-        try:
-            stored = contract.EncryptResponse.FromString(wrapped.text)
-        except DecodeError:
-            raise KeyAway(f"what {wrapped.version} has wrapped is damaged") from None
-        asked = contract.DecryptRequest(
-            ciphertext=stored.ciphertext,
-            uid=str(uuid.uuid4()),
-            key_id=stored.key_id,
-            annotations=stored.annotations,
-        )
-        return bytes(self._patiently(name, wrapped.text, asked).plaintext)
+        question = name, wrapped.text
+        return self._patiently(question, lambda: self._unwrap(name, wrapped), ANSWER_SECONDS)
 
-    def _patiently(self, name: str, text: bytes, asked: Any) -> Any:
-        """The answer to Status, or to the Decrypt of `text`; perhaps the one before."""
-        now = self._monotonic()
-        then, answer = self._last.get((name, text), (float("-inf"), None))
-        if text and now - then < DECRYPT_SECONDS:
-            return answer
+    def _look_for_rotation(self, name: str) -> None:
+        """Status only hints at one: the key_id that counts is that of Encrypt."""
+        if [self._plugin(self._socket, name).status()] != self._versions.get(name, [])[-1:]:
+            self._encrypt(name, b"stator")
+
+    def _encrypt(self, name: str, secret: bytes) -> Wrapped:
+        plugin = self._plugin(self._socket, name)
+        wrapped = plugin.encrypt(secret)
+        versions = self._versions.setdefault(name, [])
+        if wrapped.version not in versions:
+            versions.append(wrapped.version)
+        if wrapped.version != versions[-1]:
+            raise plugin.failure(f"went back from {versions[-1]} to {wrapped.version}")
+        return wrapped
+
+    def _wrap(self, name: str, secret: bytes) -> Wrapped:
+        plugin, wrapped = self._plugin(self._socket, name), self._encrypt(name, secret)
+        if plugin.decrypt(wrapped) != secret:
+            raise plugin.failure("does not give back what it has wrapped")
+        return wrapped
+
+    def _unwrap(self, name: str, wrapped: Wrapped) -> bytes:
         try:
-            self._last[name, text] = now, (answer := self._call(name, asked))
+            return self._plugin(self._socket, name).decrypt(wrapped)
         except KeyAway as error:
-            if not isinstance(error, _Silent) or now - then >= PATIENCE_SECONDS:
-                self._last.pop((name, text), None)
+            if self._old_socket is None:
                 raise
-        return answer
-
-    def _call(self, name: str, asked: Any) -> Any:
-        """Calls are rare, so each has a connection of its own."""
-        self.check(name)
-        method = type(asked).__name__.removesuffix("Request")
-        target = f"unix:{quote(str(path_of(self._socket, name)))}"
-        with grpc.insecure_channel(target, _OPTIONS) as channel:
-            call = channel.unary_unary(
-                f"/v2.KeyManagementService/{method}",
-                type(asked).SerializeToString,
-                getattr(contract, f"{method}Response").FromString,
-            )
             try:
-                return call(asked, timeout=self.call_seconds)
-            except grpc.RpcError as error:
-                # The details of a failed Encrypt might repeat what was to be encrypted.
-                said = "" if method == "Encrypt" else f": {error.details()}"
-                away = self._away(name, f"fails {method} with {error.code().name}{said}")
-                raise (_Silent(*away.args) if error.code() in SILENT else away) from None
+                return self._plugin(self._old_socket, name).decrypt(wrapped)
+            except KeyAway as old_error:
+                raise KeyAway(f"{error}; {old_error}") from None
 
-    def _away(self, name: str, text: str) -> KeyAway:
-        return KeyAway(f"the KMS at {path_of(self._socket, name)} {text[:SAID_CHARACTERS_MAX]}")
+    def _plugin(self, socket: Path, name: str) -> KmsPlugin:
+        return KmsPlugin(path_of(socket, name), self.call_seconds)
+
+    def _patiently(self, question: _Question, ask: Callable[[], _Answer], keep: float) -> _Answer:
+        """The answer, or one of the last `keep` seconds. Raises KeyFailing, KeyAway."""
+        now, outcome = self._monotonic(), self._outcomes.get(question)
+        if outcome is None or now >= outcome.until:
+            self._outcomes = {
+                key: each
+                for key, each in self._outcomes.items()
+                if now < each.until + FORGET_SECONDS
+            }
+            try:
+                outcome = _Outcome(now + keep, ask())
+                self._known.add(question[0])
+            except KeyAway as error:
+                last = self._outcomes.get(question)
+                since = last.failed_since if last and last.failure else now
+                pause = min(max(now - since, RETRY_SECONDS_MIN), RETRY_SECONDS_MAX)
+                outcome = _Outcome(self._monotonic() + pause, None, str(error), since)
+            self._outcomes[question] = outcome
+        if outcome.failure is not None:
+            has_lasted = now - outcome.failed_since >= PATIENCE_SECONDS
+            raise (KeyAway if has_lasted else KeyFailing)(outcome.failure)
+        answer: _Answer = outcome.answer
+        return answer

@@ -14,7 +14,14 @@ from contextlib import suppress
 from cryptography.exceptions import InvalidTag
 
 from stator_node.doors import StorageLocked
-from stator_node.sealing.key_source import DEFAULT_KEY, KeyAway, KeyRefused, KeySource, Wrapped
+from stator_node.sealing.key_source import (
+    DEFAULT_KEY,
+    KeyAway,
+    KeyFailing,
+    KeyRefused,
+    KeySource,
+    Wrapped,
+)
 from stator_node.sealing.ring import FOLDER_RING, SECRET_BYTES, Chance, Ring
 from stator_node.sealing.shelf import Shelf, Shelved
 from stator_node.storage.folder import FolderRefused
@@ -54,7 +61,7 @@ class Rings:
         """None: nothing was ever sealed for it. Raises StorageLocked, for the stored `key`."""
         ring = self.open.get(number)
         if ring is None and number in self.shelved:
-            raise StorageLocked(str(self.refused[number]), key)
+            raise locked(self.refused[number], key)
         return ring
 
     def make(self, number: int) -> Ring:
@@ -81,6 +88,10 @@ class Rings:
         with suppress(InvalidTag, ValueError):
             return self.own.open(wrapped.text, b"r%d" % number)
         raise FolderRefused(f"the file keys/{number} is of another folder")
+
+
+def locked(why: KeyRefused, key: bytes = b"") -> StorageLocked:
+    return StorageLocked(str(why), key, briefly=isinstance(why, KeyFailing))
 
 
 def wrapped_surely(source: KeySource, name: str, secret: bytes) -> Wrapped:

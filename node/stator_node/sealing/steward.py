@@ -1,7 +1,8 @@
 """Minds a folder's keys while its process serves, and brings over what is still plain.
 
 Each round asks the source, in a thread, to unwrap a secret of every key in use. What has another
-version, or whose table names another key, is wrapped anew. What cannot be unwrapped is `away`.
+version, or whose table names another key, is wrapped anew. What cannot be unwrapped is `away`,
+or at first `failing`. A key that still unwraps is neither, whatever becomes of wrapping with it.
 Invariants: a wrapping is stored only once the source has undone it; a key's new version is taken
 only while the old one still unwraps, so a key that is put in place by mistake locks nothing in.
 """
@@ -15,11 +16,11 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
 from stator_core.tables.table import Table
-from stator_node.doors import StorageFailed
-from stator_node.sealing.key_source import DEFAULT_KEY, KeyRefused, KeySource, Wrapped
+from stator_node.doors import StorageFailed, StorageLocked
+from stator_node.sealing.key_source import DEFAULT_KEY, KeyFailing, KeyRefused, KeySource, Wrapped
 from stator_node.sealing.owners import key_name_of
 from stator_node.sealing.ring import FOLDER_RING
-from stator_node.sealing.rings import wrapped_surely
+from stator_node.sealing.rings import locked, wrapped_surely
 from stator_node.sealing.shelf import Shelved
 from stator_node.sealing.store import SealedStore
 
@@ -49,12 +50,15 @@ class Steward:
         self.is_whole = is_whole
         self.round_seconds = ROUND_SECONDS
         self.away: dict[str, KeyRefused] = {}  # by name; only keys that a table here needs
+        self.failing: dict[str, KeyRefused] = {}  # likewise; their open rings serve
+        self._not_wrapping: set[str] = set()  # the keys of which the log has said so
         self.on_changed: Callable[[], None] = lambda: None  # a key went or came, or a ring opened
         self._note(self._rings.refused)
 
-    def refusal(self, table: Table) -> KeyRefused | None:
+    def refusal(self, table: Table) -> StorageLocked | None:
         """Why a table is inaccessible here."""
-        return self.away.get(key_name_of(table)) or self._rings.refused.get(table.identifier)
+        why = self.away.get(key_name_of(table)) or self._rings.refused.get(table.identifier)
+        return None if why is None else locked(why)
 
     def is_locked(self, identifier: int) -> bool:
         """Whether what is stored of a table or global index cannot even be read."""
@@ -80,52 +84,69 @@ class Steward:
             await asyncio.sleep(self.round_seconds)
             try:
                 await self.round()
-            except StorageFailed as error:
-                logger.error("a data key keeps its wrapping: %s", error)
             except Exception:
                 logger.exception("the keys could not be looked at")  # The next round may.
 
     async def round(self) -> None:
-        """Raises StorageFailed."""
         rings, names = self._rings, self._store.owners.names()
         asked = _Asked(self.source)
         refused: dict[int, KeyRefused] = {}
-        locked = len(rings.refused)
-        try:
-            for number in tuple(rings.shelved):
-                try:
-                    await self._mind(number, names.get(number, set()), asked)
-                except KeyRefused as error:
-                    refused[number] = error
-                    if number in rings.refused:
-                        rings.refused[number] = error
-            # Tables that have nothing stored yet.
-            for number in names.keys() - rings.shelved.keys():
-                try:
-                    for name in names[number]:
-                        await asked.version(name)
-                except KeyRefused as error:
-                    refused[number] = error
-        finally:
-            if self._note(refused) or len(rings.refused) < locked:
-                self.on_changed()
+        not_wrapping: dict[str, KeyRefused] = {}
+        closed = len(rings.refused)
+        for number in sorted(rings.shelved.keys() | names.keys()):
+            wanted = self._wanted_key(number, names.get(number, set()))
+            try:
+                await self._unwrap(number, wanted, asked)
+            except KeyRefused as error:
+                refused[number] = error
+                if number in rings.refused:
+                    rings.refused[number] = error
+                continue
+            try:
+                await self._wrap(number, wanted, asked)
+            except KeyRefused as error:
+                not_wrapping.setdefault(wanted or DEFAULT_KEY, error)
+            except StorageFailed as error:
+                logger.error("a data key keeps its wrapping: %s", error)
+        # A key that has wrapped nothing here yet can only be judged by whether it wraps.
+        for number, each in names.items():
+            for name in each & (not_wrapping.keys() - asked.unwrapping):
+                refused.setdefault(number, not_wrapping[name])
+        still_used = not_wrapping.keys() & asked.unwrapping
+        for name in still_used - self._not_wrapping:
+            logger.warning("%s unwraps, but wraps nothing: %s", _shown(name), not_wrapping[name])
+        self._not_wrapping = still_used
+        if self._note(refused) or len(rings.refused) < closed:
+            self.on_changed()
 
-    async def _mind(self, number: int, names: set[str], asked: _Asked) -> None:
-        rings, (key, wrapped) = self._rings, self._rings.shelved[number]
-        wanted = key
+    def _wanted_key(self, number: int, names: set[str]) -> str | None:
+        """The key that is to wrap a ring; None: the folder's own ring is."""
         if len(names) == 1:
             (name,) = names
-            wanted = None if name == DEFAULT_KEY else name
-        if key is not None and number not in rings.open:
-            await asked.version(key)
-            rings.take(number, await asyncio.to_thread(self.source.unwrap, key, wrapped))
-        elif key is not None and key == wanted:
-            await asked.check(key, wrapped)
-        secret = rings.open[number].secret
+            return None if name == DEFAULT_KEY else name
+        shelved = self._rings.shelved.get(number)
+        return None if shelved is None else shelved.key
+
+    async def _unwrap(self, number: int, wanted: str | None, asked: _Asked) -> None:
+        """Open a ring, or see that it could be opened again. Raises KeyRefused."""
+        rings, shelved = self._rings, self._rings.shelved.get(number)
+        if shelved is None or shelved.key is None:
+            return
+        if number not in rings.open:
+            rings.take(number, await asked.unwrap(shelved.key, shelved.wrapped))
+        elif shelved.key == wanted:
+            await asked.check(shelved.key, shelved.wrapped)
+
+    async def _wrap(self, number: int, wanted: str | None, asked: _Asked) -> None:
+        """Have the newest version of the wanted key wrap a ring. Raises KeyRefused."""
+        rings, version = self._rings, None if wanted is None else await asked.version(wanted)
+        if number not in rings.shelved:  # Its table has nothing stored yet.
+            return
+        (key, wrapped), secret = rings.shelved[number], rings.open[number].secret
         if wanted is None:
             if key is not None:
                 rings.shelve(number, rings.under_own(number, secret))
-        elif (wanted, await asked.version(wanted)) != (key, wrapped.version):
+        elif (wanted, version) != (key, wrapped.version):
             anew = await asyncio.to_thread(wrapped_surely, self.source, wanted, secret)
             if (wanted, anew.version) != (key, wrapped.version):
                 await asyncio.to_thread(rings.shelve, number, Shelved(wanted, anew))
@@ -133,16 +154,27 @@ class Steward:
                 logger.info("the data keys of %s are wrapped by %s now", whose, anew.version)
 
     def _note(self, refused: dict[int, KeyRefused]) -> bool:
-        """True: other keys are away than before."""
+        """True: other keys are away than before. One that was stays so until it works."""
         names = self._store.owners.names() | {FOLDER_RING: {DEFAULT_KEY}}
         for number in self._rings.refused:  # It may wait for a key that its table has left.
             names[number] = names.get(number, set()) & {self._rings.shelved[number].key}
-        away = {name: why for number, why in refused.items() for name in names.get(number, ())}
+        away: dict[str, KeyRefused] = {}
+        failing: dict[str, KeyRefused] = {}
+        for number, why in refused.items():
+            for name in names.get(number, ()):
+                if not isinstance(why, KeyFailing):
+                    away[name] = why
+                elif name in self.away:
+                    away.setdefault(name, self.away[name])
+                else:
+                    failing[name] = why
+        for name in failing.keys() - self.failing.keys():
+            logger.warning("%s fails, and is tried again: %s", _shown(name), failing[name])
         for name in away.keys() - self.away.keys():
             logger.error("the tables under %s are inaccessible: %s", _shown(name), away[name])
-        for name in self.away.keys() - away.keys():
+        for name in (self.away | self.failing).keys() - (away | failing).keys():
             logger.info("%s is back, or no longer needed", _shown(name))
-        before, self.away = self.away, away
+        before, self.away, self.failing = self.away, away, failing
         return before.keys() != away.keys()
 
     # Bringing over.
@@ -180,6 +212,8 @@ class _Asked:
     def __init__(self, source: KeySource) -> None:
         self._source = source
         self._answers: dict[tuple[str, str | None], str | KeyRefused] = {}
+        self.unwrapping: set[str] = set()  # the keys that have
+        self._down: dict[tuple[str, str], KeyRefused] = {}  # by name and version
 
     async def version(self, name: str) -> str:
         return await self._once((name, None), lambda: self._source.version(name))
@@ -191,8 +225,23 @@ class _Asked:
             self._source.unwrap(name, wrapped)
             return ""
 
-        await self.version(name)
         await self._once((name, wrapped.version), unwrap)
+        self.unwrapping.add(name)
+
+    async def unwrap(self, name: str, wrapped: Wrapped) -> bytes:
+        """After a failure the next secret is tried only if the key itself seems well."""
+        if (down := self._down.get((name, wrapped.version))) is not None:
+            raise down.with_traceback(None)
+        try:
+            secret = await asyncio.to_thread(self._source.unwrap, name, wrapped)
+        except KeyRefused as error:
+            try:
+                await self.version(name)
+            except KeyRefused:
+                self._down[name, wrapped.version] = error
+            raise error from None
+        self.unwrapping.add(name)
+        return secret
 
     async def _once(self, question: tuple[str, str | None], ask: Callable[[], str]) -> str:
         if question not in self._answers:

@@ -39,7 +39,7 @@ from stator_node.cluster.operation_codes import NAMES, OperationCode
 from stator_node.commit.open_records import ItemsLocked, LockGuard
 from stator_node.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.commit.replica import Replica
-from stator_node.commit.storage_errors import StorageTrouble, for_client, inaccessible
+from stator_node.commit.storage_errors import StorageTrouble, for_client, key_refusal
 from stator_node.doors import StorageFailed
 from stator_node.followers.index_feeder import IndexFeeder
 from stator_node.followers.read_positions import ReadPositions
@@ -161,12 +161,12 @@ class PartitionRequests:
     def _lacks_key(self, keys: Keys, hosted: HostedPartition, request: Request) -> bool:
         """Refuse a client whose table's key is away here. What was begun before is finished."""
         state = hosted.state
-        if state is None or keys.refusal(state.table) is None:
+        if state is None or (locked := keys.refusal(state.table)) is None:
             return False
         if request.operation not in OF_CLIENTS:
             return False
         # Other nodes may have the key. The gateway gives this answer when most replicas do.
-        request.answer(Status.UNAVAILABLE, refusal(inaccessible(state.table)))
+        request.answer(Status.UNAVAILABLE, refusal(key_refusal(locked, state.table)))
         host, partition_id = self._host, hosted.partition_id
         if hosted.raft.leads and self._keyless_until.get(partition_id, 0) <= host.now():
             self._keyless_until[partition_id] = host.now() + HAND_OVER_MILLISECONDS

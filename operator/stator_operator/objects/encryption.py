@@ -23,6 +23,8 @@ def with_encryption(pool: Pool, spec: Object) -> Object:
         mount_optional_secret(spec, encryption.keys_secret, KEYS_PATH)
     if encryption.kms_socket is not None:
         container["args"].append(f"--kms-socket={KMS_PATH}/{encryption.kms_socket}")
+        if encryption.old_kms_socket is not None:
+            container["args"].append(f"--old-kms-socket={KMS_PATH}/{encryption.old_kms_socket}")
         # The folder and not the socket: a plugin that starts again makes a new one.
         container["volumeMounts"].append({"name": "kms", "mountPath": KMS_PATH, "readOnly": True})
         spec["volumes"].append({"name": "kms", "hostPath": {"path": KMS_PATH, "type": "Directory"}})

@@ -72,6 +72,7 @@ class Encryption:
 
     keys_secret: str | None
     kms_socket: str | None
+    old_kms_socket: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,7 +214,9 @@ def _archive(spec: dict[str, str]) -> Archive:
 
 
 def _encryption(spec: dict[str, str]) -> Encryption:
-    return Encryption(spec.get("keysSecretName"), spec.get("kmsSocketName"))
+    return Encryption(
+        spec.get("keysSecretName"), spec.get("kmsSocketName"), spec.get("oldKmsSocketName")
+    )
 
 
 def _region(spec: dict[str, Any]) -> Region:

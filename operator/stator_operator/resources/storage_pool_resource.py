@@ -214,7 +214,13 @@ ENCRYPTION = Structure(
             40,
             1,
             "^[a-z0-9][-a-z0-9._]*$",
-            rules=(unchangeable("kmsSocketName"),),
+        ),
+        "oldKmsSocketName": Text(
+            "The socket that kmsSocketName named before. It unwraps until the new plugin has"
+            " wrapped all data keys.",
+            40,
+            1,
+            "^[a-z0-9][-a-z0-9._]*$",
         ),
     },
     rules=(
@@ -230,6 +236,16 @@ ENCRYPTION = Structure(
         Rule(
             "has(self.kmsSocketName) || !has(oldSelf.kmsSocketName)",
             "kmsSocketName cannot be taken away",
+        ),
+        Rule(
+            "!has(oldSelf.kmsSocketName) || !has(self.kmsSocketName)"
+            " || self.kmsSocketName == oldSelf.kmsSocketName"
+            " || has(self.oldKmsSocketName) && self.oldKmsSocketName == oldSelf.kmsSocketName",
+            "to change kmsSocketName, give its present value as oldKmsSocketName",
+        ),
+        Rule(
+            "has(self.kmsSocketName) || !has(self.oldKmsSocketName)",
+            "oldKmsSocketName needs kmsSocketName",
         ),
     ),
 )

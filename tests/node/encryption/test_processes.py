@@ -6,6 +6,9 @@ import hashlib
 import re
 import subprocess
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 from botocore.exceptions import ClientError
@@ -14,7 +17,7 @@ from stator_node.buckets.keyring import make_keys, read_keys
 from stator_operator.pools.encryption import LOCKED
 from support import blackbox
 from support.blackbox import STATOR, ServerFailed, surely, wait_for, wait_until_active
-from support.kms_server import running_kms
+from support.kms_server import Azure, running_kms
 
 AWAY = "INACCESSIBLE_ENCRYPTION_CREDENTIALS"
 KEY, WORD = {"pk": {"S": "one"}}, "a word that is easy to find"
@@ -187,39 +190,56 @@ def test_a_plain_folder_is_switched_on_and_rotated_with_its_tables_and_backups(
 
 
 @pytest.mark.long
-def test_a_kms_takes_over_from_a_file_and_its_bad_days_lose_nothing(start_stator, tmp_path):
-    key = tmp_path / "key"
-    server = start_stator(f"--encryption-key={key}")
-    create(blackbox.boto3_client(server.url), "Orders")
+@pytest.mark.parametrize("zones", [1, 3])
+def test_a_kms_takes_over_from_a_file_fails_for_a_while_and_is_followed_by_another(
+    start_stator, tmp_path, zones
+):
+    key, flags = tmp_path / "key", (f"--zones={zones}", "--metrics-port=0")
+    make_keys(tmp_path / "key.orders")
+    server = start_stator(*flags, f"--encryption-key={key}")
+    create(blackbox.boto3_client(server.url), "Orders", "orders")
+    create(blackbox.boto3_client(server.url), "Other")
     server.stop()
-    with running_kms() as kms:
-        flags = f"--kms-socket={kms.socket}", f"--archive-keys={key}-archive", "--metrics-port=0"
-        server = start_stator(*flags, f"--encryption-key={key}")
+    flags += (f"--archive-keys={key}-archive",)
+
+    def wraps_all(version):
+        wanted = [version] * (zones + (zones > 1)), [version] * zones
+        wait_for(lambda: (versions(server), versions(server, "orders")) == wanted or None, version)
+
+    with running_kms(Azure) as old, running_kms(Azure) as new, ExitStack() as stack:
+        orders, new_orders = (Azure(Path(f"{it.socket}.orders")).start() for it in (old, new))
+        for each in (orders, new_orders):
+            stack.callback(each.stop)
+        server = start_stator(*flags, f"--kms-socket={old.socket}", f"--encryption-key={key}")
+        wraps_all("kms:one")
+        server.stop()
+
+        old.fault = orders.fault = "429 Too Many Requests"
+        asked = old.calls["Decrypt"]
+
+        def recover():
+            wait_for(lambda: old.calls["Decrypt"] > asked or None, "the start asks")
+            old.fault = ""
+
+        with ThreadPoolExecutor() as threads:
+            threads.submit(recover)
+            server = start_stator(*flags, f"--kms-socket={old.socket}")
         client = blackbox.boto3_client(server.url)
-        wait_for(lambda: versions(server) == ["kms:one"] or None, "the KMS wraps")
+        assert reads(client, "Other") and once(client, "Orders", "ACTIVE")
+        with pytest.raises(ClientError, match=r"ServiceUnavailable.*KMS"):
+            client.get_item(TableName="Orders", Key=KEY, ConsistentRead=True)
+        orders.fault = ""
+        assert reads(client, "Orders")
+        server.stop()
 
-        kms.answers.clear()
-        assert kms.hangs.wait(30)
-        hasty = blackbox.boto3_client(server.url, seconds=2)  # A call of the KMS takes three.
-        assert is_read(hasty, "Orders")
-        kms.rotate("two")
-        kms.answers.set()
-        wait_for(lambda: versions(server) == ["kms:two"] or None, "the rotation")
-
-        kms.key_id, kms.healthz = "one", "sealed"
-        once(client, "Orders", AWAY)
-        assert not is_read(client, "Orders")
-        kms.healthz = "ok"
-        once(client, "Orders", "ACTIVE")
-        assert versions(server) == ["kms:two"]
-        server.kill()
-
-        kms.stop()
-        with pytest.raises(ServerFailed, match=f"{LOCKED}.*UNAVAILABLE"):
-            start_stator(*flags)
-        kms.key_id = "two"
-        del kms.keys["one"]
-        kms.start()
+        for each in (new, new_orders):
+            each.rotate("two")
+        flags += (f"--kms-socket={new.socket}",)
+        server = start_stator(*flags, f"--old-kms-socket={old.socket}")
+        wraps_all("kms:two")
+        server.stop()
+        old.stop()
+        orders.stop()
         server = start_stator(*flags)
         assert reads(blackbox.boto3_client(server.url), "Orders")
         server.stop()

@@ -21,11 +21,13 @@ def sse(key):
     return {"SSESpecification": {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": key}}
 
 
-def with_keys(node, folder, nodes):
+def with_keys(node, folder, nodes, own=((), ())):
     make_keys(folder / "key.orders")
     records = Records(node.store, AWAY, node.life.storage_failed)
     source = KeyFile(folder / "key")
-    node.life.keys = TableKeys(source, node.catalog, records, node.clock, dict, lambda: nodes)
+    node.life.keys = TableKeys(
+        source, node.catalog, records, node.clock, lambda: own, lambda: nodes
+    )
     return lambda: node.life.keys.round(node.life.save)
 
 
@@ -35,7 +37,7 @@ async def described(node):
 
 def test_a_key_that_two_nodes_lack_is_away_with_one_date_over_a_restart(tmp_path):
     async def story():
-        node, nodes = Node(), {"a": {"away": {"orders": ""}}, "b": None}
+        node, nodes = Node(), {"a": {"away": {"orders": ""}, "versions": {}}, "b": None}
         look = with_keys(node, tmp_path, nodes)
         await node.create(create_body(**sse("alias/orders")))
         look()
@@ -59,6 +61,30 @@ def test_a_key_that_two_nodes_lack_is_away_with_one_date_over_a_restart(tmp_path
         look()
         assert await described(node) == well
         await node.call("Scan", TableName=NAME)
+
+    virtual_time.run(story())
+
+
+def test_a_key_that_was_away_stays_so_while_it_fails_and_nodes_that_unwrap_know_better(tmp_path):
+    async def story():
+        node, nodes, away, failing = Node(), {}, set(), set()
+        look = with_keys(node, tmp_path, nodes, (away, failing))
+        await node.create(create_body(**sse("alias/orders")))
+        node.clock.advance(STARTING_SECONDS)
+
+        async def is_away():
+            look()
+            return (await described(node))["TableStatus"] == INACCESSIBLE
+
+        failing.add("orders")
+        assert not await is_away()
+        away.add("orders")
+        assert await is_away()
+        away.clear()  # as after a restart
+        assert await is_away()
+        away.add("orders")
+        nodes["a"] = nodes["b"] = {"away": {}, "versions": {"orders": ["1"]}}
+        assert not await is_away()
 
     virtual_time.run(story())
 

@@ -10,8 +10,8 @@ import pytest
 from google.protobuf import descriptor_pb2
 
 from stator_node.gateway.generated.stator.kms import plugin_pb2 as contract
-from stator_node.sealing.key_source import KeyAway, KeyUnknown, Wrapped
-from stator_node.sealing.kms_plug import DECRYPT_SECONDS, PATIENCE_SECONDS, KmsPlug
+from stator_node.sealing.key_source import KeyAway, KeyFailing, KeyUnknown, Wrapped
+from stator_node.sealing.kms_plug import ANSWER_SECONDS, PATIENCE_SECONDS, KmsPlug
 from support.kms_server import KmsServer, running_kms
 
 SECRET = b"thirty-two bytes of a secret key"
@@ -64,43 +64,26 @@ def test_a_named_key_is_the_plugin_beside_it(kms):
 
     assert wrapped.version == "kms:of-orders"
     plug.check("orders")  # A plugin that restarts has no socket for a moment.
-    with pytest.raises(KeyAway, match="NOT_FOUND"):
+    with pytest.raises(KeyFailing, match="NOT_FOUND"):
         plug.unwrap("", wrapped)
 
 
 @pytest.mark.parametrize("trouble", ["away", "slow"])
-def test_a_silent_plugin_is_waited_for_a_minute_wraps_nothing_and_comes_back(kms, trouble):
+def test_a_silent_plugin_is_failing_until_that_has_lasted_and_comes_back(kms, trouble):
     time = Time()
-    plug = KmsPlug(kms.socket, time)
-    wrapped = plug.wrap("", SECRET)
-    plug.unwrap("", wrapped)
+    wrapped = KmsPlug(kms.socket).wrap("", SECRET)
+    plug = KmsPlug(kms.socket, monotonic=time)
     kms.stop() if trouble == "away" else kms.answers.clear()
-    plug.call_seconds, time.now = 0.05, PATIENCE_SECONDS - 1
+    plug.call_seconds = 0.05
 
-    assert (plug.version(""), plug.unwrap("", wrapped)) == ("kms:one", SECRET)
-    with pytest.raises(KeyAway, match="fails Encrypt"):
-        plug.wrap("", SECRET)
-    time.now = PATIENCE_SECONDS
-    for ask in (lambda: plug.version(""), lambda: plug.unwrap("", wrapped)):
-        with pytest.raises(KeyAway, match=r"UNAVAILABLE|DEADLINE_EXCEEDED"):
-            ask()
+    for time.now, refusal in ((0, KeyFailing), (PATIENCE_SECONDS, KeyAway)):
+        for ask in (plug.version, lambda _: plug.unwrap("", wrapped)):
+            with pytest.raises(refusal, match=r"UNAVAILABLE|DEADLINE_EXCEEDED"):
+                ask("")
 
     kms.start() if trouble == "away" else kms.answers.set()
-    plug.call_seconds = 10
+    plug.call_seconds, time.now = 10, time.now + 10
     assert plug.unwrap("", wrapped) == SECRET
-
-
-def test_a_key_that_is_destroyed_is_missed_at_the_next_decrypt(kms):
-    time = Time()
-    plug = KmsPlug(kms.socket, time)
-    wrapped = plug.wrap("", SECRET)
-
-    assert [plug.unwrap("", wrapped) for _ in range(3)] == [SECRET] * 3
-    assert kms.decrypted == 1
-    del kms.keys["one"]
-    time.now = DECRYPT_SECONDS
-    with pytest.raises(KeyAway, match="no key one"):
-        plug.unwrap("", wrapped)
 
 
 @pytest.mark.parametrize(
@@ -112,32 +95,30 @@ def test_a_key_that_is_destroyed_is_missed_at_the_next_decrypt(kms):
         ("key_id", "k" * 1_025, "names no key_id"),
     ],
 )
-def test_a_bad_status_counts_at_once(kms, member, value, words):
-    plug = KmsPlug(kms.socket)
-    plug.version("")
+def test_a_bad_status_is_a_failure(kms, member, value, words):
     setattr(kms, member, value)
 
-    with pytest.raises(KeyAway, match=words):
-        plug.version("")
+    with pytest.raises(KeyFailing, match=words):
+        KmsPlug(kms.socket).version("")
 
 
-@pytest.mark.parametrize("member", ["key_id", "encrypts_with"])
-def test_an_older_key_wraps_nothing_and_still_unwraps(kms, member):
-    plug = KmsPlug(kms.socket)
+def test_an_older_key_wraps_nothing_and_still_unwraps(kms):
+    time = Time()
+    plug = KmsPlug(kms.socket, monotonic=time)
     old = plug.wrap("", SECRET)
     kms.rotate("two")
-    plug.version("")
-    setattr(kms, member, "one")
+    assert plug.version("") == "kms:two"
+    kms.key_id, time.now = "one", ANSWER_SECONDS
 
-    assert (plug.version(""), plug.unwrap("", old)) == ("kms:two", SECRET)
-    with pytest.raises(KeyAway, match="encrypts with 'one', not with 'two'"):
+    assert plug.unwrap("", old) == SECRET
+    with pytest.raises(KeyFailing, match="went back from kms:two to kms:one"):
         plug.wrap("", SECRET)
 
 
 def test_no_refusal_repeats_the_secret(kms):
     kms.encrypts_with = "none"
 
-    with pytest.raises(KeyAway, match=r"fails Encrypt with NOT_FOUND$"):
+    with pytest.raises(KeyFailing, match=r"fails Encrypt with NOT_FOUND$"):
         KmsPlug(kms.socket).wrap("", SECRET)
 
 

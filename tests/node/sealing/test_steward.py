@@ -11,7 +11,7 @@ from stator_core.formats.change_format import change_key
 from stator_core.keys import keys
 from stator_node.doors import StorageLocked
 from stator_node.memory import MemoryItemStore
-from stator_node.sealing.key_source import KeyAway, Wrapped
+from stator_node.sealing.key_source import Wrapped
 from stator_node.sealing.ring import FOLDER_RING
 from stator_node.sealing.steward import Steward
 from stator_node.tables.catalog import Catalog
@@ -106,7 +106,7 @@ def test_a_key_that_is_away_at_the_start_locks_its_table_alone() -> None:
     folder.keys.away.add("own")
     store = folder.start().store
 
-    assert isinstance(folder.steward.refusal(OWN), KeyAway)
+    assert not folder.steward.refusal(OWN).briefly
     assert (folder.steward.refusal(USUAL), store.get(USUAL_KEY)) == (None, b"item")
     for family, key, _ in (WRITES[0], *WRITES[2:]):
         with pytest.raises(StorageLocked):

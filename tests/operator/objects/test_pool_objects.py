@@ -438,7 +438,13 @@ def test_a_gateway_serves_on_while_its_service_lets_go_of_it():
 
 
 def test_encryption_reaches_the_pods_that_have_a_volume_and_changes_nothing_else() -> None:
-    pool = a_pool(encryption={"keysSecretName": "ours", "kmsSocketName": "vault.sock"})
+    pool = a_pool(
+        encryption={
+            "keysSecretName": "ours",
+            "kmsSocketName": "vault.sock",
+            "oldKmsSocketName": "old",
+        }
+    )
     changed = [each for each in children(pool) if each not in children(POOL)]
 
     assert [each["kind"] for each in changed] == ["StatefulSet"] * 4
@@ -450,3 +456,4 @@ def test_encryption_reaches_the_pods_that_have_a_volume_and_changes_nothing_else
         assert at[str(settings.encryption_key.parent)]["secret"]["secretName"] == "ours"
         assert at[str(settings.kms_socket.parent)]["hostPath"]["path"] == "/var/run/stator-kms"
         assert (settings.encryption_key.name, settings.kms_socket.name) == ("keys", "vault.sock")
+        assert settings.old_kms_socket == settings.kms_socket.with_name("old")
