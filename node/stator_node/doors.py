@@ -7,7 +7,7 @@ the router; `ItemStore` between the replica and the disk (`storage/rocksdb.py`, 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, get_args
 
@@ -100,6 +100,11 @@ class Executor(Protocol):
     ) -> bytes | Pending[bytes]:
         """The JSON answer, at once or later. Raises (or fails with) DynamoDBError."""
 
+
+# Sends a message to the controller of another Region. None: no such Region is known.
+AskRegion = Callable[[str, dict[str, Any]], Awaitable[dict[str, Any] | None]]
+# Answers one member of such a message. It is given the sender's Region first.
+Listener = Callable[[str, Any], Awaitable[dict[str, Any]]]
 
 # Told of a request that is refused before it is executed: operation or "", body, error.
 TurnedAway = Callable[[str, dict[str, Any], BaseException], None]

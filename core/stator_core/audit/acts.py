@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final
 
 from stator_core.audit import statements
-from stator_core.errors import ValidationException
-from stator_core.followers.stream import read_iterator
+from stator_core.references import members
 from stator_core.services import STS
 
 Body = dict[str, Any]
@@ -22,15 +19,9 @@ WRITES: Final = frozenset(
 )
 STATEMENTS: Final = frozenset(("ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction"))
 DATA: Final = READS | WRITES | STATEMENTS
-PARTS_MAX: Final = 100  # No batch or transaction that is carried out has more.
 
 _LOOKS: Final = re.compile(rf"{STS}:|(?:[\w-]+:|Stator)?(?:Describe|List|Get|Simulate|Estimate)")
 _TABLE: Final = re.compile(r"(?:(?:arn:[^/]*:)?table/)?([\w.-]{1,255})(?:/.*)?", re.ASCII)
-_NAMING: Final = (
-    *("TableName", "SourceTableName", "TargetTableName", "GlobalTableName", "ResourceId"),
-    *("TableArn", "SourceTableArn", "ResourceArn", "StreamArn", "BackupArn", "ExportArn"),
-    "ImportArn",
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,8 +59,8 @@ def only_reads(operation: str, body: Body) -> bool:
 
 def tables_of(operation: str, body: Body) -> list[str]:
     """The names of the tables that it names, whether they exist or not."""
-    names = (table_named(each) for each in _named(operation, body))
-    return [*{name: None for name in names if name}][:PARTS_MAX]
+    names = (table_named(each.text) for each in members.references(operation, body))
+    return [*{name: None for name in names if name}][: members.PARTS_MAX]
 
 
 def table_named(text: Any) -> str | None:
@@ -78,39 +69,6 @@ def table_named(text: Any) -> str | None:
     return match[1] if match else None
 
 
-def stream_of(body: Body) -> str | None:
-    """The ARN that a request of Streams is about."""
-    arn, iterator = body.get("StreamArn"), body.get("ShardIterator")
-    if isinstance(iterator, str):
-        with suppress(ValidationException):
-            return read_iterator(iterator).stream_arn
-    return arn if isinstance(arn, str) else None
-
-
-def structures(members: Any) -> list[Body]:
-    """Those in what should be a list of them."""
-    listed = members[:PARTS_MAX] if isinstance(members, list) else ()
-    return [each for each in listed if isinstance(each, dict)]
-
-
-def _named(operation: str, body: Body) -> Iterator[Any]:
-    if operation in STATEMENTS:
-        yield from (each.table for each in _statements(operation, body))
-    elif operation == "GetRecords":
-        yield stream_of(body)
-    elif operation in ("BatchGetItem", "BatchWriteItem"):
-        yield from parts if isinstance(parts := body.get("RequestItems"), dict) else ()
-    elif operation in ("TransactGetItems", "TransactWriteItems"):
-        for action in structures(body.get("TransactItems")):
-            yield from (each.get("TableName") for each in structures([*action.values()]))
-    elif operation in DATA:
-        yield body.get("StreamArn" if operation in OF_STREAMS else "TableName")
-    else:
-        for part in structures([body, body.get("TableCreationParameters")]):
-            yield from (part.get(member) for member in _NAMING)
-
-
 def _statements(operation: str, body: Body) -> list[statements.Seen]:
-    member = "Statements" if operation == "BatchExecuteStatement" else "TransactStatements"
-    parts = [body] if operation == "ExecuteStatement" else structures(body.get(member))
+    parts = members.statements(operation, body)
     return [statements.seen(part.get("Statement")) for part in parts]

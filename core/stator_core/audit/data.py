@@ -11,8 +11,9 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any, Final
 
-from stator_core.audit.acts import PARTS_MAX, Body, structures, table_named
+from stator_core.audit.acts import Body, table_named
 from stator_core.audit.statements import REDACTED, seen
+from stator_core.references.members import PARTS_MAX, structures
 
 _PLAIN_NAMES: Final = """
 TableName IndexName Select Limit ConsistentRead ScanIndexForward Segment TotalSegments ReturnValues

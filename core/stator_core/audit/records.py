@@ -15,6 +15,7 @@ from stator_core.audit.statements import REDACTED
 from stator_core.errors import DynamoDBError
 from stator_core.policies.context import TOKEN_ISSUE_TIME
 from stator_core.policies.principal import Principal, PrincipalType, root_arn
+from stator_core.references.members import stream_of
 from stator_core.services import STS, ServiceError
 from stator_core.tables.arn import table_arn
 from stator_core.tables.table import Table
@@ -163,7 +164,7 @@ class Recorder:
             known[n].arn if n in known else table_arn(who.region, who.account, n) for n in names
         ]
         if names and act.operation in (*acts.OF_STREAMS, "DescribeStream"):
-            kind, arns = "Stream", [(acts.stream_of(act.body) or "")[:_TEXT_CHARACTERS_MAX]]
+            kind, arns = "Stream", [(stream_of(act.body) or "")[:_TEXT_CHARACTERS_MAX]]
         return [
             {"accountId": who.account, "type": f"AWS::DynamoDB::{kind}", "ARN": a} for a in arns
         ]

@@ -4,18 +4,13 @@ from __future__ import annotations
 
 from typing import Final
 
-from stator_core.permissions.needs import Body, Ground, Need, Reader
+from stator_core.permissions.needs import ON_ITEMS, Body, Ground, Need, Reader, implied
 from stator_core.permissions.tables import on_all, on_named, on_named_or_each, table_name
 from stator_core.requests.backups import backup, recovery, restore
 from stator_core.requests.members.shapes import check
 from stator_core.requests.transfers import export_table, import_table, lookups
 from stator_core.requests.transfers.members import table_name_in
-from stator_core.tables.arn import table_arn
-
-# Who restores must be allowed all of these on the new table, as at AWS.
-ON_TARGET: Final = (
-    "Scan", "Query", "GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem",
-)  # fmt: skip
+from stator_core.tables.arn import region_of
 
 
 def _on_backup(action: str) -> Reader:
@@ -23,25 +18,42 @@ def _on_backup(action: str) -> Reader:
 
 
 def _on_target(body: Body, ground: Ground) -> list[Need]:
-    arn = table_arn(ground.region, ground.account, body["TargetTableName"])
-    return [Need(f"dynamodb:{action}", arn) for action in ON_TARGET]
+    """Who restores must be allowed to read and write the new table, as at AWS."""
+    name = body["TargetTableName"]
+    return [need for action in ON_ITEMS for need in ground.on_new_table(action, name)]
 
 
 def _from_backup(body: Body, ground: Ground) -> list[Need]:
-    arn = restore.parse_from_backup(body)
-    return [Need("dynamodb:RestoreTableFromBackup", arn), *_on_target(body, ground)]
+    action, arn = "RestoreTableFromBackup", restore.parse_from_backup(body)
+    new = implied(*ground.on_new_table(action, body["TargetTableName"]))
+    return [Need(f"dynamodb:{action}", arn), *_on_target(body, ground), *new]
 
 
 def _to_point(body: Body, ground: Ground) -> list[Need]:
-    name, _ = restore.parse_to_point(body, ground.account, ground.region)
-    return [*_on_target(body, ground), ground.on_table("RestoreTableToPointInTime", name)]
+    action, arn = "RestoreTableToPointInTime", body.get("SourceTableArn")
+    name, _ = restore.parse_to_point(body, ground.account, ground.signed)
+    if ground.has_regions and arn is not None and ground.is_foreign(arn):
+        return [*_on_target(body, ground), ground.on_replica(action, name, region_of(arn))]
+    return [*_on_target(body, ground), ground.on_table(action, name)]
 
 
 def _own_restore(body: Body, ground: Ground) -> list[Need]:
     """A table that is gone, or another cluster's, has no ARN here by which to deny it."""
     if body.get("BackupArn") is not None:
-        return _from_backup(body, ground)
-    return [*_to_point(body, ground), Need("dynamodb:StatorRestore", "*")]
+        return _also("StatorRestore", _from_backup)(body, ground)
+    needs = _also("StatorRestore", _to_point)(body, ground)
+    return [*needs, Need("dynamodb:StatorRestore", "*")]
+
+
+def _also(operation: str, read: Reader) -> Reader:
+    """One of Stator's that is judged as AWS's: a Deny of its own name stops it too."""
+
+    def needs_of(body: Body, ground: Ground) -> list[Need]:
+        needs = read(body, ground)
+        own = {need.resource: need.of_action(f"dynamodb:{operation}") for need in needs}
+        return needs + implied(*own.values())
+
+    return needs_of
 
 
 def _list_backups(body: Body, ground: Ground) -> list[Need]:
@@ -60,10 +72,9 @@ def _export(body: Body, ground: Ground) -> list[Need]:
 
 def _import(body: Body, ground: Ground) -> list[Need]:
     asked = import_table.parse(body)
-    arn = table_arn(ground.region, ground.account, table_name(asked[import_table.TABLE]))
     source = asked["S3BucketSource"]
     reading = _in_bucket("GetObject", source["S3Bucket"], source.get("S3KeyPrefix", ""))
-    return [Need("dynamodb:ImportTable", arn), reading]
+    return [*ground.on_new_table("ImportTable", table_name(asked[import_table.TABLE])), reading]
 
 
 def _in_bucket(action: str, bucket: str, prefix: str) -> Need:
@@ -104,9 +115,9 @@ READERS: Final[dict[str, Reader]] = {
     "ImportTable": _import,
     "DescribeImport": _on_job("import"),
     "ListImports": _list_jobs("ListImports"),
-    "StatorCreateBackup": _CREATE,
+    "StatorCreateBackup": _also("StatorCreateBackup", _CREATE),
     "StatorRestore": _own_restore,
-    "StatorCancelRestore": on_named("DeleteTable"),
+    "StatorCancelRestore": _also("StatorCancelRestore", on_named("DeleteTable")),
     "StatorRehearse": on_named("StatorRehearse"),
     "StatorDescribeArchive": on_all("StatorDescribeArchive"),
     "StatorListArchive": on_named_or_each("StatorListArchive"),

@@ -77,7 +77,9 @@ def answer(body: Body, account: Account, ground: Ground, setting: Context) -> Bo
             policy, tags = trust_of(role), keys.tag_keys(keys.RESOURCE_TAG, role.tags)
         region = {keys.REQUESTED_REGION: need.region} if need.region else {}
         ask = Ask(need.action, need.resource, {**setting, **region, **tags, **need.keys, **given})
-        results.append(explain(principal, ask, policy).to_json())
+        result = explain(principal, ask, policy).to_json()
+        if not need.is_implied or result["Decision"] == "explicitDeny":
+            results.append(result)
     allowed = all(result["Decision"] == "allowed" for result in results)
     return {"Principal": principal.arn, "Allowed": allowed, "Results": results}
 

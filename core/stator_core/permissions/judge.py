@@ -7,6 +7,7 @@ administrator, and none keeps them from deleting it.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
@@ -59,17 +60,19 @@ class Judge:
         return made
 
     def refusal(
-        self, principal: Principal, need: Need, setting: Context, *, is_remote: bool = False
+        self, principal: Principal, need: Need, setting: Context
     ) -> AccessDeniedException | None:
         """`setting` has the keys of the connection, the Region and the time."""
         is_root = principal.type is PrincipalType.ROOT and principal.session_policies is None
         if is_root and (need.policy is None or need.action == "dynamodb:DeleteResourcePolicy"):
             return None
+        if need.is_implied:
+            return self._denial(principal, need, setting)
         made = self.plan_of(principal, need)
         if made.always:
             return None
         context = {**setting, **need.keys}
-        if is_remote and _asks_the_unknown(made, need):
+        if not need.is_known and _asks_the_unknown(made, need):
             decision = _UNKNOWN
         elif made.allows(context):
             return None
@@ -80,6 +83,20 @@ class Judge:
         if need.table is None and need.owner not in ("", principal.account):
             return AccessDeniedException("Access is denied")  # There is no other account here.
         return AccessDeniedException(decision.message(principal, made.ask))
+
+    def _denial(
+        self, principal: Principal, need: Need, setting: Context
+    ) -> AccessDeniedException | None:
+        """A policy in another Region names the caller's account by that Region's number."""
+        if not need.is_known and _asks_the_unknown(self.plan_of(principal, need), need):
+            return None
+        tags = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
+        ask = Ask(need.action, need.resource, {**setting, **tags, **need.keys})
+        policy = None if need.policy is None else stored_policy(need.policy)
+        decision = decide(replace(principal, account=need.owner or principal.account), ask, policy)
+        if decision.denied or decision is IN_DOUBT:
+            return AccessDeniedException(decision.message(principal, ask))
+        return None
 
 
 def _asks_the_unknown(made: Plan, need: Need) -> bool:

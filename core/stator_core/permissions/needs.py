@@ -7,16 +7,18 @@ writes, because that table is the one that will be reached.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Any, TypeAlias
+from typing import Any, Final, NamedTuple, TypeAlias
 
 import orjson
 
 from stator_core.errors import ResourceNotFoundException
 from stator_core.partiql.plans import Plans
 from stator_core.policies.context import REQUEST_TAG, TAG_KEYS, Value, tag_keys
-from stator_core.tables.arn import index_arn, region_of, table_arn
+from stator_core.references.resolver import is_foreign
+from stator_core.requests.members.constraints import table_name_of
+from stator_core.tables.arn import index_arn, table_arn
 from stator_core.tables.table import Table
 from stator_core.values.item import AttributeValue
 
@@ -24,12 +26,28 @@ Body: TypeAlias = dict[str, Any]
 Keys: TypeAlias = dict[str, Value]
 Tags: TypeAlias = tuple[tuple[str, str], ...]
 
+TABLE, TARGET, ALARM = "table", "target", "alarm"  # the kinds that can be looked up
+EVERY: Final = "*"  # as the name of a table
+# What amounts to reading and writing all items of a table.
+ON_ITEMS: Final = (
+    "Scan", "Query", "GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem",
+)  # fmt: skip
+
+
+class Lookup(NamedTuple):
+    """A resource that the gateway does not know: see `lookups.py`. `region` may be empty."""
+
+    region: str
+    kind: str
+    name: str
+
 
 @dataclass(slots=True)
 class Need:
     """`tags` and `policy` are the resource's, and `table` is the one that it is of, if known.
 
-    `member` is the number of its statement, where each is refused by itself.
+    `member` is the number of its statement, where each is refused by itself. One that `is_implied`
+    needs no Allow: only a Deny stops it. Of a resource that is not `is_known` the tags are missing.
     """
 
     action: str
@@ -39,6 +57,10 @@ class Need:
     policy: str | None = None
     table: Table | None = None
     member: int = 0
+    is_implied: bool = False
+    is_known: bool = True
+    lookup: Lookup | None = None
+    requested_region: str = ""  # where it is not that of the resource
 
     @property
     def region(self) -> str:
@@ -53,13 +75,15 @@ class Need:
         return fields[4] if len(fields) > 5 and fields[4].isdecimal() else ""
 
     def having(self, key: str, value: Value) -> Need:
-        keys = {**self.keys, key: value}
-        return Need(self.action, self.resource, keys, self.tags, self.policy, self.table)
+        return replace(self, keys={**self.keys, key: value})
+
+    def of_action(self, action: str) -> Need:
+        return replace(self, action=action)
 
 
 @dataclass(eq=False)
 class Ground:
-    """The tables as a request that is signed for `region` meets them. `home` is the server's own.
+    """The tables as a request meets them that is judged in `region`, and was `signed` for a Region.
 
     `is_remote`: they are another Region's. Of those only the keys of replicas are known here.
     """
@@ -68,7 +92,8 @@ class Ground:
     names: Callable[[], Iterable[str]]
     account: str
     region: str
-    home: str
+    signed: str
+    has_regions: bool = False
     is_remote: bool = False
 
     @cached_property
@@ -86,7 +111,7 @@ class Ground:
         """A table's tags and policy speak for its indexes too."""
         table, arn = self.find(name), self.arn(name)
         resource = arn if index is None else index_arn(arn, index)
-        need = Need(f"dynamodb:{action}", resource, keys or {})
+        need = Need(f"dynamodb:{action}", resource, keys or {}, is_known=not self.is_remote)
         if table is not None:
             need.table, need.tags, need.policy = table, table.tags, table.policy_text(None)
         return need
@@ -98,19 +123,49 @@ class Ground:
         policy = None if table is None else table.policy_text(label)
         return Need(f"dynamodb:{action}", arn, keys or {}, (), policy, table)
 
+    def on_new_table(self, action: str, name: str, keys: Keys | None = None) -> list[Need]:
+        """It gets the Region of the signature, so that must be allowed too."""
+        regions = dict.fromkeys((self.region, self.signed))
+        arns = (table_arn(each, self.account, name) for each in regions)
+        return [Need(f"dynamodb:{action}", arn, keys or {}) for arn in arns]
+
+    def on_each_table(self, action: str) -> list[Need]:
+        if self.is_remote:
+            return [self.looked_up(Need(f"dynamodb:{action}", self.arn(EVERY)), TABLE, EVERY)]
+        return [self.on_table(action, name) for name in self.names()]
+
+    def on_replica(self, action: str, name: str, region: str) -> Need:
+        """On the table of this name in any Region, whether it is a replica yet or not."""
+        if self.has_regions and region == self.region:
+            return self.on_table(action, name)
+        need = Need(f"dynamodb:{action}", table_arn(region, self.account, name))
+        return self.looked_up(need, TABLE, name, region) if self.has_regions else need
+
+    def on_peers(self, action: str, name: str) -> list[Need]:
+        """Implied, on the other replicas of a global table."""
+        table = self.find(name)
+        peers = table.replication.peers if table and table.replication else ()
+        return implied(*(self.on_replica(action, name, each.region) for each in peers))
+
+    def looked_up(self, need: Need, kind: str, name: str, region: str | None = None) -> Need:
+        region = region or (self.region if self.has_regions else "")
+        return replace(need, is_known=False, lookup=Lookup(region, kind, name))
+
     def is_foreign(self, arn: str) -> bool:
-        """Whether a transaction refuses this ARN as another Region's."""
-        table = self.find(arn.rpartition("/")[2])
-        return region_of(arn) != self.region and (table is None or table.arn != arn)
+        return is_foreign(self.find, self.signed, arn)
 
     def _serving(self, name: str) -> Table:
-        table = self.find(name.rpartition("/")[2] if name.startswith("arn:") else name)
+        table = self.find(table_name_of(name))
         if table is None:
             raise ResourceNotFoundException("Requested resource not found")
         return table
 
 
 Reader: TypeAlias = Callable[[Body, Ground], list[Need]]  # raises the parser's DynamoDBError
+
+
+def implied(*needs: Need) -> list[Need]:
+    return [replace(need, is_implied=True) for need in needs]
 
 
 def key_texts(*values: AttributeValue | None) -> tuple[str, ...]:

@@ -1,6 +1,6 @@
 """Every operation by its name, and how its needs are read. A new operation must be added here.
 
-One that is missing is refused to all but administrators, and tests/node/access/test_guard.py fails.
+One that is missing is refused to all but administrators, and test_every_operation.py fails.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from typing import Final
 
 from stator_core.accounts import actions
 from stator_core.accounts.account import Account
-from stator_core.permissions import backups, items, services, statements, tables
+from stator_core.permissions import backups, items, replicas, services, statements, tables
 from stator_core.permissions.needs import Body, Need, Reader
 from stator_core.services import STS, named
 
@@ -21,6 +21,7 @@ READERS: Final[dict[str, Reader]] = {
     **items.READERS,
     **statements.READERS,
     **tables.READERS,
+    **replicas.READERS,
     **backups.READERS,
     **services.READERS,
     **dict.fromkeys(_OF_SESSIONS, lambda _body, _ground: []),

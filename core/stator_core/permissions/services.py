@@ -1,7 +1,7 @@
 """What the operations of CloudWatch and auto scaling need.
 
-Alarms and rules are found by name from any Region, so their ARNs here have the server's own.
-Conditions see none of their tags.
+A gateway does not know alarms and scalable targets, so their ARNs and tags are looked up.
+AWS: Service Authorization Reference, for each of the two services.
 """
 
 from __future__ import annotations
@@ -10,40 +10,87 @@ from functools import partial
 from typing import Final
 
 from stator_core.monitoring import members as monitoring
-from stator_core.permissions.needs import Body, Ground, Need, Reader
+from stator_core.permissions.needs import (
+    ALARM,
+    TARGET,
+    Body,
+    Ground,
+    Keys,
+    Need,
+    Reader,
+    implied,
+    request_tags,
+)
+from stator_core.policies.context import (
+    ALARM_ACTIONS,
+    SCALABLE_DIMENSION,
+    SERVICE_NAMESPACE,
+    TAG_KEYS,
+)
 from stator_core.scaling import members as scaling
 from stator_core.services import MONITORING, SCALING
-from stator_core.tables.arn import table_arn
 
 _LIKE_DELETION: Final = ("EnableInsightRules", "DisableInsightRules")  # in their members
-# Who sets how units change must be allowed to change them.
-_CHANGE_UNITS: Final = (
-    *("RegisterScalableTarget", "DeregisterScalableTarget", "PutScalingPolicy"),
-    *("DeleteScalingPolicy", "PutScheduledAction", "DeleteScheduledAction"),
-)
 
 
 def _monitoring(operation: str, body: Body, ground: Ground) -> list[Need]:
-    action, resources = f"cloudwatch:{operation}", []
     known = monitoring.checked(
         "DeleteInsightRules" if operation in _LIKE_DELETION else operation, body
     )
-    _, partition, _, region, account, _ = table_arn(ground.home, ground.account, "").split(":")
-    head = f"arn:{partition}:cloudwatch:{region}:{account}:"
-    for member, kind in (("AlarmName", "alarm:"), ("RuleName", "insight-rule/")):
-        names = [known[member]] if member in known else known.get(f"{member}s", ())
-        resources += [head + kind + name for name in names]
+    action, keys = f"cloudwatch:{operation}", _tag_keys(known)
+    if actions := tuple(each for name in monitoring.ACTIONS for each in known.get(name, ())):
+        keys[ALARM_ACTIONS] = actions
+    head = f"arn:{ground.arn('*').split(':')[1]}:cloudwatch:{ground.region}:{ground.account}:"
+    alarms, rules = (_names(known, member) for member in ("AlarmName", "RuleName"))
     if "ResourceARN" in known:
-        resources.append(head + "alarm:" + known["ResourceARN"].partition(":alarm:")[2])
-    return [Need(action, resource) for resource in resources or ["*"]]
+        alarms.append(known["ResourceARN"].partition(":alarm:")[2])
+    needs = [
+        *(ground.looked_up(Need(action, f"{head}alarm:{it}", keys), ALARM, it) for it in alarms),
+        *(Need(action, f"{head}insight-rule/{each}", keys) for each in rules),
+    ]
+    return _with_tagging(needs, "cloudwatch", known) or [Need(action, "*")]
 
 
 def _scaling(operation: str, body: Body, ground: Ground) -> list[Need]:
+    """Who sets how units change must be allowed to change them."""
     scaling.check_members(operation, body)
-    needs = [Need(f"{SCALING}:{operation}", "*")]
-    if operation in _CHANGE_UNITS:
-        needs.append(ground.on_table("UpdateTable", scaling.key_of(body).table))
-    return needs
+    action, members = f"{SCALING}:{operation}", scaling.MEMBERS[operation]
+    known = {name: body[name] for name in members if name in body}
+    keys = _tag_keys(known)
+    if "ServiceNamespace" in known:
+        keys[SERVICE_NAMESPACE] = known["ServiceNamespace"]
+    if "ScalableDimension" in known:
+        keys[SCALABLE_DIMENSION] = known["ScalableDimension"]
+    if operation.startswith("Describe"):
+        return [Need(action, "*", keys)]
+    new = f"arn:aws:{SCALING}:{ground.region}:{ground.account}:scalable-target/*"
+    if "ResourceARN" in known:
+        return [ground.looked_up(Need(action, new, keys), TARGET, known["ResourceARN"])]
+    key = scaling.key_of(body)
+    on_target = ground.looked_up(Need(action, new, keys), TARGET, key.text)
+    shared = ground.on_peers("UpdateTable", key.table) if key.direction == "write" else []
+    needs = _with_tagging([on_target], SCALING, known)
+    return [*needs, ground.on_table("UpdateTable", key.table), *shared]
+
+
+def _names(known: Body, member: str) -> list[str]:
+    return [known[member]] if member in known else list(known.get(f"{member}s", ()))
+
+
+def _tag_keys(known: Body) -> Keys:
+    """Auto scaling has its tags as a map, and CloudWatch as a list."""
+    if "TagKeys" in known:
+        return {TAG_KEYS: tuple(known["TagKeys"])}
+    tags = known.get("Tags") or {}
+    if isinstance(tags, list):
+        tags = {each["Key"]: each["Value"] for each in tags}
+    return request_tags(tuple(tags.items()))
+
+
+def _with_tagging(needs: list[Need], service: str, known: Body) -> list[Need]:
+    """Tags that come with a new resource are tags like any."""
+    tagging = (need.of_action(f"{service}:TagResource") for need in needs)
+    return needs + implied(*tagging) if known.get("Tags") else needs
 
 
 READERS: Final[dict[str, Reader]] = {

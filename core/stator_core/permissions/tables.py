@@ -1,14 +1,14 @@
-"""What the operations on tables, their streams, tags, policies, replicas and insights need."""
+"""What the operations on tables, their streams, tags, policies and insights need."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import partial
 from typing import Final
 
 from stator_core.cost import request as cost
 from stator_core.insights import hot_keys
 from stator_core.permissions.needs import Body, Ground, Keys, Need, Reader, request_tags
+from stator_core.permissions.replicas import of_steering
 from stator_core.policies.context import TAG_KEYS
 from stator_core.requests.members.shapes import STRING, Structure, check
 from stator_core.requests.streams import (
@@ -22,14 +22,12 @@ from stator_core.requests.tables import (
     create_table,
     delete_table,
     describe_table,
-    legacy_global_tables,
     resource_policies,
     tags,
     time_to_live,
-    update_table,
 )
 from stator_core.requests.tables.members import read_table_name
-from stator_core.tables.arn import ResourceArn, stream_arn, table_arn
+from stator_core.tables.arn import ResourceArn, stream_arn
 
 _NAMED: Final = Structure("Input", {"TableName": STRING})
 
@@ -58,8 +56,7 @@ def on_named_or_each(action: str, name_in: Callable[[Body], str | None] | None =
             name = None if body.get("TableName") is None else table_name(body)
         if name is not None:
             return [ground.on_table(action, name)]
-        each = (ground.on_table(action, name) for name in ground.names())
-        return [Need(f"dynamodb:{action}", "*"), *each]
+        return [Need(f"dynamodb:{action}", "*"), *ground.on_each_table(action)]
 
     return read
 
@@ -72,23 +69,16 @@ def on_resource(action: str, arn: ResourceArn, ground: Ground, keys: Keys | None
 
 def _create(body: Body, ground: Ground) -> list[Need]:
     request = create_table.parse(body)
-    arn = table_arn(ground.region, ground.account, request.table_name)
-    needs = [Need("dynamodb:CreateTable", arn, request_tags(request.tags))]
+    needs = ground.on_new_table("CreateTable", request.table_name, request_tags(request.tags))
     if request.resource_policy is not None:
-        needs.append(Need("dynamodb:PutResourcePolicy", arn))
+        needs += ground.on_new_table("PutResourcePolicy", request.table_name)
     return needs
 
 
-def _update(body: Body, ground: Ground) -> list[Need]:
-    """A new replica is a copy of all items, under the policies of another Region."""
-    name = update_table.parse(body).table_name
-    needs = [ground.on_table("UpdateTable", name)]
-    for update in body.get("ReplicaUpdates") or ():
-        for kind in ("Create", "Delete"):
-            if region := ((update or {}).get(kind) or {}).get("RegionName"):
-                arn = table_arn(region, ground.account, name)
-                needs.append(Need(f"dynamodb:{kind}TableReplica", arn))
-    return needs
+def _steer(body: Body, ground: Ground) -> list[Need]:
+    needs = on_named_or_each("StatorUpdateReplication")(body, ground)
+    names = [need.table.name for need in needs if need.table is not None]
+    return needs + [need for name in names for need in of_steering(name, body, ground)]
 
 
 def _tag(body: Body, ground: Ground) -> list[Need]:
@@ -123,22 +113,11 @@ def _insights(action: str, target_in: Callable[[Body], contributor_insights.Targ
     return read
 
 
-def _global_table(operation: str, body: Body, ground: Ground) -> list[Need]:
-    legacy_global_tables.check_members(operation, body)
-    name = body[legacy_global_tables.NAME]
-    partition = ground.arn(name).split(":")[1]
-    arn = f"arn:{partition}:dynamodb::{ground.account}:global-table/{name}"
-    changes = [] if operation.startswith("Describe") else [ground.on_table(operation, name)]
-    return [Need(f"dynamodb:{operation}", arn), *changes]
-
-
 _NAMES: Final[dict[str, Callable[[Body], str]]] = {
     "DescribeTable": lambda body: describe_table.parse(body).table_name,
     "DeleteTable": lambda body: delete_table.parse(body).table_name,
     "DescribeTimeToLive": lambda body: time_to_live.parse_describe_time_to_live(body).table_name,
-    "UpdateTimeToLive": lambda body: time_to_live.parse_update_time_to_live(body).table_name,
     "DescribeTableReplicaAutoScaling": table_name,
-    "UpdateTableReplicaAutoScaling": table_name,
 }
 _ARNS: Final[dict[str, Callable[[Body], ResourceArn]]] = {
     "ListTagsOfResource": lambda body: tags.parse_list_tags_of_resource(body).resource,
@@ -155,10 +134,7 @@ READERS: Final[dict[str, Reader]] = {
     **{name: on_named(name, name_in) for name, name_in in _NAMES.items()},
     **{name: _on_arn(name, arn_in) for name, arn_in in _ARNS.items()},
     **{name: _on_stream(name, arn_in) for name, arn_in in _STREAMS.items()},
-    **{name: partial(_global_table, name) for name in legacy_global_tables.MEMBERS},
-    "ListGlobalTables": on_all("ListGlobalTables"),
     "CreateTable": _create,
-    "UpdateTable": _update,
     "TagResource": _tag,
     "UntagResource": _untag,
     "ListTables": lambda _, ground: [Need("dynamodb:ListTables", ground.arn("*"))],
@@ -180,5 +156,5 @@ READERS: Final[dict[str, Reader]] = {
     ),
     "StatorDescribeReplication": on_named_or_each("StatorDescribeReplication"),
     "StatorListConflicts": on_named_or_each("StatorListConflicts"),
-    "StatorUpdateReplication": on_named_or_each("StatorUpdateReplication"),
+    "StatorUpdateReplication": _steer,
 }

@@ -23,10 +23,10 @@ FOR_ANY: Final = "ForAnyValue"
 class Resources:
     """A statement's Resource, or its NotResource if `negated`."""
 
-    __slots__ = ("_fixed", "_templates", "negated", "variables")
+    __slots__ = ("_fixed", "negated", "templates", "variables")
 
     def __init__(self, templates: list[Template], negated: bool) -> None:
-        self._templates = templates
+        self.templates = templates
         self.negated = negated
         self.variables = wildcards.variables_of(templates)
         self._fixed = None if self.variables else self._matcher({})
@@ -35,7 +35,7 @@ class Resources:
         return (self._fixed or self._matcher(context))(resource) != self.negated
 
     def _matcher(self, context: Context) -> Matcher:
-        patterns = wildcards.filled(self._templates, context)
+        patterns = wildcards.filled(self.templates, context)
         return wildcards.any_matcher([wildcards.arn_matcher(one) for one in patterns])
 
 

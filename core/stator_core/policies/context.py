@@ -21,6 +21,10 @@ RETURN_CONSUMED_CAPACITY: Final = "dynamodb:returnconsumedcapacity"
 ENCLOSING_OPERATION: Final = "dynamodb:enclosingoperation"
 FULL_TABLE_SCAN: Final = "dynamodb:fulltablescan"
 
+SERVICE_NAMESPACE: Final = "application-autoscaling:service-namespace"
+SCALABLE_DIMENSION: Final = "application-autoscaling:scalable-dimension"
+ALARM_ACTIONS: Final = "cloudwatch:alarmactions"
+
 SOURCE_IP: Final = "aws:sourceip"
 USER_AGENT: Final = "aws:useragent"
 SECURE_TRANSPORT: Final = "aws:securetransport"

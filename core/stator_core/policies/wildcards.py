@@ -88,6 +88,11 @@ def _filled(pieces: Template, context: Context) -> Pattern | None:
     return tuple(pattern)
 
 
+def widened(pieces: Template) -> Pattern:
+    """What the template can match, whatever its variables are."""
+    return tuple(Wild.ANY if isinstance(piece, Variable) else piece for piece in pieces)
+
+
 def plain(pattern: Pattern) -> str:
     """The pattern for an operator that knows no wildcards."""
     return "".join(piece if isinstance(piece, str) else piece.value for piece in pattern)

@@ -46,6 +46,10 @@ class Key:
         return f"dynamodb:{'index' if self.index else 'table'}:{self.units_member}"
 
     @property
+    def text(self) -> str:
+        return f"{self.resource_id} {self.dimension}"
+
+    @property
     def units_member(self) -> str:
         return f"{self.direction.title()}CapacityUnits"
 

@@ -7,12 +7,13 @@ Whatever it does not goes to `hearing.py`, which is not even imported until it i
 
 from __future__ import annotations
 
-from collections.abc import Container, Mapping, Set
+from collections.abc import Callable, Container, Mapping, Set
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE, UNUSUAL
+from stator_core.services import SCALING, named
 from stator_core.tables.table import Table
 from stator_node.accounts.directory import Directory
 from stator_node.doors import Caller, Clock, Executor, TurnedAway, untold
@@ -29,7 +30,18 @@ POLICY_MEMBERS: Final = {"CreateTable": "ResourcePolicy", "PutResourcePolicy": "
 QUESTIONS: Final = frozenset(
     ("StatorExplainAccess", "iam:SimulatePrincipalPolicy", "iam:SimulateCustomPolicy")
 )
-_HEARD_OF_ALL: Final = QUESTIONS | frozenset(POLICY_MEMBERS)
+# These can touch a table in another Region, whose policy binds administrators too.
+_ACROSS_REGIONS: Final = frozenset(
+    (
+        *("UpdateTable", "UpdateTimeToLive", "UpdateTableReplicaAutoScaling"),
+        *("CreateGlobalTable", "UpdateGlobalTable", "UpdateGlobalTableSettings"),
+        *("RestoreTableToPointInTime", "StatorRestore", "StatorUpdateReplication"),
+        *named(SCALING, "RegisterScalableTarget", "PutScalingPolicy", "PutScheduledAction"),
+        *named(SCALING, "DeregisterScalableTarget", "DeleteScalingPolicy", "DeleteScheduledAction"),
+    )
+)
+
+LookUp = Callable[[dict[str, Any], Caller], Pending[bytes]]  # `Resources.look_up`
 
 
 class KnownTables(Protocol):
@@ -45,11 +57,12 @@ class KnownTables(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """`others`: the Regions that requests are forwarded to. None: all Regions are one."""
+    """`others`: the Regions that requests are forwarded to. None: the server has no Regions."""
 
     account: str
     region: str
     others: Container[str] | None = None
+    is_strict: bool = False
 
 
 class Guard:
@@ -63,8 +76,10 @@ class Guard:
         place: Place,
         clock: Clock,
         turned_away: TurnedAway = untold,
+        look_up: LookUp | None = None,
         kept_max: int = KEPT_MAX,
     ) -> None:
+        self._look_up = look_up
         self._kept_max = kept_max
         self.operations = executor.operations | QUESTIONS
         self._execute = executor.execute
@@ -72,6 +87,9 @@ class Guard:
         self._directory = directory
         self._place = place
         self._others = place.others or ()
+        self._heard_of_all = QUESTIONS.union(POLICY_MEMBERS)
+        if place.others is not None:
+            self._heard_of_all |= _ACROSS_REGIONS
         self._clock = clock
         self._turned_away = turned_away
         self._lanes: dict[tuple[Principal | None, str, str, str | None], Lane] = {}
@@ -82,7 +100,7 @@ class Guard:
     ) -> bytes | Pending[bytes]:
         principal = caller.principal
         if principal is None and not self._known.with_policies:
-            if operation not in _HEARD_OF_ALL or (
+            if operation not in self._heard_of_all or (
                 operation in POLICY_MEMBERS and POLICY_MEMBERS[operation] not in body
             ):
                 return self._execute(operation, body, caller)
@@ -125,4 +143,4 @@ class Guard:
         from stator_node.access.hearing import Hearing
 
         parts = self._known, self._directory, self._place, self._clock
-        return Hearing(self._execute, *parts, self._turned_away, self._kept_max)
+        return Hearing(self._execute, *parts, self._turned_away, self._kept_max, self._look_up)

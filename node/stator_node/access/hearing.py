@@ -1,21 +1,24 @@
 """A request that no lane lets through: read in full, judged need by need, refused in AWS's words.
 
 What is signed for another Region is judged here by the caller's own policies, and there by the
-table's (`borders/callers.py`), so each policy is asked once.
+table's (`borders/callers.py`). What else a request touches is looked up first (`resources.py`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import replace
 from functools import lru_cache, partial
 from typing import Any, Final
 
 import orjson
 
-from stator_core.errors import AccessDeniedException, DynamoDBError
-from stator_core.permissions import judge, statements
+from stator_core.errors import AccessDeniedException, DynamoDBError, UnknownOperationException
+from stator_core.permissions import judge, one_region, statements
 from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE
-from stator_core.permissions.needs import Body, Ground, Need
+from stator_core.permissions.lookups import Found, completed, found_of
+from stator_core.permissions.needs import TABLE, Body, Ground, Lookup, Need
 from stator_core.permissions.operations import OF_THE_ACCOUNT, READERS, needs_in_account
 from stator_core.permissions.shapes import Shapes
 from stator_core.policies.context import Context
@@ -23,25 +26,21 @@ from stator_core.policies.principal import Principal, administrator
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.tables.resource_policies import CONFIRM
 from stator_core.requests.transactions.actions import cancelled, reason_of
+from stator_core.services import IAM, MONITORING
 from stator_core.tables.arn import region_in_arns, table_arn
-from stator_core.tables.table import ResourcePolicy, Table
+from stator_core.tables.table import Table
 from stator_node.access import explaining
-from stator_node.access.guard import POLICY_MEMBERS, QUESTIONS, KnownTables, Place
+from stator_node.access.guard import POLICY_MEMBERS, QUESTIONS, KnownTables, LookUp, Place
 from stator_node.access.lanes import Lane, lane_of
+from stator_node.access.resources import as_judged
 from stator_node.accounts.directory import Directory
-from stator_node.backups.rehearsals import SCRATCH
 from stator_node.doors import Caller, Clock, TurnedAway
 from stator_node.gateway.origins import connection_keys
 from stator_node.operations.items import Answer
-from stator_node.pending import as_pending, then
+from stator_node.pending import Tasks, as_pending, then, wait
 
 GROUNDS_MAX: Final = 8  # Each keeps the plans of statements, and a client may sign for any Region.
-# A rehearsal's table has all items of another, and none of the Denies that name that one.
-_OF_REHEARSALS: Final = ResourcePolicy(
-    '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*",'
-    '"Condition":{"StringNotEquals":{"aws:PrincipalType":"Account"}}}}',
-    "0",
-)
+_IN_NO_REGION: Final = (f"{MONITORING}:", f"{IAM}:")
 Refusals = dict[int, tuple[Need, AccessDeniedException]]  # by the number of the statement
 
 
@@ -55,6 +54,7 @@ class Hearing:
         clock: Clock,
         turned_away: TurnedAway,
         plans_max: int,
+        look_up: LookUp | None,
     ) -> None:
         self._execute = execute
         self._known = known
@@ -62,6 +62,8 @@ class Hearing:
         self._place = place
         self._clock = clock
         self._turned_away = turned_away
+        self._look_up = look_up
+        self._tasks = Tasks()
         self._judge = judge.Judge(plans_max)
         self._shapes = Shapes()
         self._administrator = administrator(place.account)
@@ -73,7 +75,7 @@ class Hearing:
         read = table if index is None else table.index(index)
         if read is None or (index is not None and operation not in ("Query", "Scan")):
             raise KeyError(index)
-        ground, schema = self._ground(self._place.region), read.key_schema
+        ground, schema = self._own_ground(), read.key_schema
         need = ground.on_table(operation, table.name, index=index)
         plan = self._judge.plan_of(who or self._administrator, need)
         shared = partial(self._shapes.keys_of, operation, ground, (table.key_names, schema.names))
@@ -84,34 +86,70 @@ class Hearing:
     def execute(self, operation: str, body: Body, caller: Caller) -> Answer:
         """Raises AccessDeniedException, and what the operation's parser raises."""
         if operation in QUESTIONS:
-            parts = self._directory.account(), self._ground(self._place.region), self._judge
+            parts = self._directory.account(), self._own_ground(), self._judge
             return explaining.answer(operation, body, caller, *parts, self._clock.now())
-        try:
-            refused = self._refusals(operation, body, caller)
-        except DynamoDBError as error:
-            self._turned_away(operation, body, error)
-            raise
+        with self._counting(operation, body):
+            ground = self._ground_of(operation, caller)
+            if caller.principal is None and (ground.is_remote or operation not in READERS):
+                needs = []
+            else:
+                needs = self._needs(operation, body, caller, ground)
+        # Only a table has a policy that can bind an administrator.
+        asked = dict.fromkeys(it.lookup for it in needs)
+        if lookups := [it for it in asked if it and (caller.principal or it.kind == TABLE)]:
+            return self._tasks.start(self._after(lookups, operation, body, caller, ground, needs))
+        return self._judged(operation, body, caller, ground, needs)
+
+    async def _after(
+        self,
+        lookups: list[Lookup],
+        operation: str,
+        body: Body,
+        caller: Caller,
+        ground: Ground,
+        needs: list[Need],
+    ) -> bytes:
+        with self._counting(operation, body):
+            found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
+            needs = list(completed(needs, found, self._place.account))
+        return await wait(as_pending(self._judged(operation, body, caller, ground, needs)))
+
+    async def _found(self, lookups: list[Lookup], caller: Caller) -> list[Found]:
+        if self._look_up is not None:
+            with suppress(UnknownOperationException):  # The supervisor is of an earlier release.
+                answer = await wait(self._look_up({"Lookups": [*map(list, lookups)]}, caller))
+                return [*map(found_of, orjson.loads(answer)["Found"])]
+        return [None] * len(lookups)
+
+    def _judged(
+        self, operation: str, body: Body, caller: Caller, ground: Ground, needs: list[Need]
+    ) -> Answer:
+        with self._counting(operation, body):
+            refused = self._refusals(operation, body, caller, ground, needs) if needs else {}
         if refused:
             return self._partly(operation, body, caller, refused)
         return self._execute(operation, body, caller)
 
-    def _refusals(self, operation: str, body: Body, caller: Caller) -> Refusals:
+    @contextmanager
+    def _counting(self, operation: str, body: Body) -> Iterator[None]:
+        try:
+            yield
+        except DynamoDBError as error:
+            self._turned_away(operation, body, error)
+            raise
+
+    def _refusals(
+        self, operation: str, body: Body, caller: Caller, ground: Ground, needs: list[Need]
+    ) -> Refusals:
         """Of a batch's statements. Raises DynamoDBError where the whole request is refused."""
-        others, principal = self._place.others, caller.principal or self._administrator
-        is_own = others is not None and (caller.region not in others or operation in OF_THE_ACCOUNT)
-        ground = self._ground(self._place.region if is_own else caller.region)
-        if caller.principal is None and (ground.is_remote or operation not in READERS):
-            return {}
-        needs, now = self._needs(operation, body, caller, principal, ground), self._clock.now()
+        principal, now = caller.principal or self._administrator, self._clock.now()
         refused: Refusals = {}
         settings: dict[str, Context] = {}
         for need in needs:
-            region = need.region or ground.region  # A client can sign for any Region.
+            region = need.requested_region or need.region or ground.region
             if region not in settings:
                 settings[region] = connection_keys(caller, now, region)
-            error = self._judge.refusal(
-                principal, need, settings[region], is_remote=ground.is_remote
-            )
+            error = self._judge.refusal(principal, need, settings[region])
             if error is not None and operation not in (statements.BATCH, statements.TRANSACTION):
                 raise error
             if error is not None:
@@ -123,14 +161,18 @@ class Hearing:
         if document is not None and not ground.is_remote:
             judge.check_principals(document, self._directory.account())
             if operation == "PutResourcePolicy" and not body.get(CONFIRM):
-                judge.check_not_shut_out(principal, needs[0], document, settings[region])
+                judge.check_not_shut_out(principal, needs[0], document, settings[needs[0].region])
         return refused
 
-    def _needs(
-        self, operation: str, body: Body, caller: Caller, principal: Principal, ground: Ground
-    ) -> list[Need]:
+    def _needs(self, operation: str, body: Body, caller: Caller, ground: Ground) -> list[Need]:
+        principal = caller.principal or self._administrator
         if operation in READERS:
-            return READERS[operation](body, ground)
+            needs = READERS[operation](body, ground)
+            if self._are_regions_one(operation) and any(it.table is None for it in needs):
+                for region in one_region.denied_in(principal):
+                    there = READERS[operation](body, replace(ground, region=region))
+                    needs += one_region.renamed(needs, there, ground.region)
+            return needs
         if operation in OF_THE_ACCOUNT:
             return needs_in_account(operation, body, self._directory.account(), caller.access_key)
         raise AccessDeniedException(
@@ -148,21 +190,37 @@ class Hearing:
         answer = self._execute(operation, {**body, "Statements": rest}, caller)
         return then(as_pending(answer), partial(_with_refusals, refused))
 
-    def _new_ground(self, region: str) -> Ground:
-        place, names = self._place, lambda: self._known.tables
-        if place.others is not None and region in place.others:
-            return Ground(
-                partial(self._replica, region), tuple, place.account, region, region, True
-            )
-        return Ground(self._table, names, place.account, region_in_arns(region), place.region)
+    def _are_regions_one(self, operation: str) -> bool:
+        """`--strict` keeps apart only what belongs to a table, and not for Stator's operations."""
+        place = self._place
+        is_apart = place.is_strict and not operation.startswith(("Stator", *_IN_NO_REGION))
+        return place.others is None and not is_apart
+
+    def _ground_of(self, operation: str, caller: Caller) -> Ground:
+        place, signed = self._place, region_in_arns(caller.region)
+        if place.others is not None:
+            is_remote = caller.region in place.others and operation not in OF_THE_ACCOUNT
+            return self._ground(caller.region, caller.region) if is_remote else self._own_ground()
+        if self._are_regions_one(operation):
+            principal = caller.principal or self._administrator
+            return self._ground(one_region.judged_in(principal, place.region, signed), signed)
+        return self._ground(signed, signed)
+
+    def _own_ground(self) -> Ground:
+        return self._ground(self._place.region, self._place.region)
+
+    def _new_ground(self, region: str, signed: str) -> Ground:
+        others, where = self._place.others, (self._place.account, region, signed)
+        if others is not None and region in others:
+            find = partial(self._replica, region)
+            return Ground(find, tuple, *where, has_regions=True, is_remote=True)
+        return Ground(self._table, lambda: self._known.tables, *where, others is not None)
 
     def _table(self, name: str) -> Table | None:
         table = self._known.tables.get(name)
         if table is None:
             self._known.check_informed()
-        elif name == SCRATCH + table.table_id:
-            return table.changed(policies=(_OF_REHEARSALS,))
-        return table
+        return table and as_judged(table)
 
     def _replica(self, region: str, name: str) -> Table | None:
         """Another Region's table has the keys of this one's only if they are one global table."""
@@ -171,8 +229,10 @@ class Hearing:
             return None
         if all(peer.region != region for peer in table.replication.peers):
             return None
-        arn = table_arn(region, self._place.account, name)
-        return table.changed(arn=arn, tags=(), policies=())
+        arn, own = table_arn(region, self._place.account, name), table.replication
+        peers = (replace(it, region=own.region) if it.region == region else it for it in own.peers)
+        seen_there = replace(own, region=region, peers=tuple(peers))
+        return table.changed(arn=arn, tags=(), policies=(), replication=seen_there)
 
 
 def _with_refusals(refused: Refusals, answer: bytes) -> bytes:

@@ -13,7 +13,7 @@ from collections import deque
 from stator_core.archive import objects
 from stator_core.archive.needs import LAST_STAMP, Segment
 from stator_core.clock import stamp_at
-from stator_node.buckets.bucket import Objects, Page
+from stator_node.buckets.bucket import Page, ReadableObjects
 
 NAMES_AT_ONCE = 1000  # then the event loop serves others
 FIRST_STEP_BACK = stamp_at(60_000)
@@ -23,7 +23,7 @@ STEP_GROWTH = 8
 class Names:
     """Of one folder, for one piece of work: the last page answers for as long as it can."""
 
-    def __init__(self, store: Objects, folder: str) -> None:
+    def __init__(self, store: ReadableObjects, folder: str) -> None:
         self._store = store
         self._folder = folder
         self._after, self._page = "", Page([], False)
@@ -41,7 +41,7 @@ class Names:
 class Segments:
     """Of one line, by partition and then by time."""
 
-    def __init__(self, store: Objects, line: str) -> None:
+    def __init__(self, store: ReadableObjects, line: str) -> None:
         self._line = line
         self._names = Names(store, objects.segments_of(line))
         self._length = len(objects.segment_name(line, 0, 0))
@@ -75,7 +75,7 @@ class Segments:
 class SegmentsInTime:
     """Those of all partitions that may cover a stamp or a later one, the earliest first."""
 
-    def __init__(self, store: Objects, line: str) -> None:
+    def __init__(self, store: ReadableObjects, line: str) -> None:
         self._segments = Segments(store, line)
         # Of each partition: its next stamp, its id, the stamps after it, and whether those are all.
         self._heap: list[tuple[int, int, deque[int], bool]] = []

@@ -29,7 +29,7 @@ from stator_core.keys.key_format import identifier_of, segment_bounds
 from stator_core.partitions.state import place_key
 from stator_node.archive.changed_items import Changed, ChangedItems, Veil, VeiledItems
 from stator_node.archive.listing import SegmentsInTime
-from stator_node.buckets.bucket import KeyMissing, NoSuchObject, ObjectDamaged, Objects
+from stator_node.buckets.bucket import KeyMissing, NoSuchObject, ObjectDamaged, ReadableObjects
 
 T = TypeVar("T")
 BATCH_ITEMS = 200  # then the event loop serves others
@@ -41,11 +41,15 @@ class Reader:
     """`scratch` is a folder for sorting changes; None: memory."""
 
     def __init__(
-        self, store: Objects, scratch: Path | None = None, veil: Veil | None = None
+        self, store: ReadableObjects, scratch: Path | None = None, veil: Veil | None = None
     ) -> None:
         self.veil = veil
         self._store = store
         self._scratch = scratch
+
+    def of(self, store: ReadableObjects) -> Reader:
+        """One like this, of another store."""
+        return Reader(store, self._scratch, self.veil)
 
     async def lines(self) -> tuple[list[Line], list[str]]:
         """The lines of all owners, and why others cannot be read."""
@@ -183,7 +187,7 @@ class State:
     """A table at one moment. It has no more than `items_at_most`."""
 
     def __init__(
-        self, store: Objects, slices: list[Slice], done: ChangedItems, undone: ChangedItems
+        self, store: ReadableObjects, slices: list[Slice], done: ChangedItems, undone: ChangedItems
     ) -> None:
         self._store = store
         self._slices = slices
@@ -218,7 +222,7 @@ class State:
                 yield key, item
 
 
-async def _get(store: Objects, name: str) -> bytes:
+async def _get(store: ReadableObjects, name: str) -> bytes:
     try:
         return await store.get(name)
     except (NoSuchObject, ObjectDamaged, KeyMissing) as error:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import uuid
 
 from stator_core.errors import (
+    BackupNotFoundException,
     IdempotentParameterMismatchException,
     ServiceUnavailable,
     ValidationException,
@@ -137,11 +138,17 @@ class OwnOperations:
         if "BackupArn" not in body:
             name, seconds = restore.parse_to_point(body, caller.account, caller.region)
             wanted = name, body.get("SourceTableId"), seconds
-            return await self._lookups.result(self._sources.table_anywhere, *wanted)
+            remote = await self._restores.in_another_region(body, caller)
+            return remote or await self._lookups.result(self._sources.table_anywhere, *wanted)
         if any(body.get(name, False) is not False for name in restore.POINT):
             raise invalid("Give either BackupArn, or a source table and a time")
         arn = restore.parse_from_backup(body)
-        return await self._lookups.result(self._sources.backup_anywhere, arn)
+        try:  # The store comes first: it is read when the backup's Region is lost.
+            return await self._lookups.result(self._sources.backup_anywhere, arn)
+        except BackupNotFoundException:
+            if remote := await self._restores.in_another_region(body, caller):
+                return remote
+            raise
 
 
 def token_of(body: Members) -> str:

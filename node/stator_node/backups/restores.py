@@ -18,12 +18,15 @@ from stator_core.errors import (
     ResourceInUseException,
     TableNotFoundException,
 )
+from stator_core.references.resolver import is_foreign
 from stator_core.requests.backups import backup, overrides, restore
+from stator_core.tables.arn import region_of
 from stator_core.tables.description import description
 from stator_core.tables.table import Table
-from stator_node.archive.reader import State
+from stator_node.archive.reader import Reader, State
 from stator_node.backups.filling import WRITERS
 from stator_node.backups.jobs import Job, patiently
+from stator_node.backups.other_regions import RemoteSources
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.backups.sources import Source, Sources, of_backup
 from stator_node.backups.table_backups import TableBackups
@@ -46,6 +49,7 @@ class Restores:
         self._filling = parts.filling
         self._backups = backups
         self._sources = Sources(parts)
+        self.remote: RemoteSources | None = None  # where there are Regions
         self._turns = asyncio.Semaphore(RESTORES_AT_ONCE)
         parts.jobs.dock(KIND, self._work)
 
@@ -76,6 +80,7 @@ class Restores:
             "told": told(source, body),
             "moment": list(source.moment),
             "pin": self._pin(source, f"{KIND}-{table_id}"),
+            "remote_arn": source.remote_arn,
             "shown_seconds": shown_seconds,
             "items_at_most": 0,
             "shares": [],  # of each: items, bytes, whether it is done
@@ -101,9 +106,26 @@ class Restores:
             if KIND in pin.note and name not in needed:
                 self._parts.keeper.unpin(name)
 
+    async def in_another_region(self, body: Members, caller: Caller) -> Source | None:
+        """None: the request names no source that another Region has. Raises DynamoDBError."""
+        if self.remote is None:
+            return None
+        own, find = self.remote.region, self._parts.catalog.tables.get
+        if "BackupArn" in body:
+            arn = restore.parse_from_backup(body)
+            is_here = region_of(arn) == own or backup.pin_name(arn) in self._parts.keeper.pins
+            return None if is_here else await self.remote.find(arn)
+        _, seconds = restore.parse_to_point(body, caller.account, caller.region)
+        if "SourceTableArn" not in body or not is_foreign(find, own, body["SourceTableArn"]):
+            return None
+        if source := await self.remote.find(body["SourceTableArn"], seconds):
+            return source
+        raise TableNotFoundException(f"Table not found: {body['SourceTableArn']}")
+
     async def _from_backup(self, body: Members, caller: Caller) -> Members:
         find = partial(self._unused_backup, restore.parse_from_backup(body), caller)
-        return self._answer(await self._sources.own(find), body, caller)
+        source = await self.in_another_region(body, caller) or await self._sources.own(find)
+        return self._answer(source, body, caller)
 
     def _unused_backup(self, arn: str, caller: Caller) -> Source:
         found = self._backups.find(arn, caller)
@@ -115,7 +137,9 @@ class Restores:
 
     async def _to_point(self, body: Members, caller: Caller) -> Members:
         name, seconds = restore.parse_to_point(body, caller.account, caller.region)
-        source = await self._sources.of_table(name, seconds, by_rules=True)
+        body.pop("BackupArn", None)  # It is no member of this operation.
+        source = await self.in_another_region(body, caller)
+        source = source or await self._sources.of_table(name, seconds, by_rules=True)
         return self._answer(source, body, caller)
 
     def _answer(self, source: Source, body: Members, caller: Caller) -> Members:
@@ -125,6 +149,8 @@ class Restores:
     def _pin(self, source: Source, name: str) -> str | None:
         """The pin that keeps a source. None: it is another cluster's."""
         keeper = self._parts.keeper
+        if source.remote_arn is not None:
+            return None
         if source.backup_arn is not None:
             name = backup.pin_name(source.backup_arn)
             return name if name in keeper.pins else None
@@ -148,17 +174,16 @@ class Restores:
                 name, job.failure = facts["definition"]["TableName"], str(error)
                 logger.error("the restore of table %s has failed: %s", name, error)
         self._parts.jobs.save(job)
+        if self.remote is not None and (arn := facts.get("remote_arn")):
+            await self.remote.release(arn, _remote_pin(job))
         await asyncio.sleep(shown_until - loop.time())
         await (self._filling.finish if job.failure is None else self._filling.abandon)(job)
 
     async def fill(self, job: Job, table: Table) -> None:
         """By the facts `moment`, `pin` and `shares`, which a rehearsal's job has too."""
         facts = job.facts
-        if facts["pin"] is not None:
-            job.waits_for = "the archive does not have all of that moment yet"
-            await self._parts.keeper.until_whole(facts["pin"])
-            job.waits_for = None
-        async with self._turns, self._parts.reader.state(Moment(*facts["moment"])) as state:
+        reader = await self._reader_of(job)
+        async with self._turns, reader.state(Moment(*facts["moment"])) as state:
             facts["items_at_most"] = state.items_at_most
             self._filling.divide(job, size=state.base_bytes, items=state.items_at_most)
             count = min(max(state.items_at_most // SHARE_ITEMS, 1), SHARES_MAX)
@@ -170,6 +195,20 @@ class Restores:
                         group.create_task(self._copy_some(job, table, state, writer))
             except ExceptionGroup as errors:
                 raise errors.exceptions[0] from None
+
+    async def _reader_of(self, job: Job) -> Reader:
+        """Once the archive has all of the source."""
+        facts, reader = job.facts, self._parts.reader
+        job.waits_for = "the archive does not have all of that moment yet"
+        if arn := facts.get("remote_arn"):
+            if self.remote is None:
+                raise NotRestorable(f"{arn} is in another Region, and this server knows none")
+            moment = Moment(*facts["moment"])
+            reader = reader.of(await self.remote.objects(arn, _remote_pin(job), moment))
+        elif facts["pin"] is not None:
+            await self._parts.keeper.until_whole(facts["pin"])
+        job.waits_for = None
+        return reader
 
     async def _copy_some(self, job: Job, table: Table, state: State, writer: int) -> None:
         """Each writer has neighbouring shares, and so partitions of its own."""
@@ -187,6 +226,10 @@ class Restores:
                 shares[number] = items, size, False
             shares[number] = items, size, True
         self._parts.jobs.save(job)
+
+
+def _remote_pin(job: Job) -> str:
+    return f"region-{job.facts['table_id']}"
 
 
 def told(source: Source, body: Members) -> Members:

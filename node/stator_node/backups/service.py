@@ -23,6 +23,7 @@ from stator_node.backups.filling import Filling
 from stator_node.backups.imports import Imports
 from stator_node.backups.item_sinks import ItemSink
 from stator_node.backups.jobs import Jobs
+from stator_node.backups.other_regions import RemoteSources, SharedArchive
 from stator_node.backups.own_operations import OwnOperations
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.backups.rehearsals import Rehearsals
@@ -30,7 +31,7 @@ from stator_node.backups.restores import Restores
 from stator_node.backups.table_backups import TableBackups
 from stator_node.buckets.bucket import Store, StoreFailed
 from stator_node.commit.storage_errors import for_client
-from stator_node.doors import Caller, Clock, ItemStore, StorageFailed
+from stator_node.doors import AskRegion, Caller, Clock, ItemStore, Listener, StorageFailed
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending, Tasks
 from stator_node.tables.catalog import Catalog
@@ -83,6 +84,7 @@ class BackupService:
         self._requests = Tasks()
         self.jobs = Jobs(records, clock, life.storage_failed)
         filling = Filling(catalog, life, sink)
+        self._restoring: tuple[Parts, Restores] | None = None
         self._chores: list[Callable[[], Awaitable[None]]] = []
         self._operations: dict[str, Operation] = {
             name: partial(no_archive.answer, catalog, name) for name in OPERATIONS
@@ -96,6 +98,7 @@ class BackupService:
     def _dock(self, parts: Parts) -> None:
         backups = TableBackups(parts)
         restores = Restores(parts, backups)
+        self._restoring = parts, restores
         parts.life.before_deletion = backups.before_deletion
         self._operations |= backups.operations() | restores.operations()
         self._operations |= OwnOperations(parts, backups, restores).operations()
@@ -106,6 +109,22 @@ class BackupService:
         self._operations |= rehearsals.operations()
         self._chores.append(rehearsals.clear_away)
         self._chores.append(partial(parts.filling.clear_orphans, parts.jobs))
+
+    def join_regions(self, region: str, ask: AskRegion) -> Listener | None:
+        """Restore from other Regions. Returns what answers theirs, if there is an archive."""
+        if self._restoring is None:
+            return None
+        parts, restores = self._restoring
+        restores.remote, shared = RemoteSources(region, ask), SharedArchive(parts)
+        self._chores.append(shared.unpin_unused)
+
+        async def hear(sender: str, asked: Members) -> Members:
+            try:
+                return await shared.hear(sender, asked)
+            except StoreFailed as error:
+                raise ServiceUnavailable(f"The archive cannot be read: {error}") from None
+
+        return hear
 
     def operations(self) -> dict[str, StreamOperation]:
         return {name: partial(self._start, name) for name in self._operations}

@@ -26,12 +26,13 @@ KEYS_SECONDS = 2.0  # for trying the keys on a source of this cluster
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """`seconds` is its RestoreDateTime."""
+    """`seconds` is its RestoreDateTime. `remote_arn`: by which another Region has found it."""
 
     table: Table
     moment: Moment
     seconds: float
     backup_arn: str | None = None
+    remote_arn: str | None = None
 
 
 def of_backup(found: Backup) -> Source:
@@ -73,6 +74,10 @@ class Sources:
         if pin := self._parts.keeper.pins.get(backup.pin_name(arn)):
             return of_backup(Backup(pin))
         raise BackupNotFoundException(f"Backup not found: {arn}")
+
+    async def of_own_backup(self, arn: str) -> Source:
+        self._parts.keeper.check_found()
+        return await self.own(lambda: self._own_backup(arn))
 
     async def backup_anywhere(self, arn: str) -> Source:
         if backup.pin_name(arn) in self._parts.keeper.pins:

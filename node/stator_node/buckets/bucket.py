@@ -46,22 +46,24 @@ class Page(NamedTuple):
     is_last: bool
 
 
-class Objects(Protocol):
+class ReadableObjects(Protocol):
     """Whole objects by name. Every call ends in bounded time, or raises StoreFailed."""
 
     async def get(self, name: str) -> bytes: ...
-
-    async def put(self, name: str, content: bytes) -> None:
-        """Durable on return, and never seen in part."""
-
-    async def create(self, name: str, content: bytes) -> bool:
-        """The same, unless the name is taken: then False."""
 
     async def listed(self, prefix: str) -> list[Listed]:
         """All whose names begin so, in order."""
 
     async def page(self, folder: str, after: str) -> Page:
         """The next names under `folder/`, in order: as many as suits the store."""
+
+
+class Objects(ReadableObjects, Protocol):
+    async def put(self, name: str, content: bytes) -> None:
+        """Durable on return, and never seen in part."""
+
+    async def create(self, name: str, content: bytes) -> bool:
+        """The same, unless the name is taken: then False."""
 
     async def delete(self, names: Sequence[str]) -> None:
         """One that is not there is no error."""

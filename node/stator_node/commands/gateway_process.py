@@ -15,6 +15,7 @@ import random
 from collections.abc import Callable
 from functools import partial
 
+from stator_core.permissions.lookups import LOOK_UP
 from stator_node.accounts.directory import Directory
 from stator_node.accounts.fetching import Fetching
 from stator_node.clock import SystemClock
@@ -28,8 +29,9 @@ from stator_node.commands.process import CannotStart
 from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import GatewaySettings, Seed
 from stator_node.commands.tracing import follow_errands
-from stator_node.doors import Caller
+from stator_node.doors import Caller, Executor
 from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
+from stator_node.operations.own_region import OwnRegion
 from stator_node.operations.request_figures import CountedExecutor
 from stator_node.operations.streams import StreamOperations
 from stator_node.replication.remote import ClusterReplication
@@ -73,7 +75,9 @@ async def _serve(settings: GatewaySettings) -> int:
     access_keys.join(directory)
     fetching = Fetching(directory, tables.ask, clock, settings.account)
     operations = fetching.following(tables.operations()) | streams.operations()
-    router = ClusterRouter(view, errands, operations)
+    router: Executor = ClusterRouter(view, errands, operations)
+    if settings.regions:
+        router = OwnRegion(router, lambda: view.tables, settings.account)
 
     def seeds(of: tuple[Seed, ...], joined: Callable[[Hello, Address], None]) -> Seeds:
         return Seeds(of, hello, joined, links.is_up, lambda: links.tls)
@@ -92,7 +96,8 @@ async def _serve(settings: GatewaySettings) -> int:
     audit, away = Auditing(settings), counted.turned_away
     try:
         front = await region.listen(counted, settings.account, take, tables)
-        front = behind_doors(front, view, clock, access_keys, directory, settings, audit, away)
+        parts = view, clock, access_keys, directory, settings, audit, away
+        front = behind_doors(front, *parts, tables.operation(LOOK_UP))
         doors = await FrontDoors.open(settings, front, access_keys, clock, None, directory, away)
         await pods.look()  # Who has not been met may know of tables that nobody else does.
         await view.first_news(lambda: not stopped.is_set())

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stator_node.access.guard import Guard, KnownTables, Place
+from stator_node.access.guard import Guard, KnownTables, LookUp, Place
 from stator_node.accounts.directory import Directory
 from stator_node.borders.forwarding import Forwarding
 from stator_node.commands.auditing import Auditing
@@ -22,12 +22,15 @@ def behind_doors(
     settings: DoorSettings,
     audit: Auditing,
     turned_away: TurnedAway,
+    look_up: LookUp,
+    *,
+    is_strict: bool = False,
 ) -> Executor:
     """What the doors ask. Call it as soon as `executor` listens to other Regions, if it does."""
     sessions = SessionKeys(access_keys, clock)
     directory.sessions = sessions.find
-    place = Place(settings.account, settings.region)
-    guard = guard_before(executor, known, directory, place, clock, turned_away)
+    place = Place(settings.account, settings.region, is_strict=is_strict)
+    guard = guard_before(executor, known, directory, place, clock, turned_away, look_up)
     front = TokenService(guard, directory.account, sessions, clock)
     return audit.before(front, executor, known, clock)
 
@@ -39,11 +42,12 @@ def guard_before(
     place: Place,
     clock: Clock,
     turned_away: TurnedAway = untold,
+    look_up: LookUp | None = None,
 ) -> Guard:
     """It judges what other Regions forward too."""
     if not isinstance(executor, Forwarding):
-        return Guard(executor, known, directory, place, clock, turned_away)
+        return Guard(executor, known, directory, place, clock, turned_away, look_up)
     place = Place(place.account, executor.region, executor.others)
-    guard = Guard(executor, known, directory, place, clock, turned_away)
+    guard = Guard(executor, known, directory, place, clock, turned_away, look_up)
     executor.arrive = guard.execute
     return guard

@@ -109,6 +109,7 @@ async def _serve_store(
         region.control(catalog, tables, items, lasting)
     caller = Caller("stator", settings.account, settings.region)
     oversight = Oversight(store, catalog, tables, None, lasting, caller, settings.prices)
+    region.connect(oversight.resources, backups)
     others = backups.operations() | region.operations() | oversight.operations()
     router: Executor = Router(catalog, replica, tables, StreamOperations(streams, lasting), others)
     oversight.watches(meters)
@@ -127,7 +128,8 @@ async def _serve_store(
         lasting.on_moved = expiries.wake
     directory = access.begin(oversight.accounts)
     audit, away = figures.audit, figures.counted.turned_away
-    front = behind_doors(front, catalog, clock, access.keys, directory, settings, audit, away)
+    parts = catalog, clock, access.keys, directory, settings, audit, away
+    front = behind_doors(front, *parts, oversight.resources.look_up, is_strict=settings.strict)
     await figures.open(keeper.families, region.families)
     doors = await FrontDoors.open(
         settings, front, access.keys, clock, side_doors(lasting), directory, away

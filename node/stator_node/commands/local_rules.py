@@ -23,11 +23,16 @@ def table_life(
 
 
 def guarded(settings: LocalSettings, router: Executor, catalog: Catalog, clock: Clock) -> Executor:
-    """What answers the clients of this Region: without the switch, the router itself."""
-    if not settings.strict:
-        return router
-    from stator_node.strict.front import StrictFront
-    from stator_node.strict.regions_apart import RegionsApart
+    """What answers the clients of this Region: without either switch, the router itself."""
+    if settings.strict:
+        from stator_node.strict.front import StrictFront
+        from stator_node.strict.regions_apart import RegionsApart
 
-    front = StrictFront(router, catalog.tables, clock)
-    return front if settings.regions else RegionsApart(front, catalog.tables)
+        router = StrictFront(router, catalog.tables, clock)
+        if not settings.regions:
+            return RegionsApart(router, catalog.tables, settings.account)
+    if settings.regions:
+        from stator_node.operations.own_region import OwnRegion
+
+        return OwnRegion(router, lambda: catalog.tables, settings.account)
+    return router

@@ -292,6 +292,7 @@ async def _serve_clients(
     operations = tables.operations() | backups.operations() | region.operations()
     caller = Caller("stator", settings.account, settings.region)
     oversight = Oversight(store, catalog, tables, view, lasting, caller, settings.prices)
+    region.connect(oversight.resources, backups)
     operations |= oversight.operations()
     requests = SupervisorRequests(hello.cluster_id, view, supervisor, lasting, operations)
     router = _router(view, errands, operations, catalog, lasting)
@@ -303,7 +304,8 @@ async def _serve_clients(
     front = await region.listen(figures.counted, settings.account, items.arrivals.take)
     directory = access.begin(oversight.accounts)
     audit, away = figures.audit, figures.counted.turned_away
-    front = behind_doors(front, catalog, clock, access.keys, directory, settings, audit, away)
+    parts = catalog, clock, access.keys, directory, settings, audit, away
+    front = behind_doors(front, *parts, oversight.resources.look_up, is_strict=settings.strict)
     doors = await FrontDoors.open(
         settings, front, access.keys, clock, side_doors(lasting), directory, away
     )

@@ -13,7 +13,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from stator_core.exposition import Family
+from stator_core.permissions.needs import ALARM, TARGET
 from stator_core.usage.totals import Totals
+from stator_node.access.resources import Resources
 from stator_node.accounts.book import Book as AccountBook
 from stator_node.clock import SystemClock
 from stator_node.cluster.view import ClusterView
@@ -73,6 +75,7 @@ class Oversight:
         self.accounts = AccountBook(store, life.storage_failed, clock, caller.account)
         self._operations |= self.accounts.operations()
         self._runs.append(self.accounts.run)
+        self.resources = Resources(catalog.tables, caller.region)
         self._add_totals(catalog, clock)
         self._add_monitoring(store, catalog, life)
         self._add_insights(store, catalog, life)
@@ -151,6 +154,7 @@ class Oversight:
             store, life.storage_failed, catalog.tables, self.past, self.gather, self._clock
         )
         self.alarms = monitoring.alarms
+        self.resources.finders[ALARM] = monitoring.alarms.resources
         self.sources.add_samples(monitoring.samples)
         self._operations |= monitoring.operations()
         self._runs.append(monitoring.run)
@@ -159,6 +163,7 @@ class Oversight:
     def _add_scaling(self, book: Book) -> ObjectScaling:
         scaler = Scaler(book, self.past, lambda: self._tables)
         self._operations |= scaling.operations(book)
+        self.resources.finders[TARGET] = book.resources
         self._runs.append(scaler.run)
         self._families.append(scaler.families)
         self.alarms.derive(scaler.alarms)

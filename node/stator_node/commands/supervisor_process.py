@@ -19,6 +19,7 @@ from pathlib import Path
 
 from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
+from stator_core.permissions.lookups import LOOK_UP
 from stator_core.placement.types import Configuration
 from stator_node.archive.wiring import cluster_keeper
 from stator_node.backups.item_sinks import ClusterSink
@@ -156,7 +157,9 @@ async def _steer_on(
             region.tables.change_by(asks.operations())
     operations |= {**region.operations(), HEAR: region.heard_by_gateway}
     oversight = Oversight(store, catalog, tables, view, clock, caller, settings.prices)
+    region.connect(oversight.resources, backups)
     operations |= {**oversight.operations(), TELL: oversight.told}
+    operations[LOOK_UP] = oversight.resources.look_up
     book, want = oversight.accounts, region.tables.want if region.tables else None
     tell = book.tell
     requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations, tell)

@@ -19,6 +19,7 @@ from stator_core.monitoring import alarm_filters, alarms, members
 from stator_core.monitoring.alarms import ALARMS_MAX, Alarm
 from stator_core.monitoring.members import STATES, Members
 from stator_core.monitoring.statistics import MINUTE
+from stator_core.permissions.lookups import Resource
 from stator_core.services import ServiceError
 from stator_node.doors import Caller, Clock, StorageFailed
 from stator_node.monitoring.reading import done
@@ -50,6 +51,11 @@ class Alarms:
     def derive(self, source: Derived) -> None:
         """Describe these too. They are judged when they are described, and cannot be changed."""
         self._sources.append(source)
+
+    def resources(self, name: str) -> Iterator[Resource]:
+        """The alarm of this name, as policies see it."""
+        if (alarm := self._records.get(name)) is not None:
+            yield Resource(alarm["AlarmArn"], tuple(alarm["Tags"].items()))
 
     def put(self, body: Members, caller: Caller) -> Members:
         settings = alarms.settings_of(body)

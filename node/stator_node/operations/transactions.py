@@ -11,8 +11,9 @@ from functools import partial
 from typing import Any
 
 from stator_core.errors import ResourceNotFoundException
-from stator_core.requests.members.constraints import table_name_of
+from stator_core.references.resolver import is_foreign
 from stator_core.requests.transactions import transact_get_items, transact_write_items
+from stator_core.tables.arn import region_in_arns
 from stator_core.tables.table import Table
 from stator_node.doors import Caller
 from stator_node.operations.engine import Engine
@@ -41,10 +42,11 @@ class TransactionOperations:
         return then(self._engine.read(request.items(self._serving)), request.answer)
 
     def _is_foreign(self, caller: Caller, arn: str) -> bool:
-        """All Regions are one here, so the ARN that describes a table is taken from any of them."""
-        if arn.split(":")[3] == caller.region:
-            return False
+        """Transactions refuse another Region's ARN also where all Regions are one."""
+        return is_foreign(self._find, region_in_arns(caller.region), arn)
+
+    def _find(self, name: str) -> Table | None:
         try:
-            return self._serving(table_name_of(arn)).arn != arn
+            return self._serving(name)
         except ResourceNotFoundException:
-            return True
+            return None

@@ -16,7 +16,7 @@ from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
 from stator_core.requests.tables import update_table
 from stator_core.usage.samples import Sample, series, value
-from stator_node.doors import Caller, Clock
+from stator_node.doors import Caller, Clock, Listener
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending, Tasks, rest
 from stator_node.regions.controller import Controller
@@ -58,6 +58,7 @@ class GlobalTables:
         own = OwnOperations(parts, self._wishes, self._strong, self._controller)
         self._operations = own.operations() | LegacyOperations(parts, self._changes).operations()
         self.want = own.want
+        self.listeners: dict[str, Listener] = {}  # of other features' messages, by their member
         self._told_minute = 0
         life.amend, life.follower = self._changes.amended, parts.caller
 
@@ -70,12 +71,18 @@ class GlobalTables:
         started = {name: partial(self._start, each) for name, each in self._operations.items()}
         return {**started, "UpdateTable": self._update_table}
 
+    async def ask(self, region: str, members: Members) -> Members | None:
+        """Send a message to one of `listeners` there. None: no such Region is known."""
+        return await self._parts.ask(region, members) if self._parts.endpoint(region) else None
+
     async def hear(self, sender_region: str, members: Members) -> Members:
         """Answer another Region's controller. Raises DynamoDBError."""
         if sender_region == self._parts.region:
             raise ValidationException(f"The name {sender_region} is in use by this Region")
         with answering():
             try:
+                for member in self.listeners.keys() & members.keys():
+                    return await self.listeners[member](sender_region, members[member])
                 if "strong" in members:
                     return self._strong.hear(members["strong"])
                 if "leave" in members:

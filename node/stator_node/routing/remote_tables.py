@@ -29,7 +29,7 @@ from stator_node.cluster.errand import refused_error
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.doors import Caller
 from stator_node.operations.streams import StreamOperation
-from stator_node.pending import Tasks, wait
+from stator_node.pending import Pending, Tasks, wait
 from stator_node.tables.life import OPERATIONS, SETTLING_SECONDS_AFTER
 from stator_node.tables.reading import READS, TableReading
 from stator_node.transport.frame_format import Hello, Status
@@ -72,12 +72,11 @@ class RemoteTables:
 
     def operations(self) -> dict[str, StreamOperation]:
         """The operations by DynamoDB's names."""
-
-        def operation(name: str) -> StreamOperation:
-            return lambda body, caller: self._tasks.start(self.answer(name, body, caller))
-
         names = (*OPERATIONS, *service.OPERATIONS, *operation_names.OPERATIONS, *actions.OPERATIONS)
-        return {name: operation(name) for name in names}
+        return {name: self.operation(name) for name in names}
+
+    def operation(self, name: str) -> Callable[[dict[str, Any], Caller], Pending[bytes]]:
+        return lambda body, caller: self._tasks.start(self.answer(name, body, caller))
 
     async def answer(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
         loop = asyncio.get_running_loop()

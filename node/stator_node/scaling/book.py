@@ -16,6 +16,7 @@ from itertools import takewhile
 
 from stator_core.errors import LimitExceededException
 from stator_core.limits import SCALING_TARGETS_MAX
+from stator_core.permissions.lookups import Resource
 from stator_core.regions.agreement import Agreement
 from stator_core.scaling import replicas, settings, targets
 from stator_core.scaling.settings import Setting
@@ -62,6 +63,11 @@ class Book:
 
     def targets(self) -> Iterator[Target]:
         return (each for of_table in self.by_table.values() for each in of_table.values())
+
+    def resources(self, name: str) -> Iterator[Resource]:
+        """The target of this ARN or `Key.text`, as policies see it."""
+        found = (each for each in self.targets() if name in (each.key.text, each.arn))
+        return (Resource(each.arn, each.tags) for each in found)
 
     def activities(self) -> Iterator[tuple[int, Activity]]:
         since = self.clock.now() - ACTIVITY_SECONDS

@@ -12,7 +12,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from stator_core.errors import AccessDeniedException, InvalidSignatureException
-from stator_core.permissions.backups import ON_TARGET
+from stator_core.permissions.needs import ON_ITEMS
 from stator_core.permissions.operations import READERS
 from stator_node.client import Client
 from support import blackbox
@@ -184,7 +184,7 @@ QUERY_A = {
 }
 SELECT_A = {"Statement": 'SELECT * FROM "Users"."by-a" WHERE a = \'x\''}
 GONE, NOWHERE = {"TableName": "Gone"}, HEAD + "Gone"
-TARGET = [(action, NEW) for action in ON_TARGET]
+TARGET = [(action, NEW) for action in ON_ITEMS]
 FROM_BACKUP = {"BackupArn": BACKUP, "TargetTableName": "New"}
 TO_POINT = {"SourceTableName": "Users", "TargetTableName": "New", "UseLatestRestorableTime": True}
 EXPORT = {"TableArn": T, "S3Bucket": "bucket"}
@@ -266,13 +266,13 @@ ROWS = [
     row("StatorRestore", TO_POINT, "*", ("RestoreTableToPointInTime", T), *TARGET),
     ("StatorCancelRestore", ON, [("DeleteTable", T)]),
     *(
-        row(name, LEGACY | members, GLOBAL, (name, T))
+        row(name, LEGACY | members, GLOBAL, (name, T), (name, T.replace("us-east-1", "eu-west-1")))
         for name, members in (
             ("CreateGlobalTable", {"ReplicationGroup": [FAR]}),
             ("UpdateGlobalTable", {"ReplicaUpdates": [{"Create": FAR}]}),
-            ("UpdateGlobalTableSettings", {}),
         )
     ),
+    row("UpdateGlobalTableSettings", LEGACY, GLOBAL, ("UpdateGlobalTableSettings", T)),
     row("DescribeGlobalTable", LEGACY, GLOBAL),
     row("DescribeGlobalTableSettings", LEGACY, GLOBAL),
     row("ListTables", {}, HEAD + "*"),
@@ -295,7 +295,7 @@ ROWS = [
     row(
         "application-autoscaling:DeregisterScalableTarget",
         TARGET_OF_SCALING,
-        "*",
+        f"arn:aws:application-autoscaling:us-east-1:{OWNER}:scalable-target/*",
         ("UpdateTable", T),
     ),
     row("iam:GetUser", {"UserName": "bob"}, f"arn:aws:iam::{OWNER}:user/bob"),

@@ -12,6 +12,9 @@ import orjson
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.usage.samples import Sample
+from stator_node.access.resources import MESSAGE, Resources
+from stator_node.backups import other_regions
+from stator_node.backups.service import BackupService
 from stator_node.borders.calls import RegionCalls
 from stator_node.borders.forwarding import Forwarding
 from stator_node.borders.port import Hear, RegionPort, Take
@@ -62,6 +65,15 @@ class Region:
 
         own, endpoints, ask = self._settings.own, self._settings.endpoints, self.calls.ask
         self.tables = GlobalTables(own, endpoints, catalog, life, replicating, ask, clock)
+
+    def connect(self, resources: Resources, backups: BackupService) -> None:
+        """Let these ask other Regions, and answer them."""
+        if self.tables is None or self._settings is None:
+            return
+        resources.ask_region = self.tables.ask
+        self.tables.listeners[MESSAGE] = resources.hear
+        if hear := backups.join_regions(self._settings.own, self.tables.ask):
+            self.tables.listeners[other_regions.MESSAGE] = hear
 
     def operations(self) -> dict[str, StreamOperation]:
         """Those that replace the usual ones."""

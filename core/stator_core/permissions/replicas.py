@@ -1,0 +1,108 @@
+"""What a request needs of a global table's replicas in other Regions.
+
+A Region that the request names must allow it. Any other that it changes must only not deny it.
+AWS: Developer Guide, "Using IAM with global tables".
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from stator_core.permissions.needs import ON_ITEMS, Body, Ground, Need, Reader, implied
+from stator_core.requests.tables import legacy_global_tables as legacy
+from stator_core.requests.tables import time_to_live, update_table
+from stator_core.requests.tables.replica_updates import ReplicaUpdate
+from stator_core.scaling import replica_requests
+
+# The members of UpdateTable whose changes hold in every Region.
+_SHARED: Final = frozenset(
+    (
+        *("BillingMode", "ProvisionedThroughput", "OnDemandThroughput"),
+        *("GlobalSecondaryIndexUpdates", "SSESpecification", "TableClass"),
+    )
+)
+
+
+def _joining(name: str, regions: list[str], ground: Ground) -> list[Need]:
+    """Whoever joins tables can read and write the items of each through any other."""
+    actions = ("CreateTable", "CreateTableReplica", *ON_ITEMS)
+    there = [ground.on_replica(action, name, each) for each in regions for action in actions]
+    here = [ground.on_table("CreateTableReplica", name)]
+    return implied(*here, *ground.on_peers("CreateTableReplica", name), *there) if regions else []
+
+
+def _of_replica_update(name: str, asked: ReplicaUpdate, ground: Ground) -> list[Need]:
+    if asked.kind not in ("Create", "Delete"):
+        return [ground.on_replica("UpdateTable", name, each) for each in asked.regions]
+    needs = [ground.on_replica(f"{asked.kind}TableReplica", name, each) for each in asked.regions]
+    if asked.witness is not None:
+        needs.append(ground.on_replica(f"{asked.kind}GlobalTableWitness", name, asked.witness))
+    if asked.kind == "Create":
+        return needs + _joining(name, [*asked.regions], ground)
+    return needs + implied(*(ground.on_replica("DeleteTable", name, it) for it in asked.regions))
+
+
+def _update_table(body: Body, ground: Ground) -> list[Need]:
+    request = update_table.parse(body)
+    name = request.table_name
+    needs = [ground.on_table("UpdateTable", name)]
+    if request.replicas is not None:
+        return needs + _of_replica_update(name, request.replicas, ground)
+    return needs + ground.on_peers("UpdateTable", name) if _SHARED & body.keys() else needs
+
+
+def _update_time_to_live(body: Body, ground: Ground) -> list[Need]:
+    action, name = "UpdateTimeToLive", time_to_live.parse_update_time_to_live(body).table_name
+    return [ground.on_table(action, name), *ground.on_peers(action, name)]
+
+
+def _update_scaling(body: Body, ground: Ground) -> list[Need]:
+    action = "UpdateTableReplicaAutoScaling"
+    name = replica_requests.table_name(body, replica_requests.UPDATE)
+    named = [each["RegionName"] for each in body.get("ReplicaUpdates", ())]
+    needs = [ground.on_table(action, name), *(ground.on_replica(action, name, it) for it in named)]
+    is_shared = body.keys() & {replica_requests.WRITES, replica_requests.INDEXES}
+    return needs + ground.on_peers(action, name) if is_shared else needs
+
+
+def _global_table(operation: str, body: Body, ground: Ground) -> list[Need]:
+    legacy.check_members(operation, body)
+    name = body[legacy.NAME]
+    partition = ground.arn(name).split(":")[1]
+    arn = f"arn:{partition}:dynamodb::{ground.account}:global-table/{name}"
+    needs = [Need(f"dynamodb:{operation}", arn)]
+    if operation.startswith("Describe"):
+        return needs
+    needs.append(ground.on_table(operation, name))
+    if operation == "CreateGlobalTable":
+        named = [it["RegionName"] for it in body["ReplicationGroup"] if "RegionName" in it]
+        more = _joining(name, [each for each in named if each != ground.region], ground)
+    elif operation == "UpdateGlobalTable":
+        added, removed = legacy.regions_of(body, "Create"), legacy.regions_of(body, "Delete")
+        leaving = implied(*(ground.on_replica("DeleteTableReplica", name, it) for it in removed))
+        named, more = added + removed, _joining(name, added, ground) + leaving
+    else:
+        named = [each["RegionName"] for each in body.get("ReplicaSettingsUpdate", ())]
+        is_shared = body.keys() - {legacy.NAME, "ReplicaSettingsUpdate"}
+        more = ground.on_peers(operation, name) if is_shared else []
+    return needs + [ground.on_replica(operation, name, each) for each in named] + more
+
+
+def of_steering(name: str, body: Body, ground: Ground) -> list[Need]:
+    """Of StatorUpdateReplication. Giving up a Region of a strong table deletes both others."""
+    table, is_given_up = ground.find(name), body.get("Action") == "GIVE_UP"
+    actions = ("StatorUpdateReplication", "DeleteTableReplica")[: 1 + is_given_up]
+    needs = [need for action in actions for need in ground.on_peers(action, name)]
+    if body.get("Action") == "COMPARE" or (is_given_up and table is not None and table.strong):
+        return needs
+    return [need for need in needs if need.region == body.get("RegionName")]
+
+
+READERS: Final[dict[str, Reader]] = {
+    **{name: partial(_global_table, name) for name in legacy.MEMBERS},
+    "ListGlobalTables": lambda _body, _ground: [Need("dynamodb:ListGlobalTables", "*")],
+    "UpdateTable": _update_table,
+    "UpdateTimeToLive": _update_time_to_live,
+    "UpdateTableReplicaAutoScaling": _update_scaling,
+}

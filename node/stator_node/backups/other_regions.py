@@ -1,0 +1,194 @@
+"""Restores from another Region: that Region finds the source, and hands over its archive's objects.
+
+So neither needs the other's object store or keys. Each message is {"archive": {"call", …}}:
+
+    find     "arn", and for a table "seconds"    the source
+    keep     "arn", "pin", "moment"              whether the archive has all of it yet
+    get      "pin", "name", "offset"             a part of an object, in base64
+    listed   "pin", "prefix"                     and `page`: as `bucket.Objects`
+    release  "pin"
+
+Invariants: only objects of the pinned table are handed over; a pin that is not used for a day goes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+from contextlib import suppress
+from functools import partial
+from typing import Any, Final
+
+from stator_core.archive import objects
+from stator_core.archive.lines import Moment, NotRestorable
+from stator_core.errors import DynamoDBError, ValidationException
+from stator_core.requests.backups import backup
+from stator_core.requests.members.constraints import table_name_of
+from stator_core.tables import table as tables
+from stator_core.tables.arn import region_of
+from stator_node.backups.parts import Members, Parts
+from stator_node.backups.sources import Source, Sources
+from stator_node.buckets.bucket import Listed, NoSuchObject, ObjectDamaged, Page, StoreFailed
+from stator_node.doors import AskRegion
+
+MESSAGE: Final = "archive"
+NOTE: Final = "for-region"  # of a pin
+PART_BYTES: Final = 1 << 20
+OBJECTS_KEPT: Final = 8  # in memory, between the parts of each
+UNUSED_SECONDS: Final = 86_400
+WHOLE_SECONDS: Final = 0.5
+
+
+class RemoteSources:
+    """The side that restores. `region` is the own."""
+
+    def __init__(self, region: str, ask: AskRegion) -> None:
+        self.region = region
+        self._ask = ask
+
+    async def find(self, arn: str, seconds: float | None = None) -> Source | None:
+        """Of a table's or a backup's ARN. None: there is no such Region. Raises DynamoDBError."""
+        told = await self._call(region_of(arn), call="find", arn=arn, seconds=seconds)
+        if told is None:
+            return None
+        of, moment = tables.from_json(told["table"]), Moment(*told["moment"])
+        return Source(of, moment, told["seconds"], told["backup_arn"], remote_arn=arn)
+
+    async def objects(self, arn: str, pin: str, moment: Moment) -> RemoteObjects:
+        """Once that Region has all of the source. Raises NotRestorable, StoreFailed."""
+        while True:
+            kept = await self.read(arn, call="keep", pin=pin, moment=list(moment))
+            if kept["is_whole"]:
+                return RemoteObjects(self, arn, kept["pin"])
+            await asyncio.sleep(WHOLE_SECONDS)
+
+    async def release(self, arn: str, pin: str) -> None:
+        with suppress(DynamoDBError):
+            await self._call(region_of(arn), call="release", pin=pin)
+
+    async def read(self, arn: str, **asked: Any) -> Members:
+        """Raises NotRestorable, StoreFailed."""
+        region = region_of(arn)
+        try:
+            told = await self._call(region, arn=arn, **asked)
+        except DynamoDBError as error:
+            raise StoreFailed(f"the archive of Region {region} is away: {error}") from None
+        if told is None:
+            raise StoreFailed(f"Region {region} is no longer among the known Regions")
+        if "lost" in told:
+            raise NotRestorable(f"in Region {region}, {told['lost']}")
+        return told
+
+    async def _call(self, region: str, **asked: Any) -> Members | None:
+        answer = await self._ask(region, {MESSAGE: asked})
+        if answer is not None and MESSAGE not in answer:
+            raise ValidationException(
+                f"Region {region} cannot be restored from: it has no archive, or runs an earlier "
+                "release"
+            )
+        return answer and answer[MESSAGE]
+
+
+class RemoteObjects:
+    """The `bucket.ReadableObjects` of one pin in another Region."""
+
+    def __init__(self, sources: RemoteSources, arn: str, pin: str) -> None:
+        self._read = partial(sources.read, arn, pin=pin)
+
+    async def get(self, name: str) -> bytes:
+        content = bytearray()
+        while True:
+            told = await self._read(call="get", name=name, offset=len(content))
+            content += base64.b64decode(told["part"])
+            if len(content) >= told["size"]:
+                return bytes(content)
+
+    async def listed(self, prefix: str) -> list[Listed]:
+        return [Listed(*each) for each in (await self._read(call="listed", prefix=prefix))["all"]]
+
+    async def page(self, folder: str, after: str) -> Page:
+        return Page(*(await self._read(call="page", prefix=folder, after=after))["page"])
+
+
+class SharedArchive:
+    """The side that has the source."""
+
+    def __init__(self, parts: Parts) -> None:
+        self._parts = parts
+        self._sources = Sources(parts)
+        self._used: dict[str, float] = {}  # by pin
+        self._objects: dict[str, bytes] = {}
+
+    async def hear(self, sender: str, asked: Members) -> Members:
+        """Raises DynamoDBError, StorageFailed, StoreFailed."""
+        if asked["call"] == "find":
+            return {MESSAGE: await self._find(asked["arn"], asked["seconds"])}
+        try:
+            return {MESSAGE: await self._of_pin(sender, asked)}
+        except (NotRestorable, NoSuchObject, ObjectDamaged) as error:
+            return {MESSAGE: {"lost": str(error)}}
+
+    async def unpin_unused(self) -> None:
+        keeper, now = self._parts.keeper, self._parts.clock.monotonic()
+        pins = [name for name, pin in keeper.pins.items() if NOTE in pin.note]
+        self._used = {name: self._used.get(name, now) for name in pins}
+        self._objects.clear()
+        for name in pins:
+            if now - self._used[name] > UNUSED_SECONDS:
+                keeper.unpin(name)
+
+    async def _find(self, arn: str, seconds: float | None) -> Members:
+        if "/backup/" in arn:
+            source = await self._sources.of_own_backup(arn)
+        else:
+            source = await self._sources.of_table(table_name_of(arn), seconds, by_rules=True)
+        return {
+            "table": tables.to_json(source.table),
+            "moment": list(source.moment),
+            "seconds": source.seconds,
+            "backup_arn": source.backup_arn,
+        }
+
+    async def _of_pin(self, sender: str, asked: Members) -> Members:
+        keeper, archive, name = self._parts.keeper, self._parts.store.archive, asked["pin"]
+        if asked["call"] == "keep":
+            name = self._keep(sender, asked)
+        elif asked["call"] == "release":
+            if name in keeper.pins and keeper.pins[name].note.get(NOTE) == sender:
+                keeper.unpin(name)
+            return {}
+        keeper.check_found()
+        if (pin := keeper.pins.get(name)) is None or keeper.failure_of(name):
+            raise NotRestorable(keeper.failure_of(name) or "the source is no longer kept")
+        self._used[name] = self._parts.clock.monotonic()
+        if asked["call"] == "keep":
+            return {"pin": name, "is_whole": bool(pin.whole_at)}
+        wanted = asked["name" if asked["call"] == "get" else "prefix"]
+        if not wanted.startswith(objects.data_of(pin.moment.line)) or ".." in wanted:
+            raise NotRestorable(f"{wanted} is no object of the source")
+        if asked["call"] == "listed":
+            return {"all": [tuple(each) for each in await archive.listed(wanted)]}
+        if asked["call"] == "page":
+            return {"page": tuple(await archive.page(wanted, asked["after"]))}
+        return await self._part(wanted, asked["offset"])
+
+    async def _part(self, name: str, offset: int) -> Members:
+        content = self._objects.pop(name, b"") or await self._parts.store.archive.get(name)
+        if offset + PART_BYTES < len(content) and len(self._objects) < OBJECTS_KEPT:
+            self._objects[name] = content
+        part = base64.b64encode(content[offset : offset + PART_BYTES]).decode()
+        return {"part": part, "size": len(content)}
+
+    def _keep(self, sender: str, asked: Members) -> str:
+        """The name of the pin. A backup has its own."""
+        keeper, arn, name = self._parts.keeper, asked["arn"], asked["pin"]
+        if "/backup/" in arn:
+            return backup.pin_name(arn)
+        if name not in keeper.pins:
+            table = self._parts.catalog.tables.get(table_name_of(arn))
+            moment = Moment(*asked["moment"])
+            window = table and keeper.window(table)
+            if not (table and window and window.line == moment.line):
+                raise NotRestorable("the source table was deleted, or its recovery switched off")
+            keeper.pin(name, table, moment, {NOTE: sender})
+        return str(name)
