@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import logging
+import os
 import sys
 
 from stator_node.commands import cli
@@ -15,6 +16,7 @@ OBJECTS_BETWEEN_COLLECTIONS = 50_000
 
 def main() -> None:
     """Run the command that the command line names; exits with its code."""
+    os.umask(0o077)  # Nearly every file holds items or secrets, and RocksDB takes no mode.
     gc.set_threshold(OBJECTS_BETWEEN_COLLECTIONS)
     logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)
     escape_what_cannot_be_printed()

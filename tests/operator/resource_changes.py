@@ -279,6 +279,7 @@ NEW = (
 )
 
 # Of an object that is there. `status` is changed by its own door.
+_OLD_KMS = {"keysSecretName": "keys", "oldKmsSocketName": "kms.sock"}
 CHANGES = (
     Case("a global index more", rich_table, lambda made: global_indexes(made).append(
         index("ByYearOfAll", ("Year", "HASH"))
@@ -323,11 +324,11 @@ CHANGES = (
     Case("no Region any more", full_pool, _drop("region"), "a region cannot be taken away"),
     Case("encryption later", pool, _set("encryption", {"keysSecretName": "keys"})),
     Case("encryption by nothing", pool, _set("encryption", {}), "needs keysSecretName or"),
-    Case("an old KMS alone", pool, _set("encryption", {"keysSecretName": "k", "oldKmsSocketName": "a"}), "needs kmsSocketName"),
+    Case("an old KMS alone", pool, _set("encryption", _OLD_KMS), "needs kmsSocketName"),
     Case("no encryption any more", full_pool, _drop("encryption"), "cannot be taken away"),
     Case("no KMS any more", full_pool, _set("encryption", {"keysSecretName": "keys"}), "cannot be"),
     Case("another KMS", full_pool, _set("encryption.kmsSocketName", "b"), "as oldKmsSocketName"),
-    Case("a KMS after another", full_pool, _set("encryption", {"keysSecretName": "keys", "kmsSocketName": "b", "oldKmsSocketName": "kms.sock"})),
+    Case("a KMS after another", full_pool, _set("encryption", _OLD_KMS | {"kmsSocketName": "b"})),
     Case("other keys", full_pool, _set("encryption.keysSecretName", "b"), "keysSecretName stays"),
     Case("a Region given up", global_table, _first_region(givenUp=True)),
     Case("another global table", global_table, _set("tableName", "Other"), "tableName cannot be"),

@@ -22,6 +22,9 @@ class MemoryShelf(dict[int, Shelved]):
     def put(self, number: int, shelved: Shelved) -> None:
         self[number] = shelved
 
+    def remove(self, number: int) -> None:
+        del self[number]
+
 
 class MovedKeys:
     """Every name is a key. Each has the `versions`, the newest first, unless it is `away`."""

@@ -22,6 +22,7 @@ from typing import Any, Final, NamedTuple
 from xxhash import xxh3_64_digest
 
 from stator_core.formats.entry_format import StoredWrite
+from stator_core.formats.item_format import shown_key
 
 VERSION: Final = 1
 _OPENING = Struct(">QQ")
@@ -113,6 +114,6 @@ def read_key(key: bytes) -> Expiry:
 def check(key: bytes, stored: bytes) -> None:
     """Raises ExpiryDamaged for what is no entry."""
     if len(key) < _OPENING.size or xxh3_64_digest(key + stored[8:]) != stored[:8]:
-        raise ExpiryDamaged(f"expiry under key {key.hex()}: the checksum does not match")
+        raise ExpiryDamaged(f"expiry under key {shown_key(key, 16)}: the checksum does not match")
     if stored[8:] != _VERSION_BYTE:
-        raise ExpiryDamaged(f"expiry under key {key.hex()}: no entry of version {VERSION}")
+        raise ExpiryDamaged(f"expiry under key {shown_key(key, 16)}: no entry of version {VERSION}")

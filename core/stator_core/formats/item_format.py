@@ -30,13 +30,20 @@ _SIZE_AT = HEADER_BYTES - 4
 assert HEADER_BYTES == _HEADER.size == 24
 _pack = _CHECKED.pack
 _unpack_from = _CHECKED.unpack_from
+_TABLE_AND_HASH_BYTES = 12  # as in `keys/key_format.py`
+
+
+def shown_key(key: bytes, at: int = 0) -> str:
+    """For a log: up to the table and hash that stand at `at`, without the key's attributes."""
+    end = at + _TABLE_AND_HASH_BYTES
+    return key[:end].hex() + ("..." if len(key) > end else "")
 
 
 class Damaged(Exception):
     """The bytes under `key` are not what was written there. The answer to a client is a 500."""
 
     def __init__(self, key: bytes, reason: str) -> None:
-        super().__init__(f"stored item under key {key.hex()}: {reason}")
+        super().__init__(f"stored item under key {shown_key(key)}: {reason}")
         self.key = key
 
 

@@ -54,7 +54,7 @@ from stator_node.routing.router import ClusterRouter
 from stator_node.routing.streams import ClusterStreams
 from stator_node.storage import node_identity
 from stator_node.storage.control_store import ControlStore
-from stator_node.storage.folder import DataFolder, FolderRefused
+from stator_node.storage.folder import DataFolder, FolderRefused, make_private
 from stator_node.storage.memory_budget import allowance
 from stator_node.supervisor.found_cluster import FoundCluster
 from stator_node.supervisor.requests import SupervisorRequests
@@ -85,6 +85,7 @@ async def _serve(settings: LocalSettings) -> int:
     try:
         access = LocalAccess(settings)
         folder = DataFolder(settings.folder / "control", create=True, now=clock.now())
+        make_private(settings.folder)
     except (FolderRefused, AccessKeysRefused) as error:
         raise CannotStart(str(error)) from error
     try:

@@ -1,8 +1,8 @@
 """What a client is told when the storage fails it, and what the log says instead.
 
 In: an exception out of `replica.py`, `router.py` or `tables/life.py`, and the tables that it may
-concern. Out: the exception to answer with. A damaged item is named in the log by its table and key,
-for the one who will repair it; the client hears InternalServerError and nothing of the bytes.
+concern. Out: the exception to answer with. A damaged item is named in the log by its table, and
+`stator verify` tells its key; the client hears InternalServerError and nothing of the bytes.
 Invariant: wrong data is never an answer.
 """
 
@@ -12,16 +12,13 @@ import logging
 import uuid
 from collections.abc import Iterable
 
-import orjson
-
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
     ServiceUnavailable,
     ValidationException,
 )
-from stator_core.formats.item_format import Damaged
-from stator_core.keys import keys
+from stator_core.formats.item_format import Damaged, shown_key
 from stator_core.keys.key_format import IDENTIFIER_BYTES
 from stator_core.tables import encryption
 from stator_core.tables.table import Table
@@ -79,17 +76,12 @@ def inaccessible(table: Table) -> ValidationException:
 
 
 def name_of(key: bytes, tables: Iterable[Table]) -> str:
-    """The item or index entry under a stored key, as a person names it."""
-    identifier = int.from_bytes(key[:IDENTIFIER_BYTES], "big")
+    """For the log, which has no item's key: its table, and the hash of its partition key."""
+    identifier, place = int.from_bytes(key[:IDENTIFIER_BYTES], "big"), shown_key(key)
     for table in tables:
-        for index in (None, *table.indexes):
-            place = table if index is None or not index.is_global else index
-            if place.identifier != identifier:
-                continue
-            try:
-                attributes = keys.stored_key_attributes(table, index, key)
-            except ValueError:
-                continue  # A key of another kind below the same identifier.
-            entry = "" if index is None else f", index {index.name}"
-            return f"table {table.name}{entry}, item {orjson.dumps(attributes).decode()}"
-    return f"the value under key {key.hex()}"
+        if table.identifier == identifier:
+            return f"table {table.name}, the item under {place}"
+        for index in table.global_indexes:
+            if index.identifier == identifier:
+                return f"table {table.name}, index {index.name}, the entry under {place}"
+    return f"the value under {place}"

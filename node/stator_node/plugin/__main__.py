@@ -7,6 +7,7 @@ cluster cannot be reached or says no; the reason is on standard error.
 from __future__ import annotations
 
 import json
+import os
 import sys
 import time
 from importlib.metadata import version
@@ -27,6 +28,7 @@ REPLACE_ANNOTATION = "stator.dev/replace"
 
 def main() -> None:
     """The entry point of `kubectl-stator`."""
+    os.umask(0o077)  # A report has the pods' logs, and in them the audit.
     escape_what_cannot_be_printed()
     sys.exit(run(parse(sys.argv[1:]), sys.stdout))
 

@@ -11,6 +11,7 @@ import logging
 import time
 
 from stator_node.sealing.key_source import KeyFailing, KeyRefused, KeySource
+from stator_node.sealing.places import SEALED
 from stator_node.sealing.purge import purge
 from stator_node.sealing.ring import FOLDER_RING
 from stator_node.sealing.rings import Rings
@@ -75,13 +76,22 @@ class SealedFolder:
         def is_behind() -> bool:
             return isinstance(below, QueuedStore) and below.is_queueing
 
+        async def sync() -> bool:
+            if not isinstance(below, QueuedStore):
+                below.write([("meta", SEALED, None)], sync=True)
+            elif is_behind():
+                return False
+            else:
+                await asyncio.to_thread(below.sync_written)
+            return not is_behind()
+
         async def finish() -> None:
             await purge(below.database if isinstance(below, QueuedStore) else below, below, store)
             await asyncio.to_thread(self._shelf.note_whole)
 
         tasks = [
             asyncio.create_task(it)
-            for it in (steward.mind_keys(), steward.bring_over(finish, is_behind))
+            for it in (steward.mind_keys(sync), steward.bring_over(finish, is_behind))
         ]
 
         def stop() -> None:

@@ -3,7 +3,7 @@
 The source wraps the folder's ring, and those of tables that name a key. The folder's ring wraps all
 others, and a new one until `steward.py` has asked the source: a write never waits for a KMS.
 Invariants: a secret is on the shelf before anything is sealed with it; it is never replaced; a ring
-that is open stays so, since replicas must go on applying their logs.
+that is open stays so while anything is sealed with it, since replicas must go on applying logs.
 """
 
 from __future__ import annotations
@@ -80,6 +80,12 @@ class Rings:
         """Raises StorageFailed."""
         self._shelf.put(number, shelved)
         self.shelved[number] = shelved
+
+    def remove(self, number: int) -> None:
+        """One that seals nothing any more. Raises StorageFailed."""
+        self._shelf.remove(number)
+        for each in (self.shelved, self.open, self.refused):
+            each.pop(number, None)
 
     def under_own(self, number: int, secret: bytes) -> Shelved:
         return Shelved(None, Wrapped("", self.own.seal(secret, b"r%d" % number)))

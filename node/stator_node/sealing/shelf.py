@@ -34,6 +34,9 @@ class Shelf(Protocol):
     def put(self, number: int, shelved: Shelved) -> None:
         """Whole and durable, or not at all. Raises StorageFailed."""
 
+    def remove(self, number: int) -> None:
+        """A crash may undo it. Raises StorageFailed."""
+
 
 class FolderShelf:
     def __init__(self, folder: Path) -> None:
@@ -51,6 +54,12 @@ class FolderShelf:
         secret = base64.b64encode(text).decode()
         line = sealed({"version": VERSION, "key": key, "key_version": version, "secret": secret})
         self._write(str(number), line.encode())
+
+    def remove(self, number: int) -> None:
+        try:
+            (self._path / str(number)).unlink(missing_ok=True)
+        except OSError as error:
+            raise StorageFailed(f"cannot delete a data key in {self._path}: {error}") from error
 
     @property
     def is_whole(self) -> bool:

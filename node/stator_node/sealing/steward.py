@@ -29,6 +29,7 @@ logger = logging.getLogger(__name__)
 ROUND_SECONDS = 1.0
 RETRY_SECONDS = 1.0
 BEHIND_SECONDS = 0.002
+REMOVAL_ROUNDS = (3, 10, 30, 100, 300)  # after a deletion; reads from before end meanwhile
 REST_FACTOR = 2  # a bring-over takes a third of the loop's time at most
 
 
@@ -52,6 +53,7 @@ class Steward:
         self.away: dict[str, KeyRefused] = {}  # by name; only keys that a table here needs
         self.failing: dict[str, KeyRefused] = {}  # likewise; their open rings serve
         self._not_wrapping: set[str] = set()  # the keys of which the log has said so
+        self._ownerless: dict[int, int] = {}  # the rings of deleted tables: for how many rounds
         self.on_changed: Callable[[], None] = lambda: None  # a key went or came, or a ring opened
         self._note(self._rings.refused)
 
@@ -78,12 +80,15 @@ class Steward:
 
     # Keys.
 
-    async def mind_keys(self) -> None:
-        """Until cancelled."""
+    async def mind_keys(self, sync: Callable[[], Awaitable[bool]]) -> None:
+        """Until cancelled. For `sync`, see `remove_unused`."""
         while True:
             await asyncio.sleep(self.round_seconds)
             try:
                 await self.round()
+                await self.remove_unused(sync)
+            except StorageFailed as error:
+                logger.error("the data keys of deleted tables stay for now: %s", error)
             except Exception:
                 logger.exception("the keys could not be looked at")  # The next round may.
 
@@ -118,6 +123,25 @@ class Steward:
         self._not_wrapping = still_used
         if self._note(refused) or len(rings.refused) < closed:
             self.on_changed()
+
+    async def remove_unused(self, sync: Callable[[], Awaitable[bool]]) -> None:
+        """Delete the keys of deleted tables; one that is still needed is looked at ever less often.
+
+        `sync` says whether it has made all writes durable: a crash must bring back no entry whose
+        key is gone. Raises StorageFailed.
+        """
+        store = self._store
+        ownerless = self._rings.shelved.keys() - store.owners.names().keys() - {FOLDER_RING}
+        self._ownerless = {each: self._ownerless.get(each, 0) + 1 for each in ownerless}
+        due = {
+            number
+            for number, rounds in self._ownerless.items()
+            if rounds in REMOVAL_ROUNDS or rounds % REMOVAL_ROUNDS[-1] == 0
+        }
+        if due and (unused := store.unused_rings(due)) and await sync():
+            for number in sorted(store.unused_rings(unused)):
+                self._rings.remove(number)
+                logger.info("the data keys of table %d are deleted: nothing needs them", number)
 
     def _wanted_key(self, number: int, names: set[str]) -> str | None:
         """The key that is to wrap a ring; None: the folder's own ring is."""

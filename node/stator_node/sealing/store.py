@@ -30,6 +30,7 @@ from stator_node.sealing.owners import Owners
 from stator_node.sealing.places import LETTERS, SEALED, anchor_end
 from stator_node.sealing.rings import Rings
 from stator_node.sealing.scratch import ScratchSeal
+from stator_node.sealing.unused_rings import unused
 from stator_node.sealing.walk import walk
 
 if TYPE_CHECKING:
@@ -113,6 +114,10 @@ class SealedStore:
     def plain_tables(self) -> list[int]:
         """The identifiers of tables and global indexes that have plain items."""
         return [*self._beginnings("items", b"", IDENTIFIER_BYTES)]
+
+    def unused_rings(self, numbers: set[int]) -> set[int]:
+        """Those of these that nothing needs. Raises StorageFailed."""
+        return unused(self._store, self.owners, numbers)
 
     # Reading.
 

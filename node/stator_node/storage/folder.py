@@ -14,12 +14,16 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import json
+import logging
 import os
+import stat
 import uuid
 import zlib
 from pathlib import Path
 from types import TracebackType
 from typing import Any
+
+logger = logging.getLogger(__name__)
 
 FORMAT_VERSION = 1
 ENCRYPTED_VERSION = 2  # the same with sealed entries, which an earlier release must not touch
@@ -27,6 +31,8 @@ KEYS = "keys"
 # What a folder may hold before it has a FORMAT: our own beginnings, and what a file system puts
 # into its root.
 OWN_NAMES = frozenset(("LOCK", "FORMAT.new", "lost+found", "buckets", "archive", "archive-keys"))
+
+_OWN_FOLDERS = ("rocksdb", KEYS, "archive", "archive-scratch", "buckets", "control", "node-*")
 
 
 class FolderRefused(Exception):
@@ -54,6 +60,8 @@ class DataFolder:
         self._lock = self._acquire_lock()
         try:
             self.folder_id = self._check_format(now)
+            if create:
+                make_private(path)
         except BaseException:
             self.close()
             raise
@@ -153,6 +161,23 @@ class DataFolder:
             os.fsync(file.fileno())
         temporary.rename(path)
         sync_directory(self.path)
+
+
+def make_private(folder: Path) -> None:
+    """Close a folder that was made by hand or by an earlier release; `__main__.py` has the umask.
+
+    The root of a volume may be somebody else's, so our folders in it are closed too. One with the
+    setgid bit stays open to its group: Kubernetes has given it to the pod's fsGroup.
+    """
+    for each in (folder, *(found for name in _OWN_FOLDERS for found in folder.glob(name))):
+        try:
+            status = each.stat()
+            closed = stat.S_IRWXO if status.st_mode & stat.S_ISGID else stat.S_IRWXO | stat.S_IRWXG
+            is_ours = status.st_uid == os.geteuid() and not status.st_mode & stat.S_ISVTX
+            if is_ours and status.st_mode & closed:
+                each.chmod(stat.S_IMODE(status.st_mode) & ~closed)
+        except OSError as error:
+            logger.warning("%s stays open to other users: %s", each, error.strerror)
 
 
 def sync_directory(path: Path) -> None:

@@ -128,6 +128,11 @@ class QueuedStore:
                 time.sleep(next(pauses))
             self._store.sync()
 
+    def sync_written(self) -> None:
+        """The same for a second thread: it leaves the queue and `has_unsynced` to the first."""
+        with self._turn:
+            self._store.sync()
+
     def flush(self) -> None:
         """Move everything written so far into table files. Raises StorageFailed."""
         self.sync()

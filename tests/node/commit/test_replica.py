@@ -329,7 +329,7 @@ def test_a_damaged_item_is_a_500_and_a_line_in_the_log(
             await node.call(operation, **bodies[operation])
 
     run(story())
-    assert 'table Music, item {"pk":{"S":"a"},"sk":{"S":"1"}} is damaged' in caplog.text
+    assert "table Music, the item under " in caplog.text
 
 
 def test_a_batch_is_answered_when_all_of_it_is_durable() -> None:

@@ -31,11 +31,13 @@ def table() -> Table:
 def test_a_damaged_item_is_named_in_the_log_and_not_to_the_client(
     table: Table, caplog: pytest.LogCaptureFixture
 ) -> None:
-    answer = for_client(Damaged(keys.item_key(table, CONTENT), "why"), [table])
+    key = keys.item_key(table, CONTENT | {"pk": {"S": "a secret"}})
+    answer = for_client(Damaged(key, "why"), [table])
 
     assert isinstance(answer, InternalServerError)
     assert "pk" not in str(answer)
-    assert 'table Music, item {"pk":{"S":"x"},"sk":{"S":"1"}} is damaged' in caplog.text
+    assert f"table Music, the item under {key[:12].hex()}... is damaged" in caplog.text
+    assert "secret" not in caplog.text and b"secret".hex() not in caplog.text
 
 
 def test_a_failed_storage_is_logged_in_its_own_words(
@@ -51,14 +53,10 @@ def test_other_errors_pass_as_they_are(table: Table) -> None:
         assert for_client(error, [table]) is error
 
 
-@pytest.mark.parametrize("name", ["by-a", "of-a"])
-def test_an_index_entry_is_named_with_its_index(table: Table, name: str) -> None:
-    one = table.index(name)
-    assert one is not None
-    named = name_of(keys.entry_key(table, one, CONTENT), [table])
-    assert named.startswith(f"table Music, index {name}, item {{")
+def test_an_entry_of_a_global_index_is_named_with_its_index(table: Table) -> None:
+    named = name_of(keys.entry_key(table, table.global_indexes[0], CONTENT), [table])
+    assert named.startswith("table Music, index of-a, the entry under ")
 
 
 def test_a_key_of_no_known_table_is_named_by_its_bytes(table: Table) -> None:
-    assert name_of(b"\xff\xff\xff\xff\x01", [table]) == "the value under key ffffffff01"
-    assert name_of(table.identifier.to_bytes(4, "big"), [table]).startswith("the value under key")
+    assert name_of(b"\xff\xff\xff\xff\x01", [table]) == "the value under ffffffff01"

@@ -29,13 +29,14 @@ def sse(key):
     return {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": key}
 
 
-def create(client, name, key=None):
+def create(client, name, key=None, *, has_stream=True):
+    stream = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
     made = client.create_table(
         TableName=name,
         AttributeDefinitions=[{"AttributeName": "pk", "AttributeType": "S"}],
         KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
         BillingMode="PAY_PER_REQUEST",
-        StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"},
+        StreamSpecification=stream if has_stream else {"StreamEnabled": False},
         **({"SSESpecification": sse(key)} if key else {}),
     )
     wait_until_active(client, name)
@@ -60,6 +61,11 @@ def once(client, name, status):
         return table if table["TableStatus"] == status else None
 
     return wait_for(look, f"{name} is {status}")
+
+
+def is_available(client, arn):
+    details = client.describe_backup(BackupArn=arn)["BackupDescription"]["BackupDetails"]
+    return details["BackupStatus"] == "AVAILABLE" or None
 
 
 def figures(server):
@@ -145,6 +151,33 @@ def test_a_table_has_its_own_key_and_is_inaccessible_while_that_is_away(
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("zones", [1, 3])
+def test_files_are_private_and_a_deleted_table_s_keys_go(start_stator, tmp_path, zones):
+    data = tmp_path / "data"
+    data.mkdir(0o755)
+    server = start_stator(f"--encryption-key={tmp_path / 'key'}", f"--zones={zones}")
+    client, folders = blackbox.boto3_client(server.url), "node-*/" if zones > 1 else ""
+
+    def has_keys_of(tables):
+        count = zones * (tables + 1)
+        wait_for(lambda: len([*data.glob(f"{folders}keys/[0-9]*")]) == count or None, "keys", 60)
+
+    create(client, "Kept")
+    create(client, "Deleted", has_stream=False)
+    has_keys_of(2)
+    backup = client.create_backup(TableName="Deleted", BackupName="last")["BackupDetails"]
+    wait_for(lambda: is_available(client, backup["BackupArn"]), "the backup")
+    client.delete_table(TableName="Deleted")
+    has_keys_of(1)
+    server.kill()
+
+    assert [each for each in (data, *data.rglob("*")) if each.stat().st_mode & 0o077] == []
+    client = blackbox.boto3_client(server.start().url)
+    surely(client.restore_table_from_backup, TargetTableName="Back", BackupArn=backup["BackupArn"])
+    assert reads(client, "Kept") and reads(client, "Back")
+
+
+@pytest.mark.long
 def test_a_plain_folder_is_switched_on_and_rotated_with_its_tables_and_backups(
     start_stator, tmp_path
 ):
@@ -155,12 +188,7 @@ def test_a_plain_folder_is_switched_on_and_rotated_with_its_tables_and_backups(
     create(client, "Other")
     backup = client.create_backup(TableName="Other", BackupName="plain")["BackupDetails"]
     arn = {"BackupArn": backup["BackupArn"]}
-
-    def is_available():
-        details = client.describe_backup(**arn)["BackupDescription"]["BackupDetails"]
-        return details["BackupStatus"] == "AVAILABLE" or None
-
-    wait_for(is_available, "the backup")
+    wait_for(lambda: is_available(client, backup["BackupArn"]), "the backup")
     server.stop()
     archive_key = (data / "archive-keys").read_bytes().strip()
 

@@ -13,7 +13,7 @@ from stator_node.doors import StorageLocked
 from stator_node.memory import MemoryItemStore
 from stator_node.sealing.key_source import Wrapped
 from stator_node.sealing.ring import FOLDER_RING
-from stator_node.sealing.steward import Steward
+from stator_node.sealing.steward import REMOVAL_ROUNDS, Steward
 from stator_node.tables.catalog import Catalog
 from support.partition_states import INDEXED, table_of
 from support.sealed_stores import Sealing
@@ -135,6 +135,46 @@ def test_a_table_can_be_deleted_without_its_key() -> None:
         [(USUAL_KEY, b"item")],
         {},
     )
+
+
+@pytest.mark.parametrize(
+    "family, key",
+    [
+        ("items", OWN_KEY),
+        ("indexes", OWN_KEY),
+        ("changes", change_key(OWN.identifier, 1)),
+        ("expiries", OWN.identifier.to_bytes(8, "big") + bytes(8) + OWN_KEY),
+        ("log", OWN.identifier.to_bytes(8, "big") + b"E" + bytes(8)),
+        ("transactions", b"memo/" + OWN_KEY[:12] + b"token"),
+        ("transactions", b"tombstone/" + OWN_KEY),
+    ],
+)
+def test_a_deleted_table_s_keys_go_with_its_last_entry_once_that_is_durable(family, key) -> None:
+    folder = Folder()
+
+    def rings_left(*, is_synced: bool = True) -> set[int]:
+        async def sync() -> bool:
+            return is_synced
+
+        async def rounds() -> None:
+            for _ in range(REMOVAL_ROUNDS[-1]):
+                await folder.steward.remove_unused(sync)
+
+        run(rounds())
+        return folder.wrappers().keys() - {FOLDER_RING}
+
+    folder.store.write([(*each[:2], None) for each in WRITES], sync=True)
+    assert rings_left() == {3, 4, 9}
+    folder.store.write([(family, key, b"left")], sync=True)
+    Catalog(folder.store).remove("Own")
+    folder.start()
+    assert (rings_left(), folder.store.get_from(family, key)) == ({3, 9}, b"left")
+
+    folder.store.write([(family, key, None)], sync=False)
+    assert rings_left(is_synced=False) == {3, 9}
+    assert rings_left() == {9}
+    folder.store.write([(family, key, b"back")], sync=True)  # as a replica that returns
+    assert folder.start().store.get_from(family, key) == b"back"
 
 
 def test_a_bring_over_passes_over_a_locked_table_and_comes_back_to_it() -> None:

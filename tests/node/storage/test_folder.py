@@ -25,6 +25,18 @@ def refusal(path: Path, *, create: bool = True) -> str:
     return str(caught.value)
 
 
+@pytest.mark.parametrize("before, after", [(0o755, 0o700), (0o2775, 0o2770)])
+def test_an_open_folder_is_closed_but_not_to_the_group_of_a_pod(tmp_path, before, after) -> None:
+    make(tmp_path)
+    (tmp_path / "rocksdb").mkdir()
+    for each in (tmp_path, tmp_path / "rocksdb"):
+        each.chmod(before)
+
+    make(tmp_path)
+
+    assert {each.stat().st_mode & 0o7777 for each in (tmp_path, tmp_path / "rocksdb")} == {after}
+
+
 def test_a_folder_is_made_once_and_stays_itself(tmp_path: Path) -> None:
     path = tmp_path / "deep" / "data"
     assert make(path) == make(path)

@@ -1,0 +1,66 @@
+"""Which rings a folder no longer needs: no table or index has them, and they seal no entry.
+
+A deleted table leaves entries behind for a while: its stream, its transactions' tokens, the logs of
+its replicas. So the entries are asked, not only the descriptors. Raises StorageFailed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from stator_core.formats.transaction_format import KINDS
+from stator_core.keys.key_format import IDENTIFIER_BYTES, successor
+from stator_node.doors import Family, SeekingStore
+from stator_node.sealing.owners import Owners
+from stator_node.sealing.places import SEALED
+from stator_node.sealing.ring import FOLDER_RING, ring_of
+
+ENTRIES_MAX: Final = 1_000  # that are read of one partition
+_PARTITION_BYTES: Final = 8
+# What stands before a table's identifier, and what behind a partition's.
+_BY_TABLE: Final[tuple[tuple[Family, bytes], ...]] = (
+    ("items", b""),
+    ("indexes", b""),
+    *(("transactions", kind) for kind in KINDS),
+)
+_BY_PARTITION: Final[tuple[tuple[Family, bytes], ...]] = (
+    ("changes", b""),
+    ("expiries", b""),
+    ("log", b"E"),
+)
+
+
+def unused(below: SeekingStore, owners: Owners, numbers: set[int]) -> set[int]:
+    """Those of these rings. `below` is the store of sealed entries."""
+    live = owners.names().keys()
+    found = {each for each in numbers - live - {FOLDER_RING} if not _has_entries(below, each)}
+    for family, kind in _BY_PARTITION:
+        for prefix in _partitions(below, family) if found else ():
+            if owners.of_partition.get(int.from_bytes(prefix[len(SEALED) :], "big")) in live:
+                continue
+            # A partition is of one table. Entries that came before that was known are the folder's.
+            cursor = below.cursor(family, prefix + kind, successor(prefix + kind))
+            for count, (_, sealed) in enumerate(cursor):
+                if ring_of(sealed) != FOLDER_RING:
+                    found.discard(ring_of(sealed))
+                    break
+                if count == ENTRIES_MAX:
+                    return set()
+    return found
+
+
+def _has_entries(below: SeekingStore, number: int) -> bool:
+    for family, head in _BY_TABLE:
+        prefix = SEALED + head + number.to_bytes(IDENTIFIER_BYTES, "big")
+        if below.cursor(family, prefix, successor(prefix)).take(1):
+            return True
+    return False
+
+
+def _partitions(below: SeekingStore, family: Family) -> Iterator[bytes]:
+    start, end = SEALED, SEALED + SEALED
+    while start < end and (found := below.cursor(family, start, end).take(1)):
+        prefix = found[0][0][: len(SEALED) + _PARTITION_BYTES]
+        yield prefix
+        start = successor(prefix)
