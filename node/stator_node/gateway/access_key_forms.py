@@ -1,42 +1,50 @@
 """Access keys out of text, in the forms in which people have them.
 
-Called by `access_keys.py`. A file is known by its first line that is no comment: JSON as AWS's
-commands print it, the console's CSV, settings as in `~/.aws/credentials`, or else lines of
-`access_key_id secret_access_key`. Invariants: what is not understood is refused with its place;
-no message holds a secret.
+Called by `access_keys.py`. A file is JSON as AWS's commands print it, a table with a heading,
+settings or labels, or else lines of `access_key_id secret_access_key`. Invariants: what is not
+understood is refused with its place; two words that are no key (`access_key_lines.py`) are passed
+over with a warning, since releases took them; no message holds a secret.
 """
 
 from __future__ import annotations
 
 import csv
 import json
+import logging
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final
 
+from stator_node.gateway.access_key_lines import (
+    ID,
+    SECRET,
+    Line,
+    Setting,
+    columns_of,
+    heading_of,
+    is_aws_id,
+    is_quoted,
+    lines_of,
+    member_of,
+    setting_of,
+    why_no_key,
+)
+
 if TYPE_CHECKING:
     from stator_core.policies.principal import Principal
+
+logger = logging.getLogger(__name__)
 
 ENVIRONMENT_VARIABLE: Final = "STATOR_ACCESS_KEYS"
 
 # Byte-order marks, also of files that were joined, and what comes along from a web page.
 _INVISIBLE: Final = re.compile("[\ufeff\u200b]")
 _PROFILE: Final = re.compile(r'\[\s*[^\s\[\]{"][^\[\]{]*\]\s*([#;].*)?')
-_SETTING: Final = re.compile(r"(?:export\s+)?([\w.-]+)\s*[=:]\s*(.*)")
-_AWS_SETTING: Final = re.compile(r"(?:export\s+)?aws_\w+\s*=", re.IGNORECASE)
-_CSV_HEADER: Final = re.compile("access key id", re.IGNORECASE)
-# Columns and settings, by their letters, as the members of AWS's JSON.
-_MEMBERS: Final = {
-    "accesskeyid": "AccessKeyId",
-    "secretaccesskey": "SecretAccessKey",
-    "sessiontoken": "SessionToken",
-    "expiration": "Expiration",
-    "credentialexpiration": "Expiration",
-}
+_OF_USERS: Final = re.compile(r"\s*(?:- )?(?:users|roles|groups|policies|apiVersion)\s*:")
+_DELIMITERS: Final = ",;|\u2502\t"
 
-Lines = list[tuple[str, str]]  # where each stands, and its text
 Entries = Iterator[tuple[str, dict[str, Any]]]  # where each key stands, and its members
 
 
@@ -66,19 +74,38 @@ def parse_environment(text: str) -> dict[str, AccessKey]:
 def parse_file(text: str, name: str) -> dict[str, AccessKey]:
     """Keys of a file's text in any form; `name` is for messages. Raises AccessKeysRefused."""
     text = _INVISIBLE.sub("", text)
-    lines = [
-        (f"{name}, line {number}", line)
-        for number, line in enumerate(text.splitlines(), 1)
-        if line.strip() and not line.lstrip().startswith("#")
-    ]
-    first = next((line.strip() for _, line in lines if not line.startswith(";")), "")
-    if (_PROFILE.fullmatch(first) and len(lines) > 1) or _AWS_SETTING.match(first):
-        return _keys(_of_settings(lines))
-    if first.startswith(("[", "{")):
+    try:
+        lines = list(lines_of(text, name))
+    except ValueError as error:
+        raise AccessKeysRefused(str(error)) from None
+    first = lines[0].text.strip() if lines else ""
+    if first.startswith(("[", "{")) and not (len(lines) > 1 and _is_title(first)):
         return _keys(_of_json(text, name))
-    if _CSV_HEADER.search(first):
-        return _keys(_of_csv(lines, max(",;\t", key=first.count)))
-    return _keys(_of_lines(lines))
+    for number, line in enumerate(lines):
+        if delimiter := _delimiter_of(line):
+            if any(is_aws_id(word) for each in lines[:number] for word in each.text.split()):
+                raise AccessKeysRefused(f"{line.where}: a table begins below keys; use one form")
+            rows = lines_of(text, name, delimiter)
+            return _keys(_of_table([it for it in rows if it.number >= line.number], delimiter))
+    if labels := _labels_in(lines):
+        if of_users := next((each for each in lines if _OF_USERS.match(each.text)), None):
+            raise AccessKeysRefused(
+                f"{of_users.where}: this is a file of users or objects, whose keys would be "
+                "administrators' here; give it to --access"
+            )
+        return _keys(_of_settings(lines, labels))
+    # Alone in its file, `key secret` heads nothing: somebody chose it.
+    is_alone = len(lines) == 1 and text.rstrip().endswith(first)
+    return _keys(_of_lines(lines, may_be_headed=not is_alone))
+
+
+def _is_title(line: str) -> bool:
+    return bool(_PROFILE.fullmatch(line) or re.fullmatch(r"\[\w+\] \S+", line))
+
+
+def _pass_over(where: str, what: str) -> None:
+    how = 'Begin it with #, or if it is a key, write "id" "secret" in quotes'
+    logger.warning("%s is passed over as %s. %s", where, what, how)
 
 
 def _of_pairs(text: str) -> Entries:
@@ -88,20 +115,44 @@ def _of_pairs(text: str) -> Entries:
             continue
         where = f"{ENVIRONMENT_VARIABLE}, entry {number}"
         key_id, colon, secret = _unquoted(pair).partition(":")
+        if key_id.lstrip().startswith(("#", "//", ";")) or member_of(key_id):
+            logger.warning("%s is passed over as a comment or a label; write id:secret", where)
+            continue
         if not colon:
             raise AccessKeysRefused(f"{where}: no colon")
         yield where, {"AccessKeyId": _unquoted(key_id), "SecretAccessKey": _unquoted(secret)}
 
 
-def _of_lines(lines: Lines) -> Entries:
-    for where, line in lines:
-        words = line.split()
-        if len(words) != 2:
-            raise AccessKeysRefused(f"{where}: not `access_key_id secret_access_key`")
-        key_id, secret = words[0].removesuffix(":"), words[1]
-        if _unquoted(key_id) != key_id:  # Else quotes are the secret's own.
-            key_id, secret = _unquoted(key_id), _unquoted(secret)
-        yield where, {"AccessKeyId": key_id, "SecretAccessKey": secret}
+def _of_lines(lines: list[Line], *, may_be_headed: bool) -> Entries:
+    columns: list[str | None] = [ID, SECRET]
+    for number, line in enumerate(lines):
+        heading, words = heading_of(line.text), _words(line)
+        if heading and (may_be_headed or len(words) > 2 or any(map(member_of, words))):
+            _pass_over(line.where, "a heading")
+            columns = heading
+        elif not _PROFILE.fullmatch(line.text.strip()):
+            below = lines[number + 1].text.split()[0] if number + 1 < len(lines) else ""
+            heads_keys = line.is_first and (line.is_underlined or is_aws_id(below))
+            yield from _of_words(line, words if columns[0] == ID else words[::-1], heads_keys)
+
+
+def _words(line: Line) -> list[str]:
+    words = line.text.split()
+    return words[:2] if "".join(words[2:3]).startswith(("#", ";", "//")) else words
+
+
+def _of_words(line: Line, words: list[str], heads_keys: bool) -> Entries:
+    if len(words) != 2:
+        raise AccessKeysRefused(
+            f"{line.where}: not `access_key_id secret_access_key`; begin a comment with #"
+        )
+    if what := why_no_key(*words, heads_keys=heads_keys):
+        _pass_over(line.where, what)
+        return
+    key_id, secret = words[0].removesuffix(":"), words[1]
+    if _unquoted(key_id) != key_id:  # Else quotes are the secret's own.
+        key_id, secret = _unquoted(key_id), _unquoted(secret)
+    yield line.where, {ID: key_id, SECRET: secret}
 
 
 def _of_json(text: str, name: str) -> Entries:
@@ -119,44 +170,99 @@ def _of_json(text: str, name: str) -> Entries:
         yield where, inner if isinstance(inner, dict) else entry
 
 
-def _of_csv(lines: Lines, delimiter: str) -> Entries:
-    columns: list[str] = []
-    for where, line in lines:
-        try:
-            (cells,) = csv.reader([line], delimiter=delimiter, skipinitialspace=True)
-        except csv.Error as error:
-            raise AccessKeysRefused(f"{where}: not CSV: {error}") from None
-        if _CSV_HEADER.search(line):  # Again and again where downloads were joined.
-            columns = cells
-        elif members := _members(zip(columns, cells, strict=False)):
-            yield where, members
+def _cells(line: Line, delimiter: str) -> list[str]:
+    try:
+        (cells,) = csv.reader([line.text], delimiter=delimiter, skipinitialspace=True)
+    except csv.Error as error:
+        raise AccessKeysRefused(f"{line.where}: not CSV: {error}") from None
+    is_drawn = delimiter in "|\u2502"  # Markdown has `code`.
+    return [cell.strip().strip("`") if is_drawn else cell.strip() for cell in cells]
 
 
-def _of_settings(lines: Lines) -> Entries:
-    """One key for each profile that has one; others take theirs from a role or a program."""
-    profiles: list[tuple[str, dict[str, str]]] = [(lines[0][0], {})]
-    for where, line in lines:
-        if _PROFILE.fullmatch(line.strip()):
-            profiles.append((where, {}))
-        elif setting := _SETTING.fullmatch(line.strip()):
-            value = re.split(r"\s[#;]", setting[2])[0]
-            found, members = _members([(setting[1], _unquoted(value))]), profiles[-1][1]
-            if found.keys() & members.keys():
-                raise AccessKeysRefused(f"{where}: {setting[1]} is there twice")
-            members.update(found)
-        elif not line.lstrip().startswith(";"):
-            raise AccessKeysRefused(f"{where}: neither `[profile]` nor `name = value`")
-    return ((where, members) for where, members in profiles if members)
+def _delimiter_of(line: Line) -> str | None:
+    """What parts the cells, if this is the heading of a table."""
+    delimiter = max(_DELIMITERS, key=line.text.count)
+    if delimiter not in line.text or (delimiter == "\t" and len(line.text.split()) == 2):
+        return None
+    cells = _cells(line, delimiter)
+    return delimiter if columns_of(cells) and not any(map(is_aws_id, cells)) else None
 
 
-def _members(named: Iterable[tuple[str, str]]) -> dict[str, str]:
-    """What of some cells or settings belongs to a key."""
-    members = {}
-    for name, value in named:
-        member = _MEMBERS.get(re.sub("[^a-z]", "", name.lower()).removeprefix("aws"))
-        if member is not None and value.strip():
-            members[member] = value.strip()
-    return members
+def _of_table(lines: list[Line], delimiter: str) -> Entries:
+    columns: list[str | None] = []
+    for line in lines:
+        cells = _cells(line, delimiter)
+        # Again and again where downloads were joined.
+        if (heading := columns_of(cells)) and not any(map(is_aws_id, cells)):
+            columns = heading
+        elif members := {it: cell for it, cell in zip(columns, cells, strict=False) if it and cell}:
+            is_plain = members.keys() >= {ID, SECRET} and '"' not in line.text
+            if is_plain and (what := why_no_key(members[ID], members[SECRET])):
+                _pass_over(line.where, what)
+            else:
+                yield line.where, members
+
+
+def _labels_in(lines: list[Line]) -> dict[str, str]:
+    """The names of settings that are members of keys. Empty: this is no file of settings.
+
+    `secret` is one only beside an id, and where nothing has AWS's name: it may be another's.
+    """
+    settings = (setting_of(line.text) for line in lines if not _heads_columns(line))
+    names = {each.name for each in settings if each and (each.sign or each.value)}
+    exact = {name: member for name in names if (member := member_of(name))}
+    usual = {
+        name: member
+        for name in names
+        if (member := member_of(name, or_usual=True))
+        and member not in exact.values()
+        and not any(map(str.isdigit, name))
+    }
+    found = set((exact | usual).values())
+    is_settings = found >= {ID, SECRET} or bool({ID, SECRET} & set(exact.values()))
+    return exact | usual if is_settings else {}
+
+
+def _heads_columns(line: Line) -> bool:
+    return "=" not in line.text and ":" not in line.text and heading_of(line.text) is not None
+
+
+def _of_settings(lines: list[Line], labels: dict[str, str]) -> Entries:
+    """One key for each profile or block that has one; others take theirs from a role."""
+    blocks: list[tuple[str, dict[str, str]]] = [(lines[0].where, {})]
+    for line in lines:
+        text, words = line.text.strip(), _words(line)
+        setting = None if _heads_columns(line) else setting_of(text)
+        is_whole = blocks[-1][1].keys() >= {ID, SECRET}
+        if _PROFILE.fullmatch(text) or (is_whole and text.startswith("- ")):
+            blocks.append((line.where, {}))
+        if setting and setting.name in labels:
+            _add_setting(blocks, line.where, labels[setting.name], setting)
+        elif len(words) == 2 and (is_aws_id(words[0]) or words[0] == words[1] or is_quoted(text)):
+            yield from _of_words(line, words, False)
+        elif _PROFILE.fullmatch(text) or (setting and setting.sign):
+            pass
+        elif len(words) == 2 or (setting and setting.name.isupper()):
+            _pass_over(line.where, "neither a setting nor a label")
+        else:
+            raise AccessKeysRefused(
+                f"{line.where}: neither `[profile]` nor `name = value`; begin a comment with #"
+            )
+    yield from ((where, members) for where, members in blocks if members)
+
+
+def _add_setting(
+    blocks: list[tuple[str, dict[str, str]]], where: str, member: str, setting: Setting
+) -> None:
+    """Labels may begin the next key. A variable that is set again would replace the last."""
+    members, value = blocks[-1][1], _unquoted(setting.value)
+    if not value:
+        return
+    if member in members:
+        if setting.sign == "=" or not members.keys() >= {ID, SECRET}:
+            raise AccessKeysRefused(f"{where}: {setting.name} is there twice")
+        blocks.append((where, members := {}))
+    members[member] = value
 
 
 def _unquoted(text: str) -> str:

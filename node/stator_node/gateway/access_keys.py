@@ -23,7 +23,7 @@ from stator_node.gateway.access_key_forms import (
     parse_file,
 )
 
-__all__ = ["RELOAD_SECONDS", "AccessKey", "AccessKeys", "AccessKeysRefused"]
+__all__ = ["RELOAD_SECONDS", "AccessKey", "AccessKeys", "AccessKeysRefused", "holds_keys"]
 
 RELOAD_SECONDS: Final = 1.0
 FILE_BYTES_MAX: Final = 16 * 1_048_576
@@ -139,6 +139,14 @@ class AccessKeys:
         if mode & 0o007 and not self._warned:
             self._warned = True
             log.warning("%s can be read by others (mode %o)", path, mode & 0o777)
+
+
+def holds_keys(path: Path) -> bool:
+    """Whether it could be given as the file of access keys."""
+    try:
+        return path.is_file() and bool(_read(path))
+    except (AccessKeysRefused, OSError):
+        return False
 
 
 def _some(keys: dict[str, AccessKey], source: str) -> dict[str, AccessKey]:

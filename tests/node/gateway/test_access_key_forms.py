@@ -73,7 +73,7 @@ def test_signs_in_a_secret_are_its_own():
     [
         (f"{HEADER}A,hush\nB\n", "line 3: SecretAccessKey"),
         ("\n[a]\naws_secret_access_key=hush", "line 2: AccessKeyId"),
-        ("[a]\nhush", "line 2: neither"),
+        ("[a]\naws_access_key_id=A\nhush", "line 3: neither"),
         ("aws_secret_access_key=hush\n" * 2, "line 2: aws_secret_access_key is there twice"),
         ('{\n"SecretAccessKey": hush}', "line 2: not JSON"),
         ('"A hush"', "line 1: a stray quote"),
