@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from stator_node.commands import arguments
+from stator_node.commands.abbreviations import Parser
 from stator_node.commands.access import arguments as access_arguments
 from stator_node.commands.archive import arguments as archive_arguments
 from stator_node.commands.regions import arguments as regions_arguments
@@ -56,7 +57,7 @@ def parse(words: list[str]) -> Settings:
 
 
 def _read(words: list[str]) -> tuple[Command, Settings]:
-    parser = argparse.ArgumentParser(
+    parser = Parser(
         prog="stator", description="An open DynamoDB: one process on a laptop, pods on Kubernetes."
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")

@@ -10,10 +10,12 @@ from stator_node.accounts.book import Book
 from stator_node.accounts.directory import Directory
 from stator_node.commands.process import CannotStart
 from stator_node.commands.settings import LocalSettings
-from stator_node.gateway.access_keys import AccessKeys
+from stator_node.gateway.access_keys import AccessKeys, holds_keys
 
 if TYPE_CHECKING:
     from stator_node.declared.following import AccessFiles
+
+_KEY_FILE = ". This looks like a file of access keys: give it to --access-keys, not to --access"
 
 
 class LocalAccess:
@@ -31,7 +33,8 @@ class LocalAccess:
         try:
             self._files = following.AccessFiles(settings.access, settings.account)
         except documents.FileRefused as refused:
-            raise CannotStart(str(refused)) from None
+            hint = _KEY_FILE if holds_keys(settings.access) else ""
+            raise CannotStart(f"{refused}{hint}") from None
         if self.keys.accepts_any:  # Or else a key that is taken out would be an administrator's.
             self.keys = AccessKeys({})
 

@@ -10,6 +10,7 @@ import argparse
 from dataclasses import dataclass
 from pathlib import Path
 
+from stator_node.commands.abbreviations import Parser
 from stator_node.commands.usage.arguments import HOT_PURPOSE, add_ranking
 
 LOG_LINES = 2_000
@@ -35,7 +36,7 @@ class PluginSettings:
 
 def parse(words: list[str]) -> PluginSettings:
     """Read the command line. Prints usage and raises SystemExit(2) for wrong words."""
-    parser = argparse.ArgumentParser(
+    parser = Parser(
         prog="kubectl stator", description="Look at pools of storage pods, and steer them."
     )
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")

@@ -8,6 +8,9 @@ from contextlib import closing
 import pytest
 from botocore.exceptions import ClientError
 
+from stator_node.commands import cli
+from stator_node.commands.declaring import LocalAccess
+from stator_node.commands.process import CannotStart
 from support.blackbox import ROOT, STATOR, Stator, boto3_client, wait_for
 
 EXAMPLE = (ROOT / "examples" / "access" / "local.yaml").read_text()
@@ -50,3 +53,25 @@ def test_a_bad_file_is_refused_before_anything_is_made(tmp_path):
     assert ended.returncode == 1
     assert "access.yaml, line 6: AccessPolicy read-customers: document: statement 1" in ended.stderr
     assert not (tmp_path / "data").exists()
+
+
+@pytest.mark.parametrize(
+    "text, is_of_keys",
+    [
+        ("AKIA1 hush\n", True),
+        ("shop: hush\n", True),
+        ("[default]\naws_access_key_id = AKIA1\naws_secret_access_key = hush\n", True),
+        ('{"AccessKeyId": "AKIA1", "SecretAccessKey": "hush"}', True),
+        ("Access key ID,Secret access key\nAKIA1,hush\n", True),
+        (EXAMPLE.replace("Allow", "Permit"), False),
+    ],
+    ids=["lines", "colon", "profile", "json", "csv", "users"],
+)
+def test_a_key_file_is_refused_with_the_flag_that_takes_it(tmp_path, text, is_of_keys):
+    (tmp_path / "file").write_text(text)
+
+    with pytest.raises(CannotStart) as refused:
+        LocalAccess(cli.parse(["local", "--access", str(tmp_path / "file")]))
+
+    assert ("--access-keys" in str(refused.value)) == is_of_keys
+    assert "hush" not in str(refused.value)
