@@ -182,12 +182,12 @@ def judged(alarm: Alarm, now: float) -> Work[Alarm]:
     only_sure = alarm.get("EvaluateLowSampleCountPercentile") == "ignore"
     lines = yield from Computing(start, end, now, only_sure=only_sure).lines(queries, watched)
     points = [point for line in lines for point in line.points.items()][-count:]
+    is_of_tables = any(it.metric and it.metric.namespace == NAMESPACE for it in queries.metrics())
+    treated = alarm.get("TreatMissingData", "ignore" if is_of_tables else "missing")
     if points:
-        state, reason = _by_points(alarm, points)
-    elif any(each.metric and each.metric.namespace == NAMESPACE for each in queries.metrics()):
-        return alarm  # Alarms on DynamoDB pass over missing points, whatever they were told.
+        age = (end - points[0][0]) // queries.periods[watched.id]
+        state, reason = _by_points(alarm, points, treated, age)
     else:
-        treated = alarm.get("TreatMissingData", "missing")
         state = _WITHOUT_POINTS.get(treated)
         reason = f"No datapoints were received, and missing ones are treated as [{treated}]."
     if state is None or state == alarm["StateValue"]:
@@ -195,13 +195,20 @@ def judged(alarm: Alarm, now: float) -> Work[Alarm]:
     return in_state(alarm, state, reason, now)
 
 
-def _by_points(alarm: Alarm, points: list[tuple[int, float]]) -> tuple[str | None, str]:
-    """None: all points breach, but they are too few to tell."""
+def _by_points(
+    alarm: Alarm, points: list[tuple[int, float]], treated: str, age: int
+) -> tuple[str | None, str]:
+    """None: all points breach, but they are too few to tell. `age`: of the oldest, in periods.
+
+    AWS: CloudWatch User Guide, "Configuring how CloudWatch alarms treat missing data".
+    """
     breaches, words = _COMPARISONS[alarm["ComparisonOperator"]]
-    threshold, needed = float(alarm["Threshold"]), alarm.get("DatapointsToAlarm")
+    threshold, count = float(alarm["Threshold"]), alarm["EvaluationPeriods"]
+    needed, missing = alarm.get("DatapointsToAlarm") or count, count - len(points)
     bad = [point for point in points if breaches(point[1], threshold)]
     good = [point for point in points if not breaches(point[1], threshold)]
-    is_alarm = len(bad) >= (needed or alarm["EvaluationPeriods"])
+    is_alarm = len(bad) + (missing if treated == "breaching" else 0) >= needed
+    is_alarm |= treated == "missing" and not good and age >= needed
     cited = bad if is_alarm else good
     listed = ", ".join(
         f"{value} ({datetime.fromtimestamp(at, UTC):%d/%m/%y %H:%M:%S})"
@@ -209,7 +216,10 @@ def _by_points(alarm: Alarm, points: list[tuple[int, float]]) -> tuple[str | Non
     )
     verb = ("was" if len(cited) == 1 else "were") + ("" if is_alarm else " not")
     reason = (
-        f"Threshold Crossed: {len(cited)} out of the last {alarm['EvaluationPeriods']} datapoints "
+        f"Threshold Crossed: {len(cited)} out of the last {count} datapoints "
         f"[{listed}] {verb} {words} the threshold ({threshold})."
     )
-    return "ALARM" if is_alarm else "OK" if good else None, reason
+    is_filled = treated in ("breaching", "notBreaching")
+    if missing and is_filled:
+        reason += f" {missing} missing datapoints were treated as [{treated}]."
+    return "ALARM" if is_alarm else "OK" if good or is_filled else None, reason

@@ -96,7 +96,7 @@ class Computing:
         if (query.id, period) not in self._known:
             value: Value
             if query.metric is not None:
-                label = query.label or query.metric.series.metric
+                label = queries.label_of(query)
                 value = yield from self._line(query.metric, query.statistic, period, label)
             else:
                 value = yield from self._run(queries, query, period)

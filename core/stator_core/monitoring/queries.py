@@ -6,9 +6,11 @@ periods of what it names. Invariants: every id that is named exists, and no quer
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import cached_property
 from math import lcm
 from typing import Final
 
@@ -82,6 +84,17 @@ class Queries:
 
     def metrics(self, part: str = "") -> list[Query]:
         return [each for each in self.by_id.values() if each.metric and part in each.id]
+
+    def label_of(self, query: Query) -> str:
+        """Of a metric's line. Its statistic is named where the metric is asked for with another."""
+        assert query.metric is not None
+        name = query.metric.series.metric
+        return query.label or (f"{name} {query.statistic}" if name in self._ambiguous else name)
+
+    @cached_property
+    def _ambiguous(self) -> set[str]:
+        asked = {(it.metric.series.metric, it.statistic) for it in self.by_id.values() if it.metric}
+        return {name for name, count in Counter(name for name, _ in asked).items() if count > 1}
 
     def _settle(self, query: Query, above: tuple[str, ...]) -> None:
         if query.id in self.periods:

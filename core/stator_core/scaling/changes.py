@@ -45,6 +45,11 @@ class Asked:
 
 def register(asked: Asked) -> Outcome:
     body, before = asked.body, asked.target
+    if before is not None and body.get("Tags"):
+        raise ValidationException(
+            "The scalable target that you tried to tag already exists. To update tags on an "
+            "existing scalable target, use the TagResource API."
+        )
     minimum = body.get("MinCapacity", before and before.minimum)
     maximum = body.get("MaxCapacity", before and before.maximum)
     if minimum is None or maximum is None:

@@ -34,7 +34,7 @@ SAVED_AT_ONCE: Final = 200
 WAIT_SECONDS_MAX: Final = 2.0  # of a description, for the evaluation that is under way
 
 # Alarms that follow from something else, each as the members of PutMetricAlarm with its AlarmArn,
-# and with AlarmConfigurationUpdatedTimestamp if that is known.
+# and with AlarmConfigurationUpdatedTimestamp if that is known. One with a StateReason is in ALARM.
 Derived = Callable[[], Iterable[Members]]
 
 
@@ -209,7 +209,13 @@ class Alarms:
         before, changed = self._derived.get(name), "AlarmConfigurationUpdatedTimestamp"
         alarm = alarms.made(settings, before, settings["AlarmArn"], now)
         alarm[changed] = settings.get(changed) or (before or alarm)[changed]
-        self._derived[name] = alarm = await self._judged(alarm, now)
+        if "StateReason" not in settings:
+            # As at AWS, they keep their state while points are missing, whatever they show.
+            judged = await self._judged(alarm | {"TreatMissingData": "ignore"}, now)
+            alarm |= {member: judged[member] for member in alarms.STATE if member in judged}
+        elif alarm["StateValue"] != "ALARM":
+            alarm = alarms.in_state(alarm, "ALARM", settings["StateReason"], now)
+        self._derived[name] = alarm
         return alarm
 
     def _derive(self) -> dict[str, Members]:

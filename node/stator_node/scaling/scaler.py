@@ -97,9 +97,9 @@ class Scaler:
         for target in list(self._book.targets()):
             key = target.key
             throughput = key.throughput(self._book.catalog.visible(key.table))
-            yield from alarms.alarms_of(
-                target, key.units(throughput) if throughput else target.minimum
-            )
+            units = key.units(throughput) if throughput else target.minimum
+            seen = self.seen.get(key)
+            yield from alarms.alarms_of(target, units, seen.reading if seen else tracking.Reading())
 
     def families(self) -> Iterator[Family]:
         tracked = (each for each in self._book.targets() if each.policy is not None)

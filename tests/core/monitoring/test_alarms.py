@@ -66,9 +66,29 @@ def test_a_period_ends_with_the_last_whole_minute_and_the_reason_shows_its_point
     "treated, state",
     [("breaching", "ALARM"), ("notBreaching", "OK"), ("ignore", KEPT), (_, "INSUFFICIENT_DATA")],
 )
-def test_missing_points_count_as_told_but_never_for_dynamodb(treated, state):
+def test_missing_points_count_as_told_and_else_not_for_dynamodb(treated, state):
     assert judged([_], TreatMissingData=treated, Namespace="Mine")["StateValue"] == state
-    assert judged([_], TreatMissingData=treated)["StateValue"] == KEPT
+    assert judged([_], TreatMissingData=treated)["StateValue"] == (state if treated else KEPT)
+
+
+@pytest.mark.parametrize(
+    "values, needed, states",
+    [
+        ([0, _, 9, _, 9], 3, ("OK", "OK", "OK", "OK")),
+        ([_, _, _, _, _], 3, ("INSUFFICIENT_DATA", KEPT, "ALARM", "OK")),
+        ([0, 9, 9, _, 9], 3, ("ALARM", "ALARM", "ALARM", "ALARM")),
+        ([_, _, 9, _, _], 3, ("ALARM", KEPT, "ALARM", "OK")),
+        ([_, _, _, _, 9], 3, (KEPT, KEPT, "ALARM", "OK")),
+        ([0, _, 9, _, _], 2, ("OK", "OK", "ALARM", "OK")),
+        ([_, _, _, _, 0], 2, ("OK", "OK", "ALARM", "OK")),
+        ([_, _, _, 9, _], 2, ("ALARM", KEPT, "ALARM", "OK")),
+    ],
+)
+def test_points_that_are_too_few_are_filled_up_as_told(values, needed, states):
+    how = {"EvaluationPeriods": 3, "DatapointsToAlarm": needed}
+    ways = ("missing", "ignore", "breaching", "notBreaching")
+
+    assert tuple(judged(values, TreatMissingData=it, **how)["StateValue"] for it in ways) == states
 
 
 def test_an_expression_can_fill_what_is_missing():

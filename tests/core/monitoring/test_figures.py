@@ -115,13 +115,22 @@ def test_data_comes_newest_first_for_the_queries_that_return_it():
 
     assert data(queries) == {
         "MetricDataResults": [
-            {"Id": "a", "Label": "Reads", "StatusCode": "Complete"}
+            {"Id": "a", "Label": "Reads Maximum", "StatusCode": "Complete"}
             | {"Timestamps": [BEGIN + 180, BEGIN], "Values": [20, 2]},
             {"Id": "c", "Label": "c: Reads", "StatusCode": "Complete"}
             | {"Timestamps": [], "Values": []},
         ],
         "Messages": [],
     }
+
+
+@pytest.mark.parametrize(
+    "other, labels", [("Maximum", ["Reads Sum", "Reads Maximum"]), ("Sum", ["Reads", "Reads"])]
+)
+def test_labels_tell_two_statistics_of_a_metric_apart(other, labels):
+    results = data([stat("a", "a", "Sum"), stat("b", "a", other)])["MetricDataResults"]
+
+    assert [each["Label"] for each in results] == labels
 
 
 @pytest.mark.parametrize("order", ["TimestampAscending", "TimestampDescending"])

@@ -2,6 +2,7 @@
 
 from stator_core.scaling.alarms import alarms_of
 from stator_core.scaling.targets import Policy, Target, Tracking
+from stator_core.scaling.tracking import Reading
 from support.scaling import INDEX_WRITES
 
 SHOWN = (
@@ -16,7 +17,8 @@ SHOWN = (
 
 def test_thresholds_follow_from_the_percentage_and_the_units():
     policy = Policy(Tracking("p", 70), "id", 0)
-    alarms = list(alarms_of(Target(INDEX_WRITES, "id", "west", "1", 0, 1, 9, policy=policy), 2))
+    target = Target(INDEX_WRITES, "id", "west", "1", 0, 1, 9, policy=policy)
+    alarms = list(alarms_of(target, 2, Reading()))
 
     assert [tuple(each[name] for name in SHOWN) for each in alarms] == [
         ("ConsumedWriteCapacityUnits", "Sum", 60, "GreaterThanThreshold", 84, 2),

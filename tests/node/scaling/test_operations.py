@@ -288,6 +288,16 @@ async def test_pages_follow_on_though_entries_go_and_a_target_has_so_many_action
 
 
 @story
+async def test_a_target_that_exists_is_not_registered_with_tags(scaling):
+    scaling.register(READS, 1, 9, Tags={"a": "1"})
+
+    said = refusal(scaling.register, READS, 2, 9, Tags={"a": "1"})
+
+    assert said.startswith("The scalable target that you tried to tag already")
+    assert scaling.call("DescribeScalableTargets")["ScalableTargets"][0]["MinCapacity"] == 1
+
+
+@story
 async def test_tags_are_set_all_or_none(scaling):
     arn = {"ResourceARN": scaling.register(READS, Tags={"a": "1", "b": "2"})}
     scaling.call("TagResource", **arn, Tags={"b": "3", "c": ""})

@@ -3,6 +3,7 @@
 import asyncio
 
 from stator_core.errors import ServiceUnavailable
+from stator_node.monitoring.alarms import Alarms
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Pending
 from support.scaling import INDEX_WRITES, READS, WRITES, SkewedClock, crashed, minutes, music
@@ -17,6 +18,11 @@ def story(main):
         run(told())
 
     return test
+
+
+class NoMinutes:
+    def minutes(self, *_):
+        return []
 
 
 def figures(scaling):
@@ -76,6 +82,25 @@ async def test_a_throttled_index_grows_to_its_maximum_and_shrinks_when_idle(scal
     await minutes(2)
     assert (scaling.units(INDEX_WRITES), scaling.units(WRITES)) == (5, 5)
     assert figures(scaling)["stator_table_scaling_at_maximum Music by-a write"] == 0
+
+
+@story
+async def test_the_alarm_that_an_idle_table_shrinks_by_is_in_alarm(scaling):
+    described = Alarms({}, NoMinutes(), scaling.scaler._clock)
+    described.derive(scaling.scaler.alarms)
+
+    async def firing():
+        found = await described.describe({"StateValue": "ALARM"})
+        return [each["AlarmName"] for each in found["MetricAlarms"]]
+
+    scaling.track(READS, 1)
+    await minutes(14)
+    assert await firing() == []
+    await minutes(2.5)
+
+    (name,) = await firing()
+    cause = scaling.call("DescribeScalingActivities")["ScalingActivities"][0]["Cause"]
+    assert cause.startswith(f"monitor alarm {name} in state ALARM")
 
 
 @story
