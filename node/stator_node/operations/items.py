@@ -54,6 +54,7 @@ ItemOperation = Callable[[dict[str, Any]], Answer]
 START_PLACE = "StatorStartPlace"
 END_PLACE = "StatorEndPlace"
 IS_OWN = "StatorIsOwn"  # whether the body was an `OwnScan`
+IS_STATEMENT = "StatorIsStatement"  # whether it was `Translated`, which placeholders may not tell
 
 
 class OwnScan(dict[str, Any]):
@@ -130,20 +131,23 @@ class ItemOperations:
         if type(body) is Translated and type(left := body.get(PAGE_BYTES)) is int:
             read.page_bytes_max = min(read.page_bytes_max, left)
         prefix = read.ranges[0][0][:PREFIX_BYTES] if read.ranges else b""
-        return self._page(read, self._admitted(read, "Query", prefix))
+        operation = "ExecuteStatement" if type(body) is Translated else "Query"
+        return self._page(read, self._admitted(read, operation, prefix))
 
     def _scan(self, body: dict[str, Any]) -> Answer:
         request = scan.parse(body)
         read = request.bind(self._serving(request.table_name))
-        is_own, goes_on = type(body) is OwnScan, False
+        is_own, is_statement, goes_on = type(body) is OwnScan, type(body) is Translated, False
         if self._fence is not None:
+            is_statement = body.get(IS_STATEMENT, False)
             is_own, start = body.get(IS_OWN, False), int(body[START_PLACE], 16)
             goes_on = any(low < place_key(identifier_of(low), start) for low, _ in read.ranges)
             read = self._fence.clip(read, start, int(body[END_PLACE], 16))
             read.page_bytes_max = min(read.page_bytes_max, body.get(PAGE_BYTES, PAGE_BYTES_MAX))
         if is_own:
             return self._page(read, lambda _units, _items: None)
-        return self._page(read, self._admitted(read, "Scan", b"", goes_on=goes_on))
+        operation = "ExecuteStatement" if is_statement else "Scan"
+        return self._page(read, self._admitted(read, operation, b"", goes_on=goes_on))
 
     def _admitted(
         self, read: RangeRead, operation: str, prefix: bytes, *, goes_on: bool = False

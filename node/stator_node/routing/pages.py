@@ -14,9 +14,9 @@ from typing import Any
 import orjson
 
 from stator_core.capacity import merge_consumed
-from stator_core.expressions.translated import PAGE_BYTES
+from stator_core.expressions.translated import PAGE_BYTES, Translated
 from stator_core.limits import PAGE_BYTES_MAX
-from stator_node.operations.items import END_PLACE, IS_OWN, START_PLACE, OwnScan
+from stator_node.operations.items import END_PLACE, IS_OWN, IS_STATEMENT, START_PLACE, OwnScan
 
 
 class ScanOverPartitions:
@@ -44,6 +44,7 @@ class ScanOverPartitions:
             START_PLACE: f"{start_place:017x}",
             END_PLACE: f"{end_place:017x}",
             IS_OWN: type(self._body) is OwnScan,
+            IS_STATEMENT: type(self._body) is Translated,
         }
         if self._limit is not None:
             rest["Limit"] = self._limit - self._scanned_count

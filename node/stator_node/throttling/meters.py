@@ -44,7 +44,7 @@ class Meters:
         return self._by_descriptor.get(id(table)) or self._meet(table)
 
     def returned(self, table: Table, operation: str, items: int) -> None:
-        """A Query or Scan has answered so many items."""
+        """A Query, Scan or SELECT has answered so many items."""
         known, point = self._returned.get((table.name, operation)), samples.value(items)
         if known is not None:
             point = Point(

@@ -190,6 +190,20 @@ async def test_an_index_is_read_from_its_own_budget(served):
 
 
 @on_both
+async def test_the_items_of_a_select_are_counted_as_a_statements(served):
+    await served.create(with_index(write=1_000))
+    await served.put(sized("one", 1, a={"S": "x"}))
+    await served.pass_()
+
+    for rest in (TABLE, f'"{TABLE}"."by-a" WHERE a = \'x\''):
+        await served.call("ExecuteStatement", Statement=f"SELECT * FROM {rest}")
+    await served.pass_()
+
+    returned = {name: it for name, it in served.totals().items() if name.startswith("Returned")}
+    assert returned == {"ReturnedItemCount ExecuteStatement": 2}
+
+
+@on_both
 async def test_a_batch_hands_back_each_write_that_it_has_not_stored(served):
     await served.create(provisioned(read=1_000))
     await served.split(TABLE)

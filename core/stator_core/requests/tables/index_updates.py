@@ -56,8 +56,6 @@ from stator_core.tables.description import effective_warm_throughput
 from stator_core.tables.status import INDEX_TRANSITIONS, check_index_free, with_index
 from stator_core.tables.table import (
     Index,
-    KeyAttribute,
-    KeySchema,
     OnDemandThroughput,
     Table,
     Throughput,
@@ -285,22 +283,17 @@ def _with_new_index(table: Table, definition: IndexDefinition, identifier: int) 
     check_projected_count([definition.projection, *(index.projection for index in table.indexes)])
     known = {attribute.name: attribute for attribute in table.attribute_definitions}
     for attribute in definition.key_schema.attributes:
-        known.setdefault(attribute.name, attribute)
-    definition = replace(definition, key_schema=_retyped(definition.key_schema, known))
+        if (stored := known.setdefault(attribute.name, attribute)).type != attribute.type:
+            raise ValidationException(  # All but "cannot be redefined" is UNCONFIRMED.
+                f"{INVALID}Attributes cannot be redefined. The table has {stored.name} with type "
+                f"{stored.type}, and index {name} declares {attribute.type}"
+            )
     index = definition.index(
         identifier, None if warm is None else warm.over(begins_with), backfilling=False
     )
     return table.changed(
         global_indexes=(*table.global_indexes, index),
         attribute_definitions=tuple(known[name] for name in sorted(known)),
-    )
-
-
-def _retyped(schema: KeySchema, known: dict[str, KeyAttribute]) -> KeySchema:
-    """The schema with the types that the table stores: a redeclared attribute keeps its own."""
-    return KeySchema(
-        tuple(known[attribute.name] for attribute in schema.hash),
-        tuple(known[attribute.name] for attribute in schema.range),
     )
 
 

@@ -44,7 +44,7 @@ def checked_keys(requests: Sequence[Write | GetItem], tables: Sequence[Table]) -
     """The stored key of each request, which fits its table.
 
     Raises ValidationException for a write's empty key value, then for an item named twice; then
-    TransactionCanceledException with every other fault.
+    TransactionCanceledException with any other fault: each of a read, the first of a write.
     """
     stored_keys: list[bytes] = []
     faults: dict[int, Reason] = {}
@@ -56,7 +56,8 @@ def checked_keys(requests: Sequence[Write | GetItem], tables: Sequence[Table]) -
         except ValidationException as error:
             if isinstance(error, EmptyKey) and not isinstance(request, GetItem):
                 raise
-            faults[number] = reason_of(error)
+            if not faults or isinstance(request, GetItem):
+                faults[number] = reason_of(error)
         else:
             stored_keys.append(keys.item_key(table, request.key_item()))
     check_distinct(stored_keys)

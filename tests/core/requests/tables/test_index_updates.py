@@ -182,7 +182,7 @@ def test_definitions_merge_and_the_stored_type_stays() -> None:
     """26.99"""
     table = updated(
         with_two_indexes(),
-        AttributeDefinitions=attributes(b="S", unused="S", c="B"),
+        AttributeDefinitions=attributes(a="N", b="N", unused="S", c="B"),
         **changes({"Create": index("by-b-c", "b", "c")}),
     )
 
@@ -194,6 +194,16 @@ def test_definitions_merge_and_the_stored_type_stays() -> None:
         ("sk", "S"),
     ]
     assert named(table, "by-b-c").key_schema.hash == (KeyAttribute("b", "N"),)
+
+
+@pytest.mark.parametrize("name, kind", [("b", "S"), ("pk", "N")])
+def test_a_new_index_cannot_declare_another_type_for_a_known_key(name, kind) -> None:
+    with pytest.raises(ValidationException, match=f"cannot be redefined. The table has {name} "):
+        updated(
+            with_two_indexes(),
+            AttributeDefinitions=attributes(**{name: kind}),
+            **changes({"Create": index("other", name)}),
+        )
 
 
 def test_a_new_index_goes_from_allocation_over_backfill_to_active() -> None:

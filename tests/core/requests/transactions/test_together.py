@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core.errors import ValidationException
+from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.requests.transactions.together import checked_keys
 from support.table_bodies import active, attributes, create_body
 from support.transaction_bodies import delete, item, parsed, put
@@ -24,3 +24,14 @@ def test_a_number_is_one_key_however_it_is_written():
 
     with pytest.raises(ValidationException, match="multiple operations on one item"):
         checked_keys(writes, [table, table])
+
+
+def test_of_several_writes_that_do_not_fit_only_the_first_is_named():
+    table = active(create_body(AttributeDefinitions=attributes(pk="N")))
+    writes = parsed(put(item(pk=1)), put(item(pk="a")), delete({"pk": {"S": "b"}})).writes
+
+    with pytest.raises(DynamoDBError) as cancelled:
+        checked_keys(writes, [table] * 3)
+
+    reasons = cancelled.value.members["CancellationReasons"]
+    assert [each["Code"] for each in reasons] == ["None", "ValidationError", "None"]
