@@ -7,18 +7,18 @@ cannot change it by a detour.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, Final, TypeVar, cast
 
 from stator_core.accounts.built_in import built_in
+from stator_core.accounts.by_name import ByName
 from stator_core.accounts.entities import (
     BUILT_IN,
     KINDS,
     Entity,
     Group,
-    Holder,
     Key,
     ManagedPolicy,
     Members,
@@ -34,6 +34,7 @@ FORMAT: Final = 1
 BYTES_MAX: Final = 4 * 1024 * 1024  # of the JSON of what the API made, and of what is declared
 
 E = TypeVar("E", bound=Entity)
+Change = tuple[str, str, Entity | None]  # a kind, a name, and what has that name now
 
 
 @dataclass(frozen=True, eq=False)
@@ -43,12 +44,12 @@ class Account:
     number: str
     version: str = ""
     secret: bytes = field(default=b"", repr=False)
-    users: Mapping[str, User] = field(default_factory=dict)
-    groups: Mapping[str, Group] = field(default_factory=dict)
-    roles: Mapping[str, Role] = field(default_factory=dict)
-    policies: Mapping[str, ManagedPolicy] = field(default_factory=dict)
-    keys: Mapping[str, Key] = field(default_factory=dict)
-    providers: Mapping[str, Provider] = field(default_factory=dict)
+    users: ByName[User] = field(default_factory=ByName)
+    groups: ByName[Group] = field(default_factory=ByName)
+    roles: ByName[Role] = field(default_factory=ByName)
+    policies: ByName[ManagedPolicy] = field(default_factory=ByName)
+    keys: ByName[Key] = field(default_factory=ByName)
+    providers: ByName[Provider] = field(default_factory=ByName)
 
     @classmethod
     def of(
@@ -59,13 +60,9 @@ class Account:
         version: str = "",
         secret: bytes = b"",
     ) -> Account:
-        parts: dict[str, Any] = {kind: {} for kind in KINDS}
-        taken: set[tuple[str, str]] = set()
-        for entity in (*made, *declared):
-            if (folded := (entity.KIND, entity.name.lower())) not in taken:
-                taken.add(folded)
-                parts[entity.KIND][entity.name] = entity
-        return cls(number, version, secret, **parts)
+        # The first of a name is put last.
+        changes = [(each.KIND, each.name, each) for each in (*made, *declared)][::-1]
+        return cls(number, secret=secret).changed(changes, version)
 
     @classmethod
     def from_members(cls, members: Members) -> Account:
@@ -78,6 +75,16 @@ class Account:
         secret = bytes.fromhex(members["secret"])
         return cls.of(members["number"], entities, (), members["version"], secret)
 
+    def changed(self, changes: Iterable[Change], version: str) -> Account:
+        """The next snapshot. It costs by the changes, not by the size of the account."""
+        by_kind: dict[str, list[tuple[str, Entity | None]]] = {}
+        for kind, name, entity in changes:
+            by_kind.setdefault(kind, []).append((name, entity))
+        parts: dict[str, Any] = {
+            kind: self._part(KINDS[kind]).changed(each) for kind, each in by_kind.items()
+        }
+        return replace(self, version=version, **parts)
+
     def members(self) -> Members:
         """Its JSON, with all secrets."""
         head = {"number": self.number, "version": self.version, "secret": self.secret.hex()}
@@ -88,14 +95,17 @@ class Account:
         return {"format": FORMAT, **head, **parts}
 
     def every(self, kind: type[E]) -> Iterable[E]:
-        return cast(Mapping[str, E], getattr(self, kind.KIND)).values()
+        return self._part(kind).every()
+
+    def entities(self) -> Iterator[Entity]:
+        return (each for kind in KINDS.values() for each in self.every(kind))
 
     def find(self, kind: type[E], name: str) -> E | None:
         """By its name in any case, as IAM does."""
-        found = getattr(self, kind.KIND).get(name)
-        if found is None and name:
-            found = self._folded.get((kind.KIND, name.lower()))
-        return cast("E | None", found)
+        found = self._part(kind).in_any_case(name)
+        if found is None and kind is ManagedPolicy:
+            return cast("E | None", built_in().in_any_case(name))
+        return found
 
     def at(self, kind: type[E], arn: str) -> E | None:
         """By its ARN, path included."""
@@ -112,10 +122,6 @@ class Account:
         user = self.named_by(key, User, key.user)
         return user if user is not None and user.id == key.user_id else None
 
-    def holders(self) -> Iterator[Holder]:
-        for part in (self.users, self.groups, self.roles):
-            yield from part.values()
-
     def principal_of(self, who: User | Role) -> Principal:
         """The same object each time. A role's has no session's name yet: see `principals.py`."""
         principal = self._principals.get(who.id)
@@ -127,7 +133,5 @@ class Account:
     def _principals(self) -> dict[str, Principal]:
         return {}
 
-    @cached_property
-    def _folded(self) -> dict[tuple[str, str], Entity]:
-        entities = (each for kind in KINDS.values() for each in self.every(kind))
-        return {(each.KIND, each.name.lower()): each for each in (*entities, *built_in())}
+    def _part(self, kind: type[E]) -> ByName[E]:
+        return cast("ByName[E]", getattr(self, kind.KIND))

@@ -6,6 +6,7 @@ from functools import cache
 from hashlib import sha256
 from typing import Final
 
+from stator_core.accounts.by_name import ByName
 from stator_core.accounts.entities import BUILT_IN, ManagedPolicy, identifier
 from stator_core.policies.managed import ARN_PREFIX, managed_policies, name_of
 
@@ -13,8 +14,8 @@ _SINCE: Final = 1_423_247_940  # 2015-02-06
 
 
 @cache
-def built_in() -> tuple[ManagedPolicy, ...]:
-    return tuple(
+def built_in() -> ByName[ManagedPolicy]:
+    policies = (
         ManagedPolicy(
             name=BUILT_IN + name_of(arn),
             path="/" + arn.removeprefix(ARN_PREFIX).removesuffix(name_of(arn)),
@@ -25,3 +26,4 @@ def built_in() -> tuple[ManagedPolicy, ...]:
         )
         for arn, policy in managed_policies().items()
     )
+    return ByName[ManagedPolicy]().changed((each.name, each) for each in policies)

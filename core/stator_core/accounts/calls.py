@@ -13,6 +13,7 @@ from stator_core.accounts import rules
 from stator_core.accounts.account import Account, E
 from stator_core.accounts.actions import find
 from stator_core.accounts.entities import BUILT_IN, Entity, ManagedPolicy, Members, Provider
+from stator_core.accounts.references import References
 from stator_core.errors import ValidationException
 from stator_core.policies.documents import parse
 from stator_core.policies.policy import Kind, Policy, PolicyRefused, PolicyTooLarge
@@ -42,6 +43,7 @@ class Call:
     """
 
     account: Account
+    references: References
     access_key: str
     now: int
     noise: bytes
@@ -62,7 +64,7 @@ class Call:
     def add(self, entity: Entity) -> None:
         self.check_free(type(entity), entity.name)
         most = rules.COUNT_MAX[entity.KIND]
-        if sum(not each.is_declared for each in self.account.every(type(entity))) >= most:
+        if self.references.made[entity.KIND] >= most:
             raise over_quota(f"{entity.KIND.title()}PerAccount", most)
         self.put(entity)
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Final
 
 from stator_core.accounts.account import Account
 from stator_core.accounts.actions import TITLES
 from stator_core.accounts.entities import BUILT_IN, Entity, Holder, ManagedPolicy, Members, Role
+from stator_core.accounts.references import References
 
 _UNRESERVED: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
 _ENCODED: Final = [chr(byte) if byte in _UNRESERVED else f"%{byte:02X}" for byte in range(256)]
@@ -37,7 +37,6 @@ def listed(account: Account, entity: Entity) -> Members:
 def whole(account: Account, entity: Entity) -> Members:
     members = listed(account, entity)
     if isinstance(entity, ManagedPolicy):
-        members |= Usage(account).of(entity)
         members |= {"Description": entity.description} if entity.description else {}
     if isinstance(entity, Holder) and entity.boundary:
         members["PermissionsBoundary"] = {
@@ -57,27 +56,11 @@ def policy_arn(account: Account, holder: Holder, name: str) -> str:
     return policy.arn(account.number)
 
 
-class Usage:
-    """How many users, groups and roles have each managed policy, by its id."""
-
-    def __init__(self, account: Account) -> None:
-        self.attached: Counter[str] = Counter()
-        self.bounding: Counter[str] = Counter()
-        for holder in account.holders():
-            self.attached.update(ids_of(account, holder, *holder.attached))
-            self.bounding.update(ids_of(account, holder, holder.boundary))
-
-    def of(self, policy: ManagedPolicy) -> Members:
-        return {
-            "DefaultVersionId": policy.default,
-            "AttachmentCount": self.attached[policy.id],
-            "PermissionsBoundaryUsageCount": self.bounding[policy.id],
-            "IsAttachable": True,
-            "UpdateDate": max(each["created"] for each in policy.versions.values()),
-        }
-
-
-def ids_of(account: Account, holder: Holder, *names: str) -> set[str]:
-    """Of the managed policies that a holder calls so."""
-    policies = (account.named_by(holder, ManagedPolicy, name) for name in names)
-    return {each.id for each in policies if each is not None}
+def usage(references: References, policy: ManagedPolicy) -> Members:
+    return {
+        "DefaultVersionId": policy.default,
+        "AttachmentCount": references.count(policy, "attached"),
+        "PermissionsBoundaryUsageCount": references.count(policy, "boundary"),
+        "IsAttachable": True,
+        "UpdateDate": max(each["created"] for each in policy.versions.values()),
+    }

@@ -129,13 +129,11 @@ def list_groups_of(call: Call, body: Members, user: User) -> Members:
 
 
 def keys_of(call: Call, user: User) -> list[Key]:
-    return [key for key in call.account.keys.values() if key.user_id == user.id]
+    return list(call.references.to(user, "user", user.id))
 
 
 def _members_of(call: Call, group: Group) -> Iterator[User]:
-    for user in call.account.users.values():
-        if any(call.account.named_by(user, Group, name) is group for name in user.groups):
-            yield user
+    return call.references.to(group, "group")
 
 
 def _groups_but(user: User, name: str) -> tuple[str, ...]:
@@ -160,13 +158,8 @@ def _trust(call: Call, document: str) -> str:
 
 def _trust_instead(call: Call, holder: Holder, instead: str) -> None:
     arn = holder.arn(call.account.number)
-    for role in call.account.roles.values():
-        # JSON can escape any character of the name.
-        if (
-            role.is_declared
-            or role is holder
-            or not (holder.name in role.trust or "\\" in role.trust)
-        ):
+    for role in call.references.to(holder, "trusted", arn):
+        if role is holder:
             continue
         document, is_changed = json.loads(role.trust), False
         listed = document.get("Statement", document)

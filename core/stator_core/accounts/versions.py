@@ -8,20 +8,20 @@ from stator_core.accounts import descriptions, rules, tagging
 from stator_core.accounts.actions import TITLES
 from stator_core.accounts.built_in import built_in
 from stator_core.accounts.calls import Call, checked, over_quota, page, page_of, refused
-from stator_core.accounts.descriptions import Usage, ids_of
+from stator_core.accounts.descriptions import usage
 from stator_core.accounts.entities import (
     Group,
-    Holder,
     ManagedPolicy,
     Members,
     Role,
     User,
     identifier,
 )
+from stator_core.accounts.references import How
 from stator_core.policies.documents import MANAGED_MAX
 from stator_core.policies.policy import Kind
 
-_ANY_USE = ("PermissionsPolicy", "PermissionsBoundary")
+_USES: dict[str, How] = {"PermissionsPolicy": "attached", "PermissionsBoundary": "boundary"}
 
 
 def create(call: Call, body: Members) -> Members:
@@ -39,25 +39,22 @@ def create(call: Call, body: Members) -> Members:
 
 
 def get(call: Call, _: Members, policy: ManagedPolicy) -> Members:
-    return {"Policy": descriptions.whole(call.account, policy)}
+    return {"Policy": descriptions.whole(call.account, policy) | usage(call.references, policy)}
 
 
 def list_all(call: Call, body: Members) -> Members:
-    scope, usage = body.get("Scope", "All"), Usage(call.account)
-    policies = [*built_in()] if scope != "Local" else []
-    policies += call.account.policies.values() if scope != "AWS" else ()
+    scope, references = body.get("Scope", "All"), call.references
+    policies = [*built_in().every()] if scope != "Local" else []
+    policies += call.account.policies.every() if scope != "AWS" else ()
     if body.get("OnlyAttached"):
-        counts = dict(zip(_ANY_USE, (usage.attached, usage.bounding), strict=True))
-        policies = [it for it in policies if any(counts[use][it.id] for use in _uses(body))]
-    return page_of(
-        body, "Policies", policies, lambda it: descriptions.listed(call.account, it) | usage.of(it)
-    )
+        policies = [it for it in policies if any(references.count(it, use) for use in _uses(body))]
+    shown = lambda it: descriptions.listed(call.account, it) | usage(references, it)
+    return page_of(body, "Policies", policies, shown)
 
 
 def delete(call: Call, _: Members, policy: ManagedPolicy) -> None:
     call.remove(policy)
-    usage = Usage(call.account)
-    if usage.attached[policy.id] or usage.bounding[policy.id]:
+    if any(call.references.count(policy, use) for use in _USES.values()):
         raise refused("DeleteConflict", "Cannot delete a policy attached to entities.")
     if len(policy.versions) > 1:
         raise refused(
@@ -68,15 +65,13 @@ def delete(call: Call, _: Members, policy: ManagedPolicy) -> None:
 
 
 def list_entities(call: Call, body: Members, policy: ManagedPolicy) -> Members:
-    def has_it(holder: Holder) -> bool:
-        names = dict(zip(_ANY_USE, (holder.attached, (holder.boundary,)), strict=True))
-        return (
-            body.get("EntityFilter") in (None, TITLES[type(holder)])
-            and holder.path.startswith(body.get("PathPrefix", "/"))
-            and any(policy.id in ids_of(call.account, holder, *names[use]) for use in _uses(body))
-        )
-
-    holders = filter(has_it, call.account.holders())
+    naming = {it.id: it for use in _uses(body) for it in call.references.to(policy, use)}
+    holders = (
+        each
+        for each in naming.values()
+        if body.get("EntityFilter") in (None, TITLES[type(each)])
+        and each.path.startswith(body.get("PathPrefix", "/"))
+    )
     answer = page(body, "", holders, lambda it: f"{it.KIND}/{it.name}", lambda it: it)
     taken = answer.pop("")
     for kind in (Group, User, Role):
@@ -127,8 +122,8 @@ def set_default(call: Call, body: Members, policy: ManagedPolicy) -> None:
     call.put(replace(policy, default=_version_name(call, body, policy)))
 
 
-def _uses(body: Members) -> tuple[str, ...]:
-    return (body["PolicyUsageFilter"],) if "PolicyUsageFilter" in body else _ANY_USE
+def _uses(body: Members) -> list[How]:
+    return [how for name, how in _USES.items() if body.get("PolicyUsageFilter", name) == name]
 
 
 def _version(call: Call, body: Members) -> Members:

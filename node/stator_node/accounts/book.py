@@ -15,6 +15,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import secrets
+from collections import OrderedDict
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -24,10 +25,11 @@ from typing import Final
 import orjson
 
 from stator_core.accounts import declared
-from stator_core.accounts.account import BYTES_MAX, Account
+from stator_core.accounts.account import BYTES_MAX, Account, Change
 from stator_core.accounts.actions import OPERATIONS
 from stator_core.accounts.declared import Problem
 from stator_core.accounts.entities import KINDS, Entity, Key, Members, Role, entity_of, identifier
+from stator_core.accounts.references import References
 from stator_core.errors import InternalServerError
 from stator_core.services import ServiceError
 from stator_node.accounts.directory import Directory, Use
@@ -38,6 +40,7 @@ from stator_node.usage.records import Record, Records
 logger = logging.getLogger(__name__)
 
 USES_SECONDS: Final = 300.0  # between two savings of when keys were used
+CHANGES_KEPT_MAX: Final = 4_096  # A gateway that is further behind gets the whole account.
 _SECRET, _DECLARED, _ROLE_IDS, _USES = "secret", "declared", "role-ids", "uses/"
 
 
@@ -59,11 +62,14 @@ class Book:
             bytes.fromhex(records[_SECRET]["secret"]) if _SECRET in records else noise(32)
         )
         self._made = _entities(records)
+        self._bytes = _size({name: records[name] for name in self._made})
         self._declaration: Members = records.get(_DECLARED, {})
         self._declared, self._refused = declared.read(self._declaration, number)
         self._role_ids: dict[str, str] = records.get(_ROLE_IDS, {})
         self.directory = Directory(clock)
         self._told = b""  # the JSON of the account, once a gateway has asked for it
+        # By version: the next one, and the changes that lead there.
+        self._changes: OrderedDict[str, tuple[str, list[Change]]] = OrderedDict()
         self._publish()
 
     def declare(self, declaration: Members, *, keep: bool = False) -> list[Problem]:
@@ -97,6 +103,8 @@ class Book:
             self.directory.uses[key] = max(use, self.directory.uses.get(key, use))
         if asked["version"] == self.account.version:
             return b"{}"
+        if asked.get("takes_changes") and asked["version"] in self._changes:
+            return orjson.dumps(self._changes_since(asked["version"]))
         self._told = self._told or orjson.dumps(self.account.members())
         return self._told
 
@@ -116,6 +124,16 @@ class Book:
         with suppress(StorageFailed):  # It has been told, and the next round tries again.
             self._records.save(uses)
             self.directory.uses.clear()
+
+    def _changes_since(self, version: str) -> Members:
+        told: list[tuple[str, str, Members | None]] = []
+        while version in self._changes:
+            version, changes = self._changes[version]
+            told += (
+                (kind, it.name, it.members()) if it else (kind, name, None)
+                for kind, name, it in changes
+            )
+        return {"version": version, "changes": told}
 
     def _with_role_ids(self, entities: list[Entity]) -> list[Entity]:
         """A role that returns to a file gets a new id, so its old sessions do not return too."""
@@ -140,7 +158,8 @@ class Book:
         from stator_core.accounts.operations import perform
 
         now = int(self._clock.now())
-        call = Call(self.account, caller.access_key, now, self._noise(64), self._last_use)
+        key, noise = caller.access_key, self._noise(64)
+        call = Call(self.account, self._references, key, now, noise, self._last_use)
         answer = perform(operation, body, call)
         if call.changes:
             self._change(call.changes)
@@ -148,28 +167,50 @@ class Book:
 
     def _change(self, changes: Mapping[tuple[str, str], Entity | None]) -> None:
         named = {f"{kind}/{name}": entity for (kind, name), entity in changes.items()}
-        made = {name: each for name, each in (self._made | named).items() if each is not None}
         records = {name: each.members() if each else None for name, each in named.items()}
-        self._check_room(records)
+        size = self._size_with(records)
         try:
             self._save(records)
         except StorageFailed as error:
             logger.error("the account cannot be changed: %s", error)
             raise InternalServerError("Internal server error") from error
-        self._made = made
-        self._publish()
-
-    def _check_room(self, records: Mapping[str, Record | None]) -> None:
-        """What makes nothing larger is always taken, and so is the disabling of a key."""
-        before = {name: self._records[name] for name in self._made}
-        size = len(orjson.dumps(before))
-        after = len(
-            orjson.dumps({name: each for name, each in {**before, **records}.items() if each})
+        self._bytes = size
+        for name, entity in named.items():
+            if entity is None:
+                del self._made[name]
+            else:
+                self._made[name] = entity
+        # A name that is freed goes to what is declared, unless a renaming takes it in another case.
+        freed = [(kind, name) for (kind, name), each in changes.items() if each is None]
+        self._advance(
+            [(kind, name, self._of_declared.find(KINDS[kind], name)) for kind, name in freed]
+            + [(kind, name, each) for (kind, name), each in changes.items() if each is not None]
         )
+
+    def _advance(self, changes: list[Change]) -> None:
+        before, version = self.account, self._noise(12).hex()
+        self.account = before.changed(changes, version)
+        for kind, name in {(KINDS[kind], name.lower()): None for kind, name, _ in changes}:
+            if old := before.find(kind, name):
+                self._references.remove(old)
+            if new := self.account.find(kind, name):
+                self._references.add(new)
+        self._changes[before.version] = version, changes
+        if len(self._changes) > CHANGES_KEPT_MAX:
+            self._changes.popitem(last=False)
+        self._told = b""
+        self.directory.take(self.account)
+
+    def _size_with(self, records: Mapping[str, Record | None]) -> int:
+        """What makes nothing larger is always taken, and so is the disabling of a key."""
+        before = {name: self._records[name] for name in records if name in self._made}
+        size = self._bytes
+        after = size - _size(before) + _size(records)
         is_of_keys = all(name in before and name.startswith(Key.KIND) for name in records)
         if after > max(size, BYTES_MAX) and not is_of_keys and all(records.values()):
             message = f"Cannot exceed quota for the size of an account: {BYTES_MAX} bytes"
             raise ServiceError("LimitExceededException", message, "LimitExceeded", 409)
+        return after
 
     def _save(self, records: Mapping[str, Record | None]) -> None:
         secret = {} if _SECRET in self._records else {_SECRET: {"secret": self._secret.hex()}}
@@ -178,8 +219,16 @@ class Book:
     def _publish(self) -> None:
         version, made = self._noise(12).hex(), self._made.values()
         self.account = Account.of(self._number, made, self._declared, version, self._secret)
+        self._of_declared = Account.of(self._number, (), self._declared)
+        self._references = References(self.account.entities())
+        self._changes.clear()
         self._told = b""
         self.directory.take(self.account)
+
+
+def _size(records: Mapping[str, Record | None]) -> int:
+    """Bytes that they take in one JSON object."""
+    return sum(len(orjson.dumps({name: each})) - 1 for name, each in records.items() if each)
 
 
 def _entities(records: Records) -> dict[str, Entity]:

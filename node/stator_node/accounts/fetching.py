@@ -1,7 +1,11 @@
 """Brings the account from the supervisor to a gateway, every second and after each change.
 
-    asked     {"version": of the snapshot that the gateway has, "uses": {KEY: Use}}
-    answered  {} if that is the newest, else the JSON of the `Account`
+    asked     {"version": of the snapshot that the gateway has, "uses": {KEY: Use},
+               "takes_changes": true}
+    answered  {} if that is the newest, else {"version": V, "changes": [[KIND, NAME, JSON or null]]}
+              if the supervisor has them all, else the JSON of the `Account`
+
+Releases neither ask for changes nor answer with them.
 
 Invariants: one request is under way at a time, so an older snapshot never follows a newer; a
 snapshot is as old as its question.
@@ -20,6 +24,7 @@ import orjson
 
 from stator_core.accounts.account import Account
 from stator_core.accounts.actions import CHANGES
+from stator_core.accounts.entities import entity_of
 from stator_node.accounts.directory import Directory
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.doors import Caller, Clock
@@ -91,6 +96,7 @@ class Fetching:
             members = {
                 "version": known.version if known else "",
                 "uses": {key: tuple(use) for key, use in uses.items()},
+                "takes_changes": True,
             }
             answer = await self._ask(
                 OperationCode.ACCOUNT, orjson.dumps(members), ANSWER_SECONDS_MAX
@@ -110,6 +116,12 @@ class Fetching:
             return self._nobody if has_none and _EARLIER_RELEASE in answer.body else None
         try:
             members = orjson.loads(answer.body)
+            if known is not None and "changes" in members:
+                changes = [
+                    (kind, name, None if each is None else entity_of(kind, name, each))
+                    for kind, name, each in members["changes"]
+                ]
+                return known.changed(changes, members["version"])
             return Account.from_members(members) if members else known
         except (KeyError, TypeError, ValueError) as error:
             if self._unreadable != repr(error):

@@ -1,0 +1,58 @@
+"""What a change through IAM's API costs as the account grows.
+
+    python benchmarks/accounts.py [USERS ...]
+
+Makes users with a key each, and a gateway fetches after every change. Supervisor and gateway are
+in this process, and the store is in memory: the figures are processor time, without HTTP and syncs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import time
+
+import orjson
+
+from stator_node.accounts.book import Book
+from stator_node.accounts.directory import Directory
+from stator_node.accounts.fetching import Fetching
+from stator_node.clock import SystemClock
+from stator_node.doors import Caller
+from stator_node.memory import MemoryItemStore
+from stator_node.transport.frame_format import Status
+from stator_node.transport.links import Answer
+
+NUMBER = "111122223333"
+
+
+async def measure(users: int) -> str:
+    clock, fetched = SystemClock(), 0
+    book = Book(MemoryItemStore(), print, clock, NUMBER)
+
+    async def ask(_code: object, body: bytes, _seconds: float) -> Answer:
+        nonlocal fetched
+        told = book.tell(orjson.loads(body))
+        fetched += len(told)
+        return Answer(Status.RESULT, told)
+
+    fetching, operations = Fetching(Directory(clock), ask, clock, NUMBER), book.operations()
+    began = time.process_time()
+    for number in range(users):
+        for name in ("iam:CreateUser", "iam:CreateAccessKey"):
+            operations[name]({"UserName": f"user-{number:04}"}, Caller("", NUMBER, ""))
+            await fetching.fetch()
+    seconds, changes = time.process_time() - began, 2 * users
+    return f"| {users} | {seconds:.2f} | {seconds / changes * 1e6:.0f} | {fetched // changes} |"
+
+
+def main() -> None:
+    asyncio.run(measure(20))  # Imports what the first request needs.
+    print("| users | seconds | microseconds a change | bytes fetched a change |")
+    print("| --- | --- | --- | --- |")
+    for users in map(int, sys.argv[1:] or (100, 1_000, 5_000)):
+        print(asyncio.run(measure(users)))
+
+
+if __name__ == "__main__":
+    main()
