@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import sys
 import time
+from typing import cast
 
 import orjson
 
@@ -18,7 +19,7 @@ from stator_node.accounts.book import Book
 from stator_node.accounts.directory import Directory
 from stator_node.accounts.fetching import Fetching
 from stator_node.clock import SystemClock
-from stator_node.doors import Caller
+from stator_node.doors import Caller, ItemStore
 from stator_node.memory import MemoryItemStore
 from stator_node.transport.frame_format import Status
 from stator_node.transport.links import Answer
@@ -28,7 +29,7 @@ NUMBER = "111122223333"
 
 async def measure(users: int) -> str:
     clock, fetched = SystemClock(), 0
-    book = Book(MemoryItemStore(), print, clock, NUMBER)
+    book = Book(cast(ItemStore, MemoryItemStore()), print, clock, NUMBER)
 
     async def ask(_code: object, body: bytes, _seconds: float) -> Answer:
         nonlocal fetched

@@ -47,6 +47,9 @@ _SECRET, _DECLARED, _ROLE_IDS, _USES = "secret", "declared", "role-ids", "uses/"
 class Book:
     """`directory` is that of this process' doors: it has each change at once."""
 
+    account: Account
+    _references: References
+
     def __init__(
         self,
         store: ItemStore,

@@ -215,7 +215,7 @@ class _Reader:
         self._count(place, 1, len(getattr(event, "value", "")), depth)
         if isinstance(event, yaml.ScalarEvent):
             is_null = not event.style and event.value in _NULLS
-            value: Any = None if is_null else _paired(event.value, place)
+            value = None if is_null else _paired(event.value, place)
         elif isinstance(event, yaml.MappingStartEvent):
             value = self._members(place, depth + 1)
         else:

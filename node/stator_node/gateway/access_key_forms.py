@@ -28,6 +28,7 @@ from stator_node.gateway.access_key_lines import (
     is_quoted,
     lines_of,
     member_of,
+    names_a_login,
     setting_of,
     why_no_key,
 )
@@ -127,6 +128,8 @@ def _of_lines(lines: list[Line], *, may_be_headed: bool) -> Entries:
     columns: list[str | None] = [ID, SECRET]
     for number, line in enumerate(lines):
         heading, words = heading_of(line.text), _words(line)
+        if number == 0 and len(lines) > 1 and names_a_login(line.text):
+            heading = columns
         if heading and (may_be_headed or len(words) > 2 or any(map(member_of, words))):
             _pass_over(line.where, "a heading")
             columns = heading
@@ -224,7 +227,8 @@ def _labels_in(lines: list[Line]) -> dict[str, str]:
 
 
 def _heads_columns(line: Line) -> bool:
-    return "=" not in line.text and ":" not in line.text and heading_of(line.text) is not None
+    is_setting = re.search("[=:]", line.text) and not all(map(member_of, line.text.split()))
+    return not is_setting and heading_of(line.text) is not None
 
 
 def _of_settings(lines: list[Line], labels: dict[str, str]) -> Entries:

@@ -43,7 +43,11 @@ _WITHOUT_SIGN: Final = re.compile(
 _QUOTED_SET: Final = re.compile(r'set\s+"(\w+=[^"]*)"', re.IGNORECASE)  # cmd
 _AWS_ID: Final = re.compile(r"A[KS]IA[A-Z0-9]+")
 _WORD: Final = re.compile(r"[^\W\d_]+(?:['-][^\W\d_]+)*[.,:!?]?")
-_ASIDE: Final = re.compile(r"\d{4}(?:[-/]\d\d){0,2}:?|#?\d{1,2}:?|[(\[<].*[)\]>]:?")
+_NUMBER: Final = re.compile(r"(?:\d{4}|#?\d{1,2}):?")
+# Neither half of a key: a date, a list's number, a URL, a switch, words in brackets.
+_REMARK: Final = re.compile(
+    r"\d{4}[-/]\d\d(?:[-/]\d\d)?\S*|\d+[.)]|https?://.*|true|false|<<.*|[(\[<][\w -]*[)\]>]:?"
+)
 # The first word of a note or a command, and of a label before a sign.
 _NOTES: Final = re.compile(
     "todo|fixme|note|notes|warning|comment|description|region|output|endpoint|endpointurl|profile"
@@ -58,8 +62,10 @@ _LABELS: Final = re.compile(
 _TITLE_ENDS: Final = re.compile(
     "keys|secrets|credentials|creds|users|accounts?|team|environment|cluster|only|below|here"
 )
-_SECRET_WORDS: Final = re.compile("secret|pass|pw|test|dummy|fake|local|example|changeme", re.I)
-_OF_PEOPLE: Final = re.compile("user|username|name|login|account")
+_SECRET_WORDS: Final = re.compile("secret|pass|pw|test$|dummy|fake|local|example|change", re.I)
+_OF_LOGINS: Final = re.compile(
+    r"(user|username|name|login|account|id|key) (pass(word)?|secret|value)"
+)
 
 
 class Line(NamedTuple):
@@ -123,10 +129,13 @@ def heading_of(line: str) -> list[str | None] | None:
     words = line.split()
     if any(character.isdigit() for character in line) or is_quoted(line) or len(words) > 8:
         return None
-    if len(words) == 2 and _OF_PEOPLE.fullmatch(words[0].lower()) and words[1].istitle():
-        return [ID, SECRET] if _letters(words[1]) in ("password", "secret") else None
     halves = ((" ".join(words[:at]), " ".join(words[at:])) for at in range(1, len(words)))
     return next(filter(None, map(columns_of, halves)), None)
+
+
+def names_a_login(line: str) -> bool:
+    """`user password`: a heading at the top of other keys, and a chosen key elsewhere."""
+    return _OF_LOGINS.fullmatch(" ".join(line.lower().split())) is not None
 
 
 def setting_of(line: str) -> Setting | None:
@@ -164,10 +173,13 @@ def why_no_key(first: str, second: str, *, heads_keys: bool = False) -> str | No
         return "a label"
     if has_sign and (_LABELS.fullmatch(letters) or letters in _USUAL):
         return "a label"
-    if not _WORD.fullmatch(first) or not (_WORD.fullmatch(second) or _ASIDE.fullmatch(second)):
-        return None
-    if second.endswith(":") or _TITLE_ENDS.fullmatch(_letters(second)):
+    if _REMARK.fullmatch(first) or _REMARK.fullmatch(second):
+        return "a note"
+    is_word = _WORD.fullmatch(second)
+    if is_word and (second.endswith(":") or _TITLE_ENDS.fullmatch(_letters(second))):
         return "a heading"
+    if not _WORD.fullmatch(first) or not (is_word or _NUMBER.fullmatch(second)):
+        return None
     if _SECRET_WORDS.search(second) or name.lower() == second.lower():
         return None
     is_capitalized = len(name) > 1 and (name.istitle() or (name + second).isupper())
@@ -175,7 +187,7 @@ def why_no_key(first: str, second: str, *, heads_keys: bool = False) -> str | No
 
 
 def _letters(name: str) -> str:
-    return re.sub("[^a-z]", "", name.lower()).removeprefix("aws")
+    return re.sub("[^a-z]", "", name.lower()).removeprefix("your").removeprefix("aws")
 
 
 def _is_rule(line: str) -> bool:

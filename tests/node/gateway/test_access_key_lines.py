@@ -8,15 +8,17 @@ KEY = "AKIASHOP0000EXAMPLE"
 OTHER = "AKIAREPORT00EXAMPLE"
 STRAYS = [
     *("access_key_id secret_access_key", "ACCESS_KEY\tSECRET_KEY", "id secret", "Key Secret"),
-    *("Access key ID   Secret access key", "<access_key_id> <secret_access_key>", "User Password"),
+    *("Access key ID   Secret access key", "<access_key_id> <secret_access_key>"),
     *("// shop", "//old secret1", "; shop", ";old secret1", "-- shop", ":: shop", "REM shop"),
     *("% shop", "/* shop */", "/*\nold secret1\n*/", "<!-- shop -->", "<#\nold secret1\n#>"),
     *("* shop", "- shop", "> shop", "== shop", "--- ---", "=====", "```text", "[shop]"),
     *("[shop] keys", "(old key)", "@echo off", "set -e", "export AWS_REGION=eu-west-1"),
     *("Production keys", "Shop backend", "old credentials", "for shop:", "ACCESS KEYS"),
-    *("Staging 2024", "Shop (old)", "TODO rotate", "Note: rotate", "region us-east-1"),
+    *("Staging 2024", "Shop (old)", "todo rotate", "Note: rotate", "region us-east-1"),
     *("region: us-east-1", "User: alice", "Created: 2024-01-01", f"shop: {OTHER}", "secret: x1"),
-    *("SHOP_SECRET_ACCESS_KEY: x1", "output= json"),
+    *("SHOP_SECRET_ACCESS_KEY: x1", "output= json", "eu-west-1 keys", "1. shop"),
+    *("2024-01-01 rotated", "see https://example.com", "enabled: true", "alice (shop)"),
+    *("YOUR_ACCESS_KEY YOUR_SECRET_KEY", "access_key_id: secret_access_key"),
 ]
 
 
@@ -31,7 +33,7 @@ def test_a_stray_line_is_no_key_wherever_it_stands(stray):
     assert pairs(f"# mine\ntest test\n{stray}\n{KEY} s/+=\n") == {"test": "test", KEY: "s/+="}
 
 
-@pytest.mark.parametrize("title", ["shop backend", "shop backend\n============", "id secret"])
+@pytest.mark.parametrize("title", ["shop backend", "shop backend\n============", "user password"])
 def test_a_title_is_known_by_its_place(title):
     assert pairs(f"{title}\n{KEY} s") == {KEY: "s"}
 
