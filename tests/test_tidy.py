@@ -61,7 +61,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/audit/settings.py": "a dataclass alone; commands/test_audit_flags",
     "node/stator_node/commands/auditing.py": "wiring; tests/node/audit",
     "node/stator_node/access/lanes.py": "test_guard",
-    "node/stator_node/access/resources.py": "test_every_operation, test_other_regions",
     "core/stator_core/references/": "node/access/test_every_operation, strict/test_regions_apart",
     "node/stator_node/operations/own_region.py": "likewise",
     "node/stator_node/supervisor/creations.py": "test_operator_tables, operator/tables",

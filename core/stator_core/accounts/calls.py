@@ -15,6 +15,7 @@ from stator_core.accounts.actions import find
 from stator_core.accounts.entities import BUILT_IN, Entity, ManagedPolicy, Members, Provider
 from stator_core.accounts.references import References
 from stator_core.errors import ValidationException
+from stator_core.policies import ineffective
 from stator_core.policies.documents import parse
 from stator_core.policies.policy import Kind, Policy, PolicyRefused, PolicyTooLarge
 from stator_core.services import ServiceError
@@ -98,9 +99,13 @@ def check_changeable(entity: Entity) -> None:
         raise refused("UnmodifiableEntity", f"{message} Change it there.")
 
 
-def checked(document: str, kind: Kind, too_large: ServiceError, most: int | None = None) -> Policy:
+def checked(
+    call: Call, document: str, kind: Kind, too_large: ServiceError, most: int | None = None
+) -> Policy:
     try:
-        return parse(document, kind, size_max=most)
+        policy = parse(document, kind, size_max=most)
+        ineffective.check(policy, call.account.number)
+        return policy
     except PolicyTooLarge:
         raise too_large from None
     except PolicyRefused as error:

@@ -146,7 +146,7 @@ def _settings(body: Members) -> Members:
 
 
 def _trust(call: Call, document: str) -> str:
-    policy = checked(document, Kind.TRUST, over_quota("ACLSizePerRole", SIZE_MAX[Kind.TRUST]))
+    policy = checked(call, document, Kind.TRUST, over_quota("ACLSizePerRole", SIZE_MAX[Kind.TRUST]))
     for arn in sorted(policy.principal_arns):
         for kind in (User, Role):
             is_ours = arn.startswith(f"arn:aws:iam::{call.account.number}:{kind.WORD}/")

@@ -16,7 +16,7 @@ def put_inline(call: Call, body: Members, holder: Holder) -> None:
     most = rules.INLINE_CHARACTERS_MAX[holder.KIND]
     message = f"Maximum policy size of {most} bytes exceeded for {holder.WORD} {holder.name}"
     too_large = refused("LimitExceeded", message)
-    document = checked(body["PolicyDocument"], Kind.IDENTITY, too_large).text
+    document = checked(call, body["PolicyDocument"], Kind.IDENTITY, too_large).text
     inline = {**holder.inline, body["PolicyName"]: document}
     if sum(map(rules.size_of, inline.values())) > most:
         raise too_large

@@ -128,7 +128,7 @@ def _uses(body: Members) -> list[How]:
 
 def _version(call: Call, body: Members) -> Members:
     too_large = over_quota("PolicySize", MANAGED_MAX)
-    policy = checked(body["PolicyDocument"], Kind.IDENTITY, too_large, MANAGED_MAX)
+    policy = checked(call, body["PolicyDocument"], Kind.IDENTITY, too_large, MANAGED_MAX)
     return {"document": policy.text, "created": call.now}
 
 

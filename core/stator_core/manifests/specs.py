@@ -25,6 +25,7 @@ from stator_core.manifests.manifest import (
     Manifest,
     Path,
 )
+from stator_core.policies import ineffective
 from stator_core.policies.documents import MANAGED_MAX, parse
 from stator_core.policies.mistakes import hint, quoted
 from stator_core.policies.policy import Kind, PolicyRefused
@@ -73,6 +74,14 @@ def members_of(manifest: Manifest, number: str, cluster: Cluster | None) -> Memb
         elif "trust" not in members:
             raise Flaw("InvalidSpec", "nobody can assume it: give it serviceAccounts or trust")
     return members
+
+
+def warning_of(manifest: Manifest, number: str) -> str | None:
+    """Of a manifest without a flaw: the first of its statements that cannot do its work."""
+    if manifest.spec.get("document") is None:
+        return None
+    policy = parse(manifest.spec["document"], Kind.IDENTITY, stored=True)
+    return next((f"document: {each}" for each in ineffective.mistakes(policy, number)), None)
 
 
 def flaw_of(message: str) -> Flaw:

@@ -16,6 +16,7 @@ from stator_core.accounts.entities import Role, User
 from stator_core.errors import AccessDeniedException, ValidationException
 from stator_core.permissions.needs import Need, Tags
 from stator_core.policies import context as keys
+from stator_core.policies import ineffective
 from stator_core.policies.context import Context
 from stator_core.policies.decisions import IN_DOUBT, Ask, Decision, decide
 from stator_core.policies.documents import parse
@@ -114,6 +115,14 @@ def check_principals(document: str, account: Account) -> None:
         kind = {"user": User, "role": Role}.get(arn.removeprefix(head).partition("/")[0])
         if kind is not None and account.at(kind, arn) is None:
             raise ValidationException(f"{INVALID}Invalid principal in policy document.")
+
+
+def check_effective(document: str, arn: str, account: str) -> None:
+    """Raises ValidationException for a Deny that cannot apply to the table or stream of `arn`."""
+    try:
+        ineffective.check(stored_policy(document), account, arn)
+    except PolicyRefused as refused:
+        raise ValidationException(f"{INVALID}Invalid policy document: {refused}") from None
 
 
 def check_not_shut_out(principal: Principal, need: Need, document: str, setting: Context) -> None:

@@ -24,12 +24,20 @@ _SHARED: Final = frozenset(
 )
 
 
-def _joining(name: str, regions: list[str], ground: Ground) -> list[Need]:
-    """Whoever joins tables can read and write the items of each through any other."""
+def _adding(
+    name: str, regions: list[str], ground: Ground, of_sources: tuple[str, ...] = ()
+) -> list[Need]:
+    """A new replica is written and read by whoever may write and read another."""
     actions = ("CreateTable", "CreateTableReplica", *ON_ITEMS)
-    there = [ground.on_replica(action, name, each) for each in regions for action in actions]
-    here = [ground.on_table("CreateTableReplica", name)]
-    return implied(*here, *ground.on_peers("CreateTableReplica", name), *there) if regions else []
+    needs = [ground.on_replica(action, name, each) for each in regions for action in actions]
+    for action in ("CreateTableReplica", *of_sources) if regions else ():
+        needs += [ground.on_table(action, name), *ground.on_peers(action, name)]
+    return implied(*needs)
+
+
+def _joining(name: str, regions: list[str], ground: Ground) -> list[Need]:
+    """Tables that exist become one, so it must not matter which of them is asked."""
+    return _adding(name, regions, ground, ON_ITEMS)
 
 
 def _of_replica_update(name: str, asked: ReplicaUpdate, ground: Ground) -> list[Need]:
@@ -39,7 +47,7 @@ def _of_replica_update(name: str, asked: ReplicaUpdate, ground: Ground) -> list[
     if asked.witness is not None:
         needs.append(ground.on_replica(f"{asked.kind}GlobalTableWitness", name, asked.witness))
     if asked.kind == "Create":
-        return needs + _joining(name, [*asked.regions], ground)
+        return needs + _adding(name, [*asked.regions], ground)
     return needs + implied(*(ground.on_replica("DeleteTable", name, it) for it in asked.regions))
 
 

@@ -188,6 +188,7 @@ class _Reader:
             self._resources(members, place),
             self._principals(members, place, allows),
             self._conditions(members.get("Condition", _Object([])), f"{place}, Condition"),
+            tuple(_strings(members["Action"], place)) if "Action" in members else (),
         )
 
     def _sid(self, sid: Any, place: str) -> str:

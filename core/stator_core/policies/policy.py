@@ -52,6 +52,7 @@ class Statement:
     resources: Resources | None  # a trust policy has none
     principals: Principals | None  # only resource and trust policies have them
     conditions: tuple[Condition, ...]
+    actions: tuple[str, ...] = ()  # as they are written; none for a NotAction
 
     def applies(self, resource: str, context: Context) -> bool:
         """Whether the resource and all conditions match."""

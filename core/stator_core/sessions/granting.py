@@ -13,6 +13,7 @@ from stator_core.accounts.account import Account
 from stator_core.accounts.entities import ManagedPolicy, Role
 from stator_core.errors import AccessDeniedException, ValidationException
 from stator_core.policies import context as keys
+from stator_core.policies import ineffective
 from stator_core.policies.context import Context, Value, values_of
 from stator_core.policies.decisions import Ask
 from stator_core.policies.documents import parse
@@ -91,7 +92,7 @@ def _session(account: Account, role: Role, request: RoleRequest, now: int) -> Se
 def _check_terms(account: Account, terms: Terms) -> None:
     try:
         if terms.policy:
-            parse(terms.policy, Kind.SESSION)
+            ineffective.check(parse(terms.policy, Kind.SESSION), account.number)
     except PolicyRefused as refused:
         raise _malformed(str(refused)) from None
     for arn in terms.policy_arns:

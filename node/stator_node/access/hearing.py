@@ -160,6 +160,7 @@ class Hearing:
         document = body.get(POLICY_MEMBERS[operation]) if operation in POLICY_MEMBERS else None
         if document is not None and not ground.is_remote:
             judge.check_principals(document, self._directory.account())
+            judge.check_effective(document, needs[-1].resource, self._place.account)
             if operation == "PutResourcePolicy" and not body.get(CONFIRM):
                 judge.check_not_shut_out(principal, needs[0], document, settings[needs[0].region])
         return refused

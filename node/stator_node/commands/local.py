@@ -123,9 +123,7 @@ async def _serve_store(
         region.begin(items.run)
         figures.parts.append(items.families)
         oversight.sources.add_samples(lambda: (*items.samples(), *region.samples()))
-    expiries = LocalExpiries(catalog, replica, lasting, round_seconds=settings.ttl_round_seconds)
-    if isinstance(lasting, MovableClock):
-        lasting.on_moved = expiries.wake
+    expiries = _expiries(settings, catalog, replica, lasting)
     directory = access.begin(oversight.accounts)
     audit, away = figures.audit, figures.counted.turned_away
     parts = catalog, clock, access.keys, directory, settings, audit, away
@@ -159,6 +157,15 @@ async def _serve_store(
     commit.close()
     _flush(store)
     return 0
+
+
+def _expiries(
+    settings: LocalSettings, catalog: Catalog, replica: Replica, clock: Clock
+) -> LocalExpiries:
+    expiries = LocalExpiries(catalog, replica, clock, round_seconds=settings.ttl_round_seconds)
+    if isinstance(clock, MovableClock):
+        clock.on_moved = expiries.wake
+    return expiries
 
 
 def _flush(store: DiskStore) -> None:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 from stator_core.exposition import Family
 from stator_core.permissions.needs import ALARM, TARGET
 from stator_core.usage.totals import Totals
+from stator_node.access.policy_warnings import warn_forever
 from stator_node.access.resources import Resources
 from stator_node.accounts.book import Book as AccountBook
 from stator_node.clock import SystemClock
@@ -76,6 +77,7 @@ class Oversight:
         self._operations |= self.accounts.operations()
         self._runs.append(self.accounts.run)
         self.resources = Resources(catalog.tables, caller.region)
+        self._runs.append(partial(warn_forever, lambda: self.accounts.account, catalog.tables))
         self._add_totals(catalog, clock)
         self._add_monitoring(store, catalog, life)
         self._add_insights(store, catalog, life)

@@ -11,6 +11,7 @@ from typing import Final
 
 from stator_core.accounts.entities import KINDS as ENTITIES
 from stator_core.manifests.manifest import KEY, KINDS, Flaw, Manifest
+from stator_core.manifests.specs import warning_of
 from stator_operator.backups.outcome import Held, Outcome, said
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
@@ -31,12 +32,19 @@ def sound(body: Object, manifest: Manifest, held: Held | None, now: datetime) ->
         word = ENTITIES[KINDS[manifest.kind]].WORD
         fields = {"arn": f"arn:aws:iam::{ACCOUNT}:{word}/{manifest.name}"}
     if held is None:
-        return Outcome((_ready(manifest, now),), fields)
+        return Outcome((_accepted(manifest), _ready(manifest, now)), fields)
     accepted = said(body, "Accepted")
     is_same = accepted.get("observedGeneration") == body["metadata"]["generation"]
     if is_same and accepted["status"] == "True" and fields.items() <= body["status"].items():
         return None
     return Outcome((held.condition("Ready"),), fields)
+
+
+def _accepted(manifest: Manifest) -> Condition:
+    warning = warning_of(manifest, ACCOUNT)
+    return Condition(
+        "Accepted", True, "StatementIneffective" if warning else "Accepted", warning or ""
+    )
 
 
 def _ready(manifest: Manifest, now: datetime) -> Condition:

@@ -140,6 +140,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "NoIssuer": "Warning",
     "TooMany": "Warning",
     "Expired": "Warning",
+    "StatementIneffective": "Warning",
     "Disabled": "Normal",
 }
 # At the beginning nothing serves yet: that is no news.

@@ -165,6 +165,20 @@ async def test_a_key_stops_within_a_second_when_it_is_disabled_moved_or_deleted(
 
 
 @played
+async def test_a_policy_whose_deny_never_applies_holds_with_a_warning(scene):
+    statement = {"Effect": "Deny", "Action": "*", "Resource": "arn:aws:dynamodb:*:*:tables/Orders"}
+    scene.put("AccessPolicy", "typo", spec={"document": {"Statement": [statement]}})
+    await asyncio.sleep(11)
+
+    accepted = said(scene.get("AccessPolicy", "typo"), "Accepted")
+    assert (accepted["status"], accepted["reason"]) == ("True", "StatementIneffective")
+    assert accepted["message"].startswith("document: statement 1, Resource:")
+    assert "typo" in scene.book.account.policies
+    events = [body for (kind, _, _), body in scene.server.objects.items() if kind == "events"]
+    assert "StatementIneffective" in [each["reason"] for each in events]
+
+
+@played
 async def test_a_secret_is_imported_and_an_emptied_one_opens_no_door(scene):
     scene.put_secret("report-key", AWS_ACCESS_KEY_ID="OWN\n", AWS_SECRET_ACCESS_KEY="hush")
     scene.change(*KEY, expiresAt="2026-11-20T12:00:05Z")

@@ -1,0 +1,157 @@
+"""What a request does in another Region is judged by that Region's policies. Real processes."""
+
+import itertools
+
+import pytest
+
+from support.access_policies import allow, deny, document
+from support.blackbox import wait_for
+from support.two_regions import ANN, HERE, THERE, arn_of, is_denied, two_regions
+
+pytestmark = pytest.mark.long
+
+NUMBERS = itertools.count()
+FAR = {"RegionName": THERE}
+UNITS = {"ReadCapacityUnits": 5, "WriteCapacityUnits": 5}
+PROVISIONED = {"BillingMode": "PROVISIONED", "ProvisionedThroughput": UNITS}
+SCALED = {"MinimumUnits": 1, "MaximumUnits": 9}
+ONLY_HERE = deny(Condition={"StringEquals": {"aws:RequestedRegion": THERE}})
+
+
+@pytest.fixture(scope="module")
+def regions(tmp_path_factory):
+    with two_regions(tmp_path_factory.mktemp("regions")) as both:
+        yield both
+
+
+def protect(door, region, name, action="*", principal=ANN):
+    arn = arn_of(region, name)
+    policy = document(deny(action, arn, Principal={"AWS": principal}))
+    door.admin[region].surely("PutResourcePolicy", ResourceArn=arn, Policy=policy)
+
+
+def replicated(here):
+    name = f"table-{next(NUMBERS)}"
+    here.admin[HERE].create(name, **PROVISIONED)
+    here.admin[HERE].surely("UpdateTable", TableName=name, ReplicaUpdates=[{"Create": FAR}])
+    here.admin[THERE].rested(name)
+    here.admin[HERE].rested(name)
+    return name
+
+
+def changes_of_the_replica(name):
+    on, legacy = {"TableName": name}, {"GlobalTableName": name}
+    reads = {"ReplicaProvisionedReadCapacityAutoScalingUpdate": SCALED}
+    target = {"ServiceNamespace": "dynamodb", "ResourceId": f"table/{name}"}
+    target["ScalableDimension"] = "dynamodb:table:WriteCapacityUnits"
+    return [
+        ("UpdateTable", on | {"ReplicaUpdates": [{"Delete": FAR}]}),
+        (
+            "UpdateTable",
+            on | {"ReplicaUpdates": [{"Update": FAR | {"TableClassOverride": "STANDARD"}}]},
+        ),
+        ("UpdateTable", on | {"BillingMode": "PAY_PER_REQUEST"}),
+        (
+            "UpdateTimeToLive",
+            on | {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": "t"}},
+        ),
+        ("UpdateTableReplicaAutoScaling", on | {"ReplicaUpdates": [FAR | reads]}),
+        (
+            "UpdateTableReplicaAutoScaling",
+            on | {"ProvisionedWriteCapacityAutoScalingUpdate": SCALED},
+        ),
+        ("application-autoscaling:RegisterScalableTarget", target),
+        ("UpdateGlobalTable", legacy | {"ReplicaUpdates": [{"Delete": FAR}]}),
+        ("UpdateGlobalTableSettings", legacy | {"ReplicaSettingsUpdate": [FAR]}),
+        ("UpdateGlobalTableSettings", legacy | {"GlobalTableBillingMode": "PROVISIONED"}),
+        ("StatorUpdateReplication", on | FAR | {"Action": "GIVE_UP"}),
+        ("StatorUpdateReplication", FAR | {"Action": "PAUSE"}),
+    ]
+
+
+def not_denied(client, requests):
+    return [(name, body) for name, body in requests if not is_denied(client(name, **body))]
+
+
+@pytest.mark.parametrize("by", ["its policy", "the caller's", "the Region", "its tag"])
+def test_a_deny_stops_every_change_of_another_regions_replica(regions, by):
+    here, there = regions
+    name = replicated(here)
+    tagged = {"StringEquals": {"aws:ResourceTag/locked": "yes"}}
+    own = {"the caller's": deny(resource=arn_of(THERE, name)), "the Region": ONLY_HERE}
+    here.grant(own.get(by, deny(Condition=tagged)))
+    if by == "its policy":
+        protect(there, THERE, name)
+    if by == "its tag":
+        tags = [{"Key": "locked", "Value": "yes"}]
+        there.admin[THERE].surely("TagResource", ResourceArn=arn_of(THERE, name), Tags=tags)
+
+    assert not_denied(here.ann[HERE], changes_of_the_replica(name)) == []
+    here.ann[HERE].surely("UpdateTable", TableName=name, DeletionProtectionEnabled=False)
+
+
+def test_a_shared_setting_needs_no_allow_in_the_other_region_and_a_named_replica_does(regions):
+    here, _ = regions
+    name = replicated(here)
+    here.grant_only(allow(resource=arn_of(HERE, name)))
+
+    refused = here.ann[HERE]("UpdateTable", TableName=name, ReplicaUpdates=[{"Delete": FAR}])
+
+    assert f"DeleteTableReplica on resource: {arn_of(THERE, name)} because no" in refused["Error"]
+    here.ann[HERE].surely("UpdateTable", TableName=name, BillingMode="PAY_PER_REQUEST")
+
+
+def test_a_replicas_policy_binds_the_administrators_of_other_regions(regions):
+    here, there = regions
+    name = replicated(here)
+    protect(there, THERE, name, "dynamodb:DeleteTable", "*")
+
+    assert is_denied(
+        here.admin[HERE]("UpdateTable", TableName=name, ReplicaUpdates=[{"Delete": FAR}])
+    )
+
+
+@pytest.mark.parametrize("action", ["*", "dynamodb:GetItem", "dynamodb:CreateGlobalTable"])
+def test_nobody_joins_a_table_whose_policy_denies_her(regions, action):
+    here, there = regions
+    name = f"table-{next(NUMBERS)}"
+    here.admin[HERE].create(name)
+    there.admin[THERE].create(name)
+    protect(there, THERE, name, action)
+    here.grant()
+    group = {"GlobalTableName": name, "ReplicationGroup": [{"RegionName": HERE}, FAR]}
+
+    assert is_denied(here.ann[HERE]("CreateGlobalTable", **group))
+    assert is_denied(here.ann[THERE]("CreateGlobalTable", **group))
+    there.admin[THERE].surely("DeleteResourcePolicy", ResourceArn=arn_of(THERE, name))
+    here.ann[HERE].surely("CreateGlobalTable", **group)
+
+
+def test_a_source_that_denies_replicas_gets_none(regions):
+    here, _ = regions
+    name = f"table-{next(NUMBERS)}"
+    here.admin[HERE].create(name)
+    protect(here, HERE, name, "dynamodb:CreateTableReplica")
+    here.grant()
+    group = {"GlobalTableName": name, "ReplicationGroup": [{"RegionName": HERE}, FAR]}
+    adding = {"TableName": name, "ReplicaUpdates": [{"Create": FAR}]}
+
+    assert not_denied(here.ann[HERE], [("UpdateTable", adding), ("CreateGlobalTable", group)]) == []
+
+
+def test_while_a_region_is_away_only_what_names_it_is_refused(tmp_path):
+    with two_regions(tmp_path) as (here, there):
+        name = replicated(here)
+        here.grant()
+        there.server.kill()
+        ann, change = here.ann[HERE], {"Update": FAR | {"TableClassOverride": "STANDARD"}}
+
+        refused = ann("UpdateTable", TableName=name, ReplicaUpdates=[change])["Error"]
+
+        assert refused.startswith("ServiceUnavailable")
+        assert THERE in refused
+        ann.surely(
+            "UpdateTable", TableName=name, ProvisionedThroughput=UNITS | {"ReadCapacityUnits": 50}
+        )
+        ann.surely("StatorUpdateReplication", TableName=name, Action="GIVE_UP", **FAR)
+        wait_for(lambda: "Replicas" not in ann.rested(name), "a plain table")
