@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import hashlib
 
 from stator_node.buckets.bucket import Listed, NoSuchBucket, NoSuchObject, Page
 
@@ -63,8 +64,9 @@ class MemoryBucket:
     async def read(self, name):
         yield await self.get(name)
 
-    async def write(self, name, content):
-        await self.put(name, b"".join([part async for part in content]))
+    async def upload(self, name, content):
+        await self.put(name, content)
+        return hashlib.md5(content).hexdigest()
 
 
 class MemoryStore:

@@ -30,6 +30,7 @@ def client_of(
     *,
     key: str = "key",
     secret: str = "secret",
+    token: str | None = None,
     region: str = "us-east-1",
 ):
     """It checks nothing itself and repeats nothing."""
@@ -39,5 +40,6 @@ def client_of(
         endpoint_url=url,
         aws_access_key_id=key,
         aws_secret_access_key=secret,
+        aws_session_token=token,
         config=Config(retries={"total_max_attempts": 1}, parameter_validation=False, proxies={}),
     )

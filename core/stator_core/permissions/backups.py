@@ -78,13 +78,23 @@ def _import(body: Body, ground: Ground) -> list[Need]:
 
 
 def _in_bucket(action: str, bucket: str, prefix: str) -> Need:
-    """The server's own key reads and writes buckets. Without this, any export could be imported."""
+    """The server's own key reads and writes buckets. Its job judges each object: `requester.py`."""
     return Need(f"s3:{action}", f"arn:aws:s3:::{bucket}/{prefix}*")
 
 
 def _on_job(kind: str) -> Reader:
     action = f"dynamodb:Describe{kind.title()}"
     return lambda body, ground: [Need(action, lookups.described_arn(body, kind, ground.account))]
+
+
+def _cancel(kind: str, like: str) -> Reader:
+    """It is judged on the job's table, `like` one of AWS's actions."""
+
+    def read(body: Body, ground: Ground) -> list[Need]:
+        arn = lookups.described_arn(body, kind, ground.account)
+        return [ground.on_table(like, arn.split("/")[1]), *implied(Need(f"dynamodb:{like}", arn))]
+
+    return _also(f"StatorCancel{kind.title()}", read)
 
 
 def _list_jobs(action: str) -> Reader:
@@ -118,6 +128,9 @@ READERS: Final[dict[str, Reader]] = {
     "StatorCreateBackup": _also("StatorCreateBackup", _CREATE),
     "StatorRestore": _own_restore,
     "StatorCancelRestore": _also("StatorCancelRestore", on_named("DeleteTable")),
+    "StatorCancelExport": _cancel("export", "ExportTableToPointInTime"),
+    "StatorCancelImport": _cancel("import", "DeleteTable"),
+    "StatorCancelRehearsal": _also("StatorCancelRehearsal", on_named("StatorRehearse")),
     "StatorRehearse": on_named("StatorRehearse"),
     "StatorDescribeArchive": on_all("StatorDescribeArchive"),
     "StatorListArchive": on_named_or_each("StatorListArchive"),

@@ -12,6 +12,7 @@ from typing import Final
 from stator_core.policies import context as keys
 
 _OWN: Final = """
+    StatorCancelExport StatorCancelImport StatorCancelRehearsal
     StatorCancelRestore StatorCreateBackup StatorDescribeArchive StatorDescribeReplication
     StatorEstimateCost
     StatorExplainAccess StatorListArchive StatorListConflicts StatorListHotKeys StatorRehearse

@@ -15,7 +15,7 @@ from typing import Any, Final
 import orjson
 
 from stator_core.errors import AccessDeniedException, DynamoDBError, UnknownOperationException
-from stator_core.permissions import judge, one_region, statements
+from stator_core.permissions import judge, one_region, requester, statements
 from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE
 from stator_core.permissions.lookups import Found, completed, found_of
 from stator_core.permissions.needs import TABLE, Body, Ground, Lookup, Need
@@ -34,6 +34,7 @@ from stator_node.access.guard import POLICY_MEMBERS, QUESTIONS, KnownTables, Loo
 from stator_node.access.lanes import Lane, lane_of
 from stator_node.access.resources import as_judged
 from stator_node.accounts.directory import Directory
+from stator_node.borders.callers import is_stand_in
 from stator_node.doors import Caller, Clock, TurnedAway
 from stator_node.gateway.origins import connection_keys
 from stator_node.operations.items import Answer
@@ -128,6 +129,10 @@ class Hearing:
             refused = self._refusals(operation, body, caller, ground, needs) if needs else {}
         if refused:
             return self._partly(operation, body, caller, refused)
+        who = caller.principal
+        if operation in requester.OPERATIONS and who is not None and not is_stand_in(who):
+            setting = connection_keys(caller, self._clock.now(), ground.region)
+            body = requester.with_requester(body, who, setting)
         return self._execute(operation, body, caller)
 
     @contextmanager

@@ -110,6 +110,10 @@ class Keeper:
     def failure_of(self, name: str) -> str | None:
         return self._pins.failure_of(name)
 
+    def fail(self, pin: Pin, why: str) -> None:
+        self._pins.fail(pin, why)
+        self._tidy(pin.moment.line)
+
     def unpin(self, name: str) -> None:
         if (pin := self.pins.get(name)) is not None:
             self._pins.remove(name)

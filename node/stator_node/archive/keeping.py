@@ -46,6 +46,9 @@ class Keeping(Protocol):
     def failure_of(self, name: str) -> str | None:
         """Why a pin will never be whole."""
 
+    def fail(self, pin: Pin, why: str) -> None:
+        """Stop waiting for it to be whole."""
+
     def unpin(self, name: str) -> None:
         """Safe to do twice."""
 

@@ -23,6 +23,7 @@ from stator_core.errors import (
     TableNotFoundException,
 )
 from stator_core.keys.keys import stored_key_attributes
+from stator_core.permissions import requester
 from stator_core.requests.transfers import export_table, lookups
 from stator_core.requests.transfers.export_table import PERIOD, Selection
 from stator_core.requests.transfers.members import table_name_in
@@ -30,7 +31,7 @@ from stator_core.tables.arn import dated_arn
 from stator_core.values.item import Item, item_size
 from stator_node.archive.reader import Reader
 from stator_node.backups import transfers
-from stator_node.backups.jobs import Job, patiently
+from stator_node.backups.jobs import Job, in_turn, patiently
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.backups.transfers import TransferFailed, described
 from stator_node.doors import Caller
@@ -52,6 +53,7 @@ class Exports:
         return {
             "ExportTableToPointInTime": self._start,
             "DescribeExport": self._describe,
+            "StatorCancelExport": self._cancel,
             "ListExports": self._list,
         }
 
@@ -74,8 +76,9 @@ class Exports:
             moment, since = export_table.needed(shown, table, parts.keeper.window(table))
             transfers.check_room(others, EXPORTS_MAX)
             arn = dated_arn(table.arn, KIND, now, uuid.uuid4().hex)
+            facts = {"asked": asked, "shown": shown, **requester.facts_of(body)}
             parts.keeper.pin(_pin_name(arn), table, moment, {"kind": KIND}, since)
-            job = parts.jobs.start(KIND, arn, {"asked": asked, "shown": shown})
+            job = parts.jobs.start(KIND, arn, facts)
         elif job.facts["asked"] != asked:
             raise ExportConflictException(
                 "Export conflict: Duplicate request detected with conflicting parameters"
@@ -83,17 +86,25 @@ class Exports:
         return {"ExportDescription": described(job)}
 
     async def _describe(self, body: Members, caller: Caller) -> Members:
+        return {"ExportDescription": described(self._named(body, caller))}
+
+    async def _cancel(self, body: Members, caller: Caller) -> Members:
+        job = self._named(body, caller)
+        transfers.cancel(self._parts.jobs, job, is_too_late="outcome" in job.facts)
+        return {"ExportDescription": described(job)}
+
+    def _named(self, body: Members, caller: Caller) -> Job:
         arn = lookups.described_arn(body, KIND, caller.account)
         if (job := self._parts.jobs.get(KIND, arn)) is None:
             raise ExportNotFoundException(f"Export not found: Export not found: {arn}")
-        return {"ExportDescription": described(job)}
+        return job
 
     async def _list(self, body: Members, caller: Caller) -> Members:
         exports = map(described, self._parts.jobs.of(KIND))
         return lookups.list_exports(body, exports, self._parts.catalog.tables, caller.account)
 
     async def _work(self, job: Job) -> None:
-        if "outcome" not in job.facts:
+        if "outcome" not in job.facts and job.failure is None:
             try:
                 job.facts["outcome"] = await self._write(job)
             except TransferFailed as failed:
@@ -104,24 +115,28 @@ class Exports:
         self._parts.keeper.unpin(_pin_name(job.name))
 
     async def _write(self, job: Job) -> Members:
-        parts, shown = self._parts, described(job)
+        parts, shown, who = self._parts, described(job), transfers.requester_of(job)
         if "S3SseKmsKeyId" in shown:
             raise TransferFailed(
                 "KmsNotFoundException",
                 "Stator has no key service: leave S3SseKmsKeyId out, and set the key on the bucket",
             )
 
-        async def put(name: str, content: bytes) -> None:
+        async def put(name: str, content: bytes) -> str:
+            transfers.check_allowed(who.refusal("PutObject", shown["S3Bucket"], name))
             with transfers.asking_a_clients_bucket():
-                await parts.store.bucket(shown["S3Bucket"]).put(name, content)
+                return await parts.store.bucket(shown["S3Bucket"]).upload(name, content)
 
         files = ExportFiles(shown)
         await put(files.started, b"")
-        source = _Source(parts.reader, await parts.keeper.until_whole(_pin_name(job.name)), shown)
+        source = _Source(parts.reader, await parts.until_whole(job, _pin_name(job.name)), shown)
         lines = source.changes() if PERIOD in shown else source.items()
-        async with self._turn, aclosing(lines):
+        async with in_turn(job, self._turn), aclosing(lines):
             async for file in files.data(lines):
-                await patiently(job, partial(put, *file))
+                files.uploaded(await patiently(job, partial(put, *file)))
+                if files.items > job.facts.get("items", 0):  # So it is known to get on.
+                    job.facts["items"] = files.items
+                    parts.jobs.save(job)
         billed = max(source.size, INCREMENTAL_BILLED_BYTES_MIN if PERIOD in shown else 0)
         ended = round(parts.clock.now(), 3)
         for file in files.manifests(ended, billed):

@@ -26,6 +26,7 @@ from stator_node.tables.life import TableLife
 
 logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
+FOR_DELETION = "its table is being deleted"
 WRITERS = 4  # of one restore, at once
 # So much is worth a partition, until each writer has one.
 WRITER_ITEMS = 50_000
@@ -96,6 +97,7 @@ class Filling:
                 self.delete(table)
             elif table.status != "DELETING":
                 return
+            job.waits_for = FOR_DELETION
             await asyncio.sleep(LOOK_SECONDS)
 
     async def clear_orphans(self, jobs: Jobs) -> None:

@@ -19,8 +19,8 @@ from stator_core.tables.table import Table
 from stator_node.archive.reader import BATCH_BYTES, BATCH_ITEMS
 from stator_node.backups.jobs import Job
 from stator_node.backups.parts import Parts
-from stator_node.backups.transfers import TransferFailed
-from stator_node.buckets.bucket import Listed, StoreFailed
+from stator_node.backups.transfers import TransferFailed, check_allowed, requester_of
+from stator_node.buckets.bucket import AccessRefused, Listed, StoreFailed
 from stator_node.files.reading import rows_of
 from stator_node.files.rows import Row
 
@@ -31,6 +31,7 @@ OBJECTS_MAX: Final = 50_000
 ERRORS_IN_BUCKET_MAX: Final = 100_000
 ERRORS_IN_OWN_LOG_MAX: Final = 100
 BATCHES_PER_SAVE: Final = 20
+JUDGED_IN_A_TURN: Final = 20
 
 
 @dataclass(slots=True)
@@ -59,6 +60,7 @@ class ImportRun:
         self._table = table
         self._source = job.facts["shown"]["S3BucketSource"]
         self._bucket = parts.store.bucket(self._source["S3Bucket"])
+        self._requester = requester_of(job)
         self._progress = Progress.of(job)
         self._batch: dict[bytes, bytes] = {}
         self._batch_rows = self._batch_bytes = self._batches = 0
@@ -84,7 +86,10 @@ class ImportRun:
         await self._save()
 
     async def _remaining(self) -> list[Listed]:
-        listed = await self._bucket.listed(self._source.get("S3KeyPrefix", ""))
+        """Each go lists anew, and judges all that it will read before it reads any."""
+        bucket, prefix = self._source["S3Bucket"], self._source.get("S3KeyPrefix", "")
+        check_allowed(self._requester.denial_of_listing(bucket, prefix))
+        listed = await self._bucket.listed(prefix)
         found = [each for each in listed if each.size and not each.name.startswith(LOGS)]
         if len(found) > OBJECTS_MAX:
             why = f"The prefix has {len(found)} objects, and an import takes {OBJECTS_MAX}"
@@ -92,7 +97,12 @@ class ImportRun:
         current = Listed(self._progress.name, self._progress.size)
         if current.name and current not in found:
             raise TransferFailed("S3ObjectChanged", f"{current.name} changed during the import")
-        return [each for each in found if each.name >= current.name]
+        remaining = [each for each in found if each.name >= current.name]
+        for number, each in enumerate(remaining, 1):
+            check_allowed(self._requester.refusal("GetObject", bucket, each.name))
+            if number % JUDGED_IN_A_TURN == 0:
+                await asyncio.sleep(0)
+        return remaining
 
     async def _chunks(self, name: str) -> AsyncIterator[bytes]:
         self._progress.bytes_read = 0
@@ -137,7 +147,9 @@ class ImportRun:
             # Named by its first error, so that the next go replaces it.
             name = f"{LOGS}{job.name.rpartition('/')[2]}/{Progress.of(job).errors:06d}.json"
             try:
-                await self._bucket.put(name, b"".join(self._events))
+                if denial := self._requester.denial("PutObject", self._source["S3Bucket"], name):
+                    raise AccessRefused(denial)
+                await self._bucket.upload(name, b"".join(self._events))
                 logger.warning("import %s: wrong rows are in its bucket, in %s", job.name, name)
             except StoreFailed as error:  # A source may be for reading only.
                 logger.warning("import %s: %s cannot be written: %s", job.name, name, error)

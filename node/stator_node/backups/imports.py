@@ -15,13 +15,14 @@ from stator_core.errors import (
     ImportNotFoundException,
     ResourceInUseException,
 )
+from stator_core.permissions import requester
 from stator_core.requests.transfers import import_table, lookups
 from stator_core.requests.transfers.import_table import TABLE
 from stator_core.tables.arn import dated_arn
 from stator_core.tables.table import Table
 from stator_node.backups import transfers
 from stator_node.backups.import_run import ImportRun, Progress
-from stator_node.backups.jobs import Job
+from stator_node.backups.jobs import Job, in_turn
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.backups.transfers import TransferFailed
 from stator_node.doors import Caller
@@ -45,22 +46,24 @@ class Imports:
         return {
             "ImportTable": self._start,
             "DescribeImport": self._describe,
+            "StatorCancelImport": self._cancel,
             "ListImports": self._list,
         }
 
     async def _start(self, body: Members, caller: Caller) -> Members:
         parts, asked = self._parts, import_table.parse(body)
         name, now = asked[TABLE]["TableName"], round(parts.clock.now(), 3)
-        running = [job for job in parts.jobs.running() if job.kind == KIND]
-        job = transfers.with_token(running, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
+        others = parts.jobs.of(KIND)
+        job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
         if job is None:
             if name in parts.catalog.tables:
                 raise ResourceInUseException(f"Table already exists: {name}")
-            transfers.check_room(running, IMPORTS_MAX)
+            transfers.check_room(others, IMPORTS_MAX)
             table_arn, table_id = parts.filling.check(asked[TABLE], caller).arn, str(uuid.uuid4())
             shown = import_table.description(asked, table_arn, table_id, now)
             arn = dated_arn(table_arn, KIND, now, uuid.uuid4().hex)
-            job = parts.jobs.start(KIND, arn, {"shown": shown, "table_id": table_id})
+            facts = {"shown": shown, "table_id": table_id, **requester.facts_of(body)}
+            job = parts.jobs.start(KIND, arn, facts)
             self._begin(job)
         elif _compared(job.facts["shown"]) != _compared(asked):
             raise ImportConflictException(
@@ -69,10 +72,20 @@ class Imports:
         return {"ImportTableDescription": _described(job)}
 
     async def _describe(self, body: Members, caller: Caller) -> Members:
+        return {"ImportTableDescription": _described(self._named(body, caller))}
+
+    async def _cancel(self, body: Members, caller: Caller) -> Members:
+        job = self._named(body, caller)
+        table = self._parts.filling.table_of(job)
+        is_filled = "outcome" in job.facts and not (table and table.is_being_filled)
+        transfers.cancel(self._parts.jobs, job, is_too_late=is_filled)
+        return {"ImportTableDescription": _described(job)}
+
+    def _named(self, body: Members, caller: Caller) -> Job:
         arn = lookups.described_arn(body, KIND, caller.account)
         if (job := self._parts.jobs.get(KIND, arn)) is None:
             raise ImportNotFoundException(f"Import not found: Import with arn: {arn} doesn't exist")
-        return {"ImportTableDescription": _described(job)}
+        return job
 
     async def _list(self, body: Members, caller: Caller) -> Members:
         imports = map(transfers.described, self._parts.jobs.of(KIND))
@@ -89,17 +102,18 @@ class Imports:
 
     async def _work(self, job: Job) -> None:
         filling = self._parts.filling
-        if "outcome" not in job.facts:
+        if "outcome" not in job.facts and job.failure is None:
             try:
                 table = filling.table_of(job) or self._begin(job)
-                async with self._turn:
+                async with in_turn(job, self._turn):
                     with transfers.asking_a_clients_bucket():
                         await ImportRun(self._parts, job, table).run()
                 job.facts["outcome"] = WRONG_ROWS if Progress.of(job).errors else {}
             except TransferFailed as failed:
                 job.facts["outcome"] = failed.outcome
         self._parts.jobs.save(job)
-        await (filling.finish if job.facts["outcome"] in ({}, WRONG_ROWS) else filling.abandon)(job)
+        is_kept = job.failure is None and job.facts["outcome"] in ({}, WRONG_ROWS)
+        await (filling.finish if is_kept else filling.abandon)(job)
 
 
 def _compared(asked: Members) -> list[object]:

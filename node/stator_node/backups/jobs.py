@@ -3,14 +3,15 @@
     job/KIND/NAME   a `Job` as JSON, version 1, in the item format, beside the catalog
 
 Invariant: a job that has not ended is run again from its last saved `facts` after a restart. So
-each step of its work must be safe to do twice.
+each step of its work must be safe to do twice. No job waits without an end: see `end_overdue`.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
@@ -33,6 +34,14 @@ VERSION = 1
 KEPT_SECONDS = 90 * 86_400  # as far back as DynamoDB lists exports and imports
 PAUSE_SECONDS_MIN = 0.1
 PAUSE_SECONDS_MAX = 5.0
+WAIT_SECONDS_MAX = 3_600
+ARCHIVE_WAIT_SECONDS_MAX = 86_400  # The first copy of a large table takes hours.
+# Of `waits_for`: waiting that is no fault.
+FOR_TURN = "other jobs come first"
+FOR_ARCHIVE = "the archive does not have all of that moment yet"
+# Of `failure`.
+CANCELLED = "it was cancelled"
+OVERDUE = "it has waited too long"
 PASSING = (
     StoreFailed,
     StorageFailed,
@@ -77,6 +86,15 @@ async def patiently(job: Job, step: Callable[[], Awaitable[T]]) -> T:
             return result
 
 
+@asynccontextmanager
+async def in_turn(job: Job, turns: asyncio.Semaphore) -> AsyncIterator[None]:
+    obstacle = job.waits_for
+    job.waits_for = obstacle or FOR_TURN
+    async with turns:
+        job.waits_for = obstacle
+        yield
+
+
 class Jobs:
     def __init__(
         self, store: ItemStore, clock: Clock, storage_failed: Callable[[StorageFailed], None]
@@ -88,6 +106,10 @@ class Jobs:
         self._tasks: dict[asyncio.Task[None], Job] = {}
         self._jobs: dict[tuple[str, str], Job] = {}
         self._interrupted: list[Job] = []
+        # Of running jobs, by key: the facts last saved, and the share of its time waited since.
+        self._saved: dict[bytes, int] = {}
+        self._waited: dict[bytes, float] = {}
+        self._seen_waiting: dict[bytes, float] = {}  # when, at the last look
         for key, stored in store.cursor("meta", b"job/", b"job0"):
             try:
                 job = _read(key, stored)
@@ -127,6 +149,28 @@ class Jobs:
         """Raises StorageFailed."""
         payload = orjson.dumps({"version": VERSION, "job": job})
         self._write(job, item_format.encode(_key(job), payload, len(payload), 0))
+        key, facts = _key(job), hash(orjson.dumps(job.facts))
+        if self._saved.pop(key, None) != facts or job.ended is not None:
+            self._waited.pop(key, None)
+        if job.ended is None:
+            self._saved[key] = facts
+
+    async def end_overdue(self) -> None:
+        """Fail the jobs that have waited too long since they last saved something new.
+
+        To be called every few seconds. A restart begins the count anew. Raises StorageFailed.
+        """
+        now, seen = self._clock.now(), self._seen_waiting
+        waiting = [j for j in self.running() if j.waits_for not in (None, FOR_TURN)]
+        self._seen_waiting = {_key(job): now for job in waiting}
+        for job in waiting:
+            key, seconds = _key(job), max(0.0, now - seen.get(_key(job), now))
+            is_slow = job.waits_for == FOR_ARCHIVE
+            share = seconds / (ARCHIVE_WAIT_SECONDS_MAX if is_slow else WAIT_SECONDS_MAX)
+            self._waited[key] = self._waited.get(key, 0.0) + share
+            if self._waited[key] >= 1 and job.failure is None:
+                logger.error("%s %r has failed: %s: %s", job.kind, job.name, OVERDUE, job.waits_for)
+                self.fail(job, f"{OVERDUE}: {job.waits_for}")
 
     def forget_old(self) -> None:
         """Raises StorageFailed."""
@@ -146,10 +190,15 @@ class Jobs:
     def fail(self, job: Job, why: str) -> None:
         """Break its work off, and begin it again to clear up. Raises StorageFailed."""
         self.save(replace(job, failure=why))
-        job.failure = why
+        job.failure, job.waits_for = why, None
         for task in [task for task, its in self._tasks.items() if its is job]:
             task.cancel()
             self._begin(job)
+
+    def cancel(self, job: Job) -> None:
+        """Raises StorageFailed."""
+        if job.failure is None:
+            self.fail(job, CANCELLED)
 
     def _begin(self, job: Job) -> None:
         task = asyncio.get_running_loop().create_task(self._run(job))

@@ -16,7 +16,7 @@ from stator_node.tables.catalog import Catalog
 
 async def answer(catalog: Catalog, operation: str, body: Members, caller: Caller) -> Members:
     if operation == "StatorDescribeArchive":
-        return {"Configured": False, "Tables": [], "FailedBackups": [], "Restores": []}
+        return {"Configured": False, "Tables": [], "FailedBackups": [], "Restores": [], "Jobs": []}
     if operation == "ListExports":
         return lookups.list_exports(body, (), catalog.tables, caller.account)
     if operation == "ListImports":

@@ -12,9 +12,10 @@ from stator_core.errors import (
 )
 from stator_core.requests.backups import backup, recovery, restore
 from stator_core.requests.backups.members import invalid, only
-from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.constraints import Violations, table_name_of
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
+from stator_node.backups.jobs import Job
 from stator_node.backups.lookups import Lookups
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.backups.restores import KIND, Restores, progress, told
@@ -28,6 +29,7 @@ SHAPE = Structure(
 )
 TOKEN_CHARACTERS_MAX = 255
 ENDED_SHOWN_MAX = 100
+HOLDS_DELETION = ". The deletion of its table waits for it, unless recovery is switched off"
 OTHER_REQUEST = "This ClientToken was used for another request"
 
 
@@ -72,6 +74,17 @@ class OwnOperations:
         ]
         if trouble := status["trouble"]:
             answer["Trouble"] = {"Reason": trouble["reason"], "Message": trouble["message"]}
+        answer["Jobs"] = [*map(_running, self._parts.jobs.running())] + [
+            {
+                "Kind": "backup",
+                "Id": each.arn,
+                "TableName": each.pin.table.name,
+                "StartTime": each["BackupCreationDateTime"],
+                "Message": self._parts.archive_obstacle()
+                + (HOLDS_DELETION if each.is_system else ""),
+            }
+            for each in self._backups.waiting()
+        ]
         return answer | {"Restores": [*map(progress, shown)]}
 
     async def _list(self, body: Members, _: Caller) -> Members:
@@ -157,6 +170,17 @@ def token_of(body: Members) -> str:
     violations.length("clientToken", body.get("ClientToken"), 1, TOKEN_CHARACTERS_MAX)
     violations.raise_any()
     return str(body.get("ClientToken") or uuid.uuid4())
+
+
+def _running(job: Job) -> Members:
+    """`Id` is what cancels it: an ARN, or a table's name."""
+    if "shown" in job.facts:
+        name, identifier = table_name_of(job.facts["shown"]["TableArn"]), job.name
+    else:
+        name = identifier = job.facts.get("source") or job.facts["told"]["TargetTableName"]
+    shown = {"Kind": job.kind, "Id": identifier, "TableName": name, "StartTime": job.started}
+    message = "; ".join(filter(None, (job.failure, job.waits_for))) or job.facts.get("said")
+    return shown | ({"Message": message} if message else {})
 
 
 def _owner(line: str) -> Members:

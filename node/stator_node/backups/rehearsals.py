@@ -15,14 +15,19 @@ from functools import partial
 import orjson
 
 from stator_core.archive.lines import Moment, NotRestorable
-from stator_core.errors import DynamoDBError, IdempotentParameterMismatchException
+from stator_core.errors import (
+    DynamoDBError,
+    IdempotentParameterMismatchException,
+    TableNotFoundException,
+)
 from stator_core.requests.backups import overrides, recovery, restore
 from stator_core.requests.backups.members import source_table
+from stator_core.requests.members.shapes import check
 from stator_core.requests.tables.members import read_table_name
 from stator_core.tables.table import Table
 from stator_node.backups.comparison import Comparison, Items, Tally
-from stator_node.backups.jobs import Job, patiently
-from stator_node.backups.own_operations import OTHER_REQUEST, token_of
+from stator_node.backups.jobs import FOR_TURN, Job, patiently
+from stator_node.backups.own_operations import OTHER_REQUEST, SHAPE, token_of
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.backups.restores import Restores
 from stator_node.doors import Caller
@@ -51,7 +56,7 @@ class Rehearsals:
         parts.jobs.dock(KIND, self._work)
 
     def operations(self) -> dict[str, Operation]:
-        return {"StatorRehearse": self._answer}
+        return {"StatorRehearse": self._answer, "StatorCancelRehearsal": self._cancel}
 
     async def clear_away(self) -> None:
         """Scratch tables and pins that are not in use, also where their job's record is lost."""
@@ -72,6 +77,20 @@ class Rehearsals:
             job = jobs.start(KIND, token, {**facts, "said": "waits for its turn", "found": {}})
         if job.facts["source"] != name:
             raise IdempotentParameterMismatchException(OTHER_REQUEST)
+        return self._shown(job)
+
+    async def _cancel(self, body: Members, _: Caller) -> Members:
+        check(body, SHAPE)
+        name, jobs = read_table_name(body), self._parts.jobs
+        its = [job for job in jobs.running() if job.kind == KIND and job.facts["source"] == name]
+        if not its:
+            raise TableNotFoundException(f"No rehearsal of the table {name} is running")
+        for job in its:
+            if not job.facts["found"]:
+                jobs.cancel(job)
+        return self._shown(its[0])
+
+    def _shown(self, job: Job) -> Members:
         return {
             "Status": "IN_PROGRESS" if job.ended is None else "FAILED" if job.failure else "PASSED",
             "Message": job.failure or job.waits_for or job.facts["said"],
@@ -86,10 +105,11 @@ class Rehearsals:
         return table
 
     async def _work(self, job: Job) -> None:
+        if job.failure or job.facts["found"]:
+            await self._until_cleared(job)
+            return
         async with self._turn:
             await self._until_cleared(job)
-            if job.failure or job.facts["found"]:
-                return
             self._table_id = job.facts["table_id"] = str(uuid.uuid4())
             try:
                 await self._watched(job, asyncio.create_task(self._rehearse(job)))
@@ -108,11 +128,11 @@ class Rehearsals:
             await self.clear_away()
 
     async def _watched(self, job: Job, work: asyncio.Task[None]) -> None:
-        """A restore would wait for ever. Who rehearses wants to hear of it."""
+        """A restore would wait longer. Who rehearses wants to hear of it."""
         waited = 0
         try:
             while not work.done():
-                waited = waited + 1 if job.waits_for else 0
+                waited = waited + 1 if job.waits_for not in (None, FOR_TURN) else 0
                 if waited > WAITING_SECONDS_MAX:
                     why = (self._keeper.status()["trouble"] or {}).get("message", job.waits_for)
                     raise NotRestorable(f"no progress for {WAITING_SECONDS_MAX} seconds: {why}")
@@ -165,10 +185,7 @@ class Rehearsals:
     async def _archived_now(self, job: Job, table: Table, which: str) -> Moment:
         name, note = f"{KIND}-{self._table_id}-{which}", {KIND: self._table_id}
         await patiently(job, partial(self._keeper.pin_now, name, table, note))
-        job.waits_for = "the archive does not have the newest state yet"
-        pin = await self._keeper.until_whole(name)
-        job.waits_for = None
-        return pin.moment
+        return (await self._parts.until_whole(job, name)).moment
 
     async def _items(self, job: Job, table: Table) -> Items:
         body = {"TableName": table.name, "ConsistentRead": True, "Limit": PAGE_ITEMS}

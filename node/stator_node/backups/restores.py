@@ -25,7 +25,7 @@ from stator_core.tables.description import description
 from stator_core.tables.table import Table
 from stator_node.archive.reader import Reader, State
 from stator_node.backups.filling import WRITERS
-from stator_node.backups.jobs import Job, patiently
+from stator_node.backups.jobs import FOR_ARCHIVE, Job, in_turn, patiently
 from stator_node.backups.other_regions import RemoteSources
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.backups.sources import Source, Sources, of_backup
@@ -95,8 +95,7 @@ class Restores:
         table = self._parts.catalog.visible(table_name)
         for job in self._parts.jobs.of(KIND):
             if table and table.is_being_filled and job.facts["table_id"] == table.table_id:
-                if job.failure is None:
-                    self._parts.jobs.fail(job, "it was cancelled")
+                self._parts.jobs.cancel(job)
                 return job
         raise TableNotFoundException(f"No restore is filling the table {table_name}")
 
@@ -183,7 +182,7 @@ class Restores:
         """By the facts `moment`, `pin` and `shares`, which a rehearsal's job has too."""
         facts = job.facts
         reader = await self._reader_of(job)
-        async with self._turns, reader.state(Moment(*facts["moment"])) as state:
+        async with in_turn(job, self._turns), reader.state(Moment(*facts["moment"])) as state:
             facts["items_at_most"] = state.items_at_most
             self._filling.divide(job, size=state.base_bytes, items=state.items_at_most)
             count = min(max(state.items_at_most // SHARE_ITEMS, 1), SHARES_MAX)
@@ -199,15 +198,14 @@ class Restores:
     async def _reader_of(self, job: Job) -> Reader:
         """Once the archive has all of the source."""
         facts, reader = job.facts, self._parts.reader
-        job.waits_for = "the archive does not have all of that moment yet"
         if arn := facts.get("remote_arn"):
             if self.remote is None:
                 raise NotRestorable(f"{arn} is in another Region, and this server knows none")
-            moment = Moment(*facts["moment"])
+            moment, job.waits_for = Moment(*facts["moment"]), job.waits_for or FOR_ARCHIVE
             reader = reader.of(await self.remote.objects(arn, _remote_pin(job), moment))
+            job.waits_for = None
         elif facts["pin"] is not None:
-            await self._parts.keeper.until_whole(facts["pin"])
-        job.waits_for = None
+            await self._parts.until_whole(job, facts["pin"])
         return reader
 
     async def _copy_some(self, job: Job, table: Table, state: State, writer: int) -> None:

@@ -61,7 +61,10 @@ OPERATIONS = (
     "StatorCreateBackup",
     "StatorRestore",
     "StatorCancelRestore",
+    "StatorCancelExport",
+    "StatorCancelImport",
     "StatorRehearse",
+    "StatorCancelRehearsal",
 )
 
 
@@ -104,6 +107,7 @@ class BackupService:
         self._operations |= OwnOperations(parts, backups, restores).operations()
         exports = Exports(parts)
         self._operations |= exports.operations() | Imports(parts).operations()
+        self._chores += (parts.jobs.end_overdue, backups.end_overdue)
         self._chores += (backups.expire, restores.unpin_ended, exports.clear_pins)
         rehearsals = Rehearsals(parts, restores, self._scan)
         self._operations |= rehearsals.operations()

@@ -18,6 +18,7 @@ from stator_core.requests.backups import backup, list_backups, recovery
 from stator_core.requests.backups.backup import Backup
 from stator_core.requests.backups.members import not_found, source_table
 from stator_core.tables.table import Table
+from stator_node.backups.jobs import ARCHIVE_WAIT_SECONDS_MAX, OVERDUE
 from stator_node.backups.parts import Members, Operation, Parts
 from stator_node.doors import Caller
 
@@ -35,6 +36,7 @@ class TableBackups:
         self._leaving = {t.identifier for t in self._tables.values() if t.status == "DELETING"}
         self._held: list[int] = []
         self._expired_at: dict[str, float] = {}  # by ARN: loop time
+        self._waiting_since: dict[str, float] = {}  # likewise
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -87,6 +89,22 @@ class TableBackups:
         for each in expired:
             if now - self._expired_at[each.arn] >= HIDDEN_SECONDS and not self.is_in_use(each.arn):
                 self._keeper.unpin(each.pin.name)
+
+    def waiting(self) -> list[Backup]:
+        unfinished = (each for each in self.all() if not each.pin.whole_at)
+        return [each for each in unfinished if not self._keeper.failure_of(each.pin.name)]
+
+    async def end_overdue(self) -> None:
+        """Not of a table that is being deleted: its items would then go without their backup."""
+        now, waiting = asyncio.get_running_loop().time(), self.waiting()
+        self._waiting_since = {each.arn: self._waiting_since.get(each.arn, now) for each in waiting}
+        deleted = {table.table_id for table in self._tables.values() if table.status == "DELETING"}
+        for each in waiting:
+            is_overdue = now - self._waiting_since[each.arn] >= ARCHIVE_WAIT_SECONDS_MAX
+            if is_overdue and each.pin.table.table_id not in deleted:
+                why = f"{OVERDUE}: {self._parts.archive_obstacle()}"
+                logger.error("the backup %s has failed: %s", each.arn, why)
+                self._keeper.fail(each.pin, why)
 
     async def _keep_last_state(self, table: Table) -> None:
         if (last := self._last_backup(table)) and self._keeper.failure_of(last.pin.name):

@@ -19,6 +19,7 @@ from stator_core.policies.principal import Named, Principal, PrincipalType
 from stator_node.borders.words import Members
 from stator_node.doors import Caller, Origin
 
+_JUDGED: Final = "JudgedAtTheDoor"
 _ALL: Final = '{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}'
 
 
@@ -41,9 +42,14 @@ def heard(members: Members, caller: Caller) -> Caller:
     return replace(caller, origin=origin, principal=principal)
 
 
+def is_stand_in(who: Principal) -> bool:
+    """Every policy of an account has another source."""
+    return [(each.name, each.source) for each in who.policies] == [(_JUDGED, "none")]
+
+
 @lru_cache(maxsize=1_024)
 def _stand_in(text: str, account: str) -> Principal:
     kind, arn, user_id, role_arn, keys = orjson.loads(text)
     context = {key: tuple(it) if isinstance(it, list) else it for key, it in keys.items()}
-    policies = (Named("JudgedAtTheDoor", parse(_ALL, Kind.IDENTITY)),)
+    policies = (Named(_JUDGED, parse(_ALL, Kind.IDENTITY)),)
     return Principal(PrincipalType(kind), arn, account, user_id, role_arn, context, {}, policies)

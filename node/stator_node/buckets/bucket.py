@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterable, AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Sequence
 from typing import NamedTuple, Protocol
 
 
@@ -22,6 +22,10 @@ class NoSuchBucket(StoreFailed):
 
 class AccessRefused(StoreFailed):
     reason = "AccessRefused"
+
+
+class RequestRefused(StoreFailed):
+    """The store will answer the same request in the same way."""
 
 
 class KeyMissing(StoreFailed):
@@ -69,12 +73,17 @@ class Objects(ReadableObjects, Protocol):
         """One that is not there is no error."""
 
 
-class Bucket(Objects, Protocol):
-    """Also objects that are larger than memory."""
+class Bucket(Protocol):
+    """A client's. Every call ends in bounded time, or raises StoreFailed."""
 
-    def read(self, name: str) -> AsyncIterator[bytes]: ...
+    async def listed(self, prefix: str) -> list[Listed]:
+        """All whose names begin so, in order. No other name matters."""
 
-    async def write(self, name: str, content: AsyncIterable[bytes]) -> None: ...
+    def read(self, name: str) -> AsyncIterator[bytes]:
+        """It may be larger than memory."""
+
+    async def upload(self, name: str, content: bytes) -> str:
+        """Durable on return, and never seen in part. Returns its ETag."""
 
 
 class Store(Protocol):

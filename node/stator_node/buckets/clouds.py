@@ -37,20 +37,24 @@ def client_of(place: Place, settings: StoreSettings) -> Client:
         config[endpoint] = settings.endpoint
     if settings.region and place.scheme == "s3":
         config["aws_region"] = settings.region
-    is_plain = config.get(endpoint, "").startswith("http://")
-    return _client(place.scheme, place.bucket, tuple(config.items()), is_plain)
+    return client_with(place, config)
 
 
-@functools.lru_cache(maxsize=16)
-def _client(
-    scheme: str, bucket: str, config: tuple[tuple[str, str], ...], is_plain: bool
-) -> Client:
+def client_with(place: Place, config: dict[str, str]) -> Client:
+    return _kept_client(place.scheme, place.bucket, tuple(sorted(config.items())))
+
+
+def new_client(scheme: str, bucket: str, config: tuple[tuple[str, str], ...]) -> Client:
+    is_plain = dict(config).get(_CLOUDS[scheme][2], "").startswith("http://")
     options = {"allow_http": is_plain, "timeout": timedelta(seconds=REQUEST_SECONDS_MAX)}
     kind = _CLOUDS[scheme][0]
     client: Client = kind(
         bucket, config=dict(config), client_options=options, retry_config=_RETRIES
     )
     return client
+
+
+_kept_client = functools.lru_cache(maxsize=32)(new_client)
 
 
 def _credentials(folder: Path, beginning: str) -> dict[str, str]:

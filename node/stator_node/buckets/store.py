@@ -11,7 +11,15 @@ from collections.abc import Sequence
 from functools import cached_property
 from pathlib import Path
 
-from stator_node.buckets.bucket import Bucket, Listed, NoSuchBucket, Page, Store, StoreFailed
+from stator_node.buckets.bucket import (
+    Bucket,
+    Listed,
+    NoSuchBucket,
+    Objects,
+    Page,
+    Store,
+    StoreFailed,
+)
 from stator_node.buckets.keyring import make_keys, read_keys
 from stator_node.buckets.settings import Place, StoreSettings, place_of
 
@@ -31,15 +39,18 @@ class OpenStore:
 
     def bucket(self, name: str) -> Bucket:
         """Raises NoSuchBucket for what can be no bucket's name."""
-        from stator_node.buckets.stored import CloudBucket, FolderBucket
+        from stator_node.buckets.clients_folder import ClientsFolder
+        from stator_node.buckets.s3 import ClientsS3Bucket
+        from stator_node.buckets.stored import CloudBucket
 
         settings, archive = self._settings, place_of(self._settings.archive)
         if not _BUCKET_NAME.fullmatch(name):
             raise NoSuchBucket(f"{name!r} is no name of a bucket")
         if archive.scheme == "file":
-            return FolderBucket(settings.buckets / name, settings, is_own=False)
+            return ClientsFolder(settings.buckets / name)
         closed = (archive.prefix,) if name.lower() == archive.bucket.lower() else ()
-        return CloudBucket(Place(archive.scheme, name), settings, closed)
+        kind = ClientsS3Bucket if archive.scheme == "s3" else CloudBucket
+        return kind(Place(archive.scheme, name), settings, closed)
 
 
 class SealedObjects:
@@ -67,13 +78,14 @@ class SealedObjects:
         await self._bucket.delete(names)
 
     @cached_property
-    def _bucket(self) -> Bucket:
+    def _bucket(self) -> Objects:
+        from stator_node.buckets.s3 import S3Bucket
         from stator_node.buckets.stored import CloudBucket, FolderBucket
 
         place = place_of(self._settings.archive)
         if place.scheme == "file":
-            return FolderBucket(Path(place.bucket), self._settings, is_own=True)
-        return CloudBucket(place, self._settings)
+            return FolderBucket(Path(place.bucket), self._settings)
+        return (S3Bucket if place.scheme == "s3" else CloudBucket)(place, self._settings)
 
     def _seal(self, name: str, content: bytes) -> bytes:
         from stator_node.buckets.sealing import seal

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-_UNFINISHED = "unfinished#"
+UNFINISHED = "unfinished#"
 
 
 class UnfinishedFile:
@@ -20,7 +20,7 @@ class UnfinishedFile:
     def __init__(self, path: Path, mode: int = 0o666) -> None:
         _make_folder(path.parent)
         self._path = path
-        self._unfinished = path.with_name(f"{_UNFINISHED}{secrets.randbits(63)}")
+        self._unfinished = path.with_name(f"{UNFINISHED}{secrets.randbits(63)}")
         self.file = os.fdopen(os.open(self._unfinished, os.O_WRONLY | os.O_CREAT, mode), "wb")
 
     def finish(self, *, replace: bool) -> bool:
@@ -55,7 +55,7 @@ def finished_files(folder: Path, prefix: str) -> Iterator[str]:
         for each in entries:
             if each.is_dir():
                 yield from finished_files(folder / each.name, f"{prefix}{each.name}/")
-            elif not each.name.startswith(_UNFINISHED):
+            elif not each.name.startswith(UNFINISHED):
                 yield prefix + each.name
 
 

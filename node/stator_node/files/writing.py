@@ -68,7 +68,7 @@ class ExportFiles:
         root = f"{prefix.removesuffix('/')}/AWSDynamoDB/" if prefix else "AWSDynamoDB/"
         self._folder = f"{root}{export['ExportArn'].rpartition('/')[2]}/"
         self._data = f"{root if self._period else self._folder}data/"
-        self._files: list[bytes] = []
+        self._files: list[dict[str, Any]] = []
         self.started = f"{self._folder}_started"
         self.summary = f"{self._folder}manifest-summary.json"
         self.items = 0
@@ -86,8 +86,13 @@ class ExportFiles:
                 await asyncio.sleep(0)
         yield self._file(bytes(content) + packer.flush(), items)
 
+    def uploaded(self, etag: str) -> None:
+        """What the store has answered for the last data file: with a KMS key it is no MD5."""
+        self._files[-1]["etag"] = etag or self._files[-1]["etag"]
+
     def manifests(self, ended: float, billed_bytes: int) -> list[tuple[str, bytes]]:
-        files, summary = b"".join(self._files), orjson.dumps(self._summary(ended, billed_bytes))
+        files = b"".join(orjson.dumps(entry) + b"\n" for entry in self._files)
+        summary = orjson.dumps(self._summary(ended, billed_bytes))
         return [
             (f"{self._folder}manifest-files.md5", b64encode(_md5(files))),
             (f"{self._folder}manifest-files.json", files),
@@ -102,10 +107,10 @@ class ExportFiles:
         entry = {
             "itemCount": items,
             "md5Checksum": b64encode(digest).decode(),
-            "etag": f"{_md5(digest).hex()}-1",
+            "etag": digest.hex(),
             "dataFileS3Key": name,
         }
-        self._files.append(orjson.dumps(entry) + b"\n")
+        self._files.append(entry)
         self.items += items
         return name, content
 

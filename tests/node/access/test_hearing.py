@@ -264,6 +264,9 @@ ROWS = [
     ("StatorCreateBackup", {**GONE, "BackupName": "one"}, [("CreateBackup", NOWHERE)]),
     ("StatorRestore", FROM_BACKUP, [("RestoreTableFromBackup", BACKUP), *TARGET]),
     row("StatorRestore", TO_POINT, "*", ("RestoreTableToPointInTime", T), *TARGET),
+    ("StatorCancelExport", {"ExportArn": f"{T}/export/{ID}"}, [("ExportTableToPointInTime", T)]),
+    ("StatorCancelImport", {"ImportArn": f"{T}/import/{ID}"}, [("DeleteTable", T)]),
+    ("StatorCancelRehearsal", ON, [("StatorRehearse", T)]),
     ("StatorCancelRestore", ON, [("DeleteTable", T)]),
     *(
         row(name, LEGACY | members, GLOBAL, (name, T), (name, T.replace("us-east-1", "eu-west-1")))

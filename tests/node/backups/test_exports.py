@@ -6,7 +6,10 @@ import json
 import pytest
 
 from stator_core.errors import ExportConflictException, LimitExceededException
+from stator_core.permissions.requester import with_requester
+from stator_node.backups.jobs import WAIT_SECONDS_MAX
 from stator_node.buckets.bucket import StoreFailed
+from support.access_policies import allow, deny, user
 from support.file_rows import BOATS, boat
 from support.memory_store import at_once
 from support.transferring import in_a_harbour
@@ -64,7 +67,7 @@ def test_an_export_waits_for_the_bucket_and_outlives_its_table():
         harbour.bucket.before = away
         begun = await start(harbour)
         await harbour.node.call("DeleteTable", TableName="boats")
-        await harbour.let_pass(86_400)
+        await harbour.let_pass(WAIT_SECONDS_MAX - 60)
         assert not harbour.node.catalog.tables
         harbour.bucket.before = at_once
 
@@ -159,3 +162,50 @@ def test_three_hundred_run_at_once():
 
         with pytest.raises(LimitExceededException):
             await start(harbour)
+
+
+@pytest.mark.parametrize("what", ["bucket", "archive"])
+@pytest.mark.parametrize("code", ["TimedOut", "Cancelled"])
+def test_it_says_why_it_waits_and_ends(what, code):
+    @in_a_harbour
+    async def _(harbour):
+        await fill(harbour)
+        (harbour.bucket if what == "bucket" else harbour.node.object_store.archive).before = away
+        await put(harbour, boat("later"))
+        arn = {"ExportArn": (begun := await start(harbour))["ExportArn"]}
+        await harbour.let_pass(20)
+        shown = await harbour.described("DescribeExport", **arn)
+        assert shown["ExportStatus"] == "IN_PROGRESS" and shown["FailureMessage"].endswith("away")
+
+        if code == "Cancelled":
+            await harbour.node.call("StatorCancelExport", **arn)
+        else:
+            await harbour.let_pass(WAIT_SECONDS_MAX)
+        assert (await harbour.ended(begun))["FailureCode"] == code
+        assert not harbour.node.keeper.pins
+
+
+def test_each_object_that_it_writes_is_judged():
+    @in_a_harbour
+    async def _(harbour):
+        ann = user("123456789012", allow(), deny("s3:PutObject", "arn:aws:s3:::harbour/*.gz"))
+        await fill(harbour)
+        done = await harbour.ended(await start(harbour, **with_requester({}, ann, {})))
+
+        assert done["FailureCode"] == "S3AccessDenied"
+        assert [name.rpartition("/")[2] for name in harbour.bucket.objects] == ["_started"]
+
+
+def test_the_manifest_has_the_etags_of_the_store():
+    @in_a_harbour
+    async def _(harbour):
+        async def upload(name, content):
+            harbour.bucket.objects[name] = content
+            return "of-the-store"
+
+        await fill(harbour)
+        harbour.bucket.upload = upload
+        summary = (await harbour.ended(await start(harbour)))["ExportManifest"]
+
+        files = harbour.bucket.objects[summary.replace("summary", "files")]
+        assert json.loads(files)["etag"] == "of-the-store"

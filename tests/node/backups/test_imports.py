@@ -5,8 +5,11 @@ import json
 import pytest
 
 from stator_core import errors
+from stator_core.permissions.requester import with_requester
 from stator_node.backups.import_run import LOGS
-from stator_node.buckets.bucket import AccessRefused, StoreFailed
+from stator_node.backups.jobs import WAIT_SECONDS_MAX
+from stator_node.buckets.bucket import AccessRefused, RequestRefused, StoreFailed
+from support.access_policies import allow, deny, user
 from support.file_rows import BOATS
 from support.memory_store import at_once
 from support.transferring import in_a_harbour
@@ -75,7 +78,7 @@ def test_while_it_waits_for_the_store_its_table_and_token_are_taken():
         begun = await start(harbour, ClientToken="t")
         await harbour.let_pass(60)
 
-        assert await start(harbour, ClientToken="t") == begun
+        assert await start(harbour, ClientToken="t") == begun | {"FailureMessage": "Waiting: no"}
         with pytest.raises(errors.ImportConflictException):
             await start(harbour, "other", ClientToken="t")
         with pytest.raises(errors.ResourceNotFoundException):
@@ -85,6 +88,9 @@ def test_while_it_waits_for_the_store_its_table_and_token_are_taken():
         harbour.bucket.before = at_once
         assert (await harbour.ended(begun))["ImportStatus"] == "COMPLETED"
         assert await count(harbour) == 0
+        await harbour.crash_after(0)
+        assert (await start(harbour, ClientToken="t"))["ImportArn"] == begun["ImportArn"]
+        await harbour.let_pass(8 * 3600)
         with pytest.raises(errors.ResourceInUseException, match="Table already exists: boats"):
             await start(harbour, ClientToken="t")
 
@@ -111,3 +117,64 @@ def test_limits_on_objects_and_imports():
             await start(harbour, f"boats{number}")
         with pytest.raises(errors.LimitExceededException):
             await start(harbour)
+
+
+def test_a_denied_object_that_appears_before_a_restart_is_not_read():
+    @in_a_harbour
+    async def _(harbour):
+        ann = user("123456789012", allow(), deny("s3:GetObject", "arn:aws:s3:::harbour/theirs/*"))
+        harbour.bucket.objects |= FILES
+        begun = await start(harbour, **with_requester({}, ann, {}))
+        await harbour.crash_after(2)
+        harbour.bucket.objects["theirs/c.csv"] = b"name\nLena"
+
+        assert (await harbour.ended(begun))["FailureCode"] == "S3AccessDenied"
+        assert not harbour.node.catalog.tables
+
+
+def test_no_log_is_written_where_that_is_denied():
+    @in_a_harbour
+    async def _(harbour):
+        ann = user("123456789012", allow(), deny("s3:PutObject"))
+        harbour.bucket.objects["a.csv"] = b"name\nwrong,1"
+        done = await harbour.ended(await start(harbour, **with_requester({}, ann, {})))
+
+        assert (done["ErrorCount"], list(harbour.bucket.objects)) == (1, ["a.csv"])
+
+
+@pytest.mark.parametrize(
+    "error,seconds,code",
+    [(StoreFailed, WAIT_SECONDS_MAX, "TimedOut"), (RequestRefused, 0, "S3RequestRefused")],
+)
+def test_it_does_not_wait_for_ever(error, seconds, code):
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.before = failing(error, "list")
+        begun = await start(harbour)
+        await harbour.let_pass(20)
+        await harbour.let_pass(seconds)
+        done = await harbour.ended(begun)
+
+        assert done["FailureCode"] == code and done["FailureMessage"].endswith("no")
+        assert not harbour.node.catalog.tables
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_a_cancelled_import_leaves_no_table(crashes):
+    @in_a_harbour
+    async def _(harbour):
+        done = await harbour.ended(await start(harbour, "kept"))
+        harbour.bucket.before = failing(StoreFailed, "list")
+        arn = (begun := await start(harbour))["ImportArn"]
+        await harbour.let_pass(1)
+        (job,) = (await harbour.node.call("StatorDescribeArchive"))["Jobs"]
+        assert (job["Id"], job["TableName"], job["Message"]) == (arn, "boats", "no")
+
+        shown = await harbour.described("StatorCancelImport", ImportArn=arn)
+        if crashes:
+            await harbour.crash_after(0)
+        assert shown["ImportStatus"] == "CANCELLING"
+        assert (await harbour.ended(begun))["ImportStatus"] == "CANCELLED"
+        with pytest.raises(errors.ValidationException, match="has ended"):
+            await harbour.node.call("StatorCancelImport", ImportArn=done["ImportArn"])
+        assert list(harbour.node.catalog.tables) == ["kept"]

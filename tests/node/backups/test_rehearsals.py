@@ -170,3 +170,19 @@ def test_what_cannot_be_rehearsed_is_refused(body, error):
             await node.call("StatorRehearse", **body)
 
     run(story())
+
+
+def test_rehearsals_are_cancelled_whether_they_work_or_wait_for_their_turn():
+    async def main():
+        node = await archived()
+        node.free_bytes = 0
+        await ask(node)
+        await node.call("StatorRehearse", TableName="Music", ClientToken="two")
+        await asyncio.sleep(10)
+        await node.call("StatorCancelRehearsal", TableName="Music")
+
+        assert (await ended(node))["Message"] == "it was cancelled"
+        with pytest.raises(errors.TableNotFoundException, match="No rehearsal"):
+            await node.call("StatorCancelRehearsal", TableName="Music")
+
+    run(main())

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from stator_core.limits import RESTORES_MAX
+from stator_node.backups import jobs
 from support.archived_table import away
 from support.memory_store import at_once
 from support.one_node import item, key
@@ -151,4 +154,16 @@ async def test_it_leaves_the_last_of_a_disk_to_clients_and_can_be_cancelled(musi
     await music.call("StatorCancelRestore", TableName="Copy")
     shown = await music.ended()
     assert (shown["Status"], shown["Message"], shown["Items"]) == ("FAILED", "it was cancelled", 0)
+    assert list(music.tables) == ["Music"]
+
+
+@with_music
+async def test_it_does_not_wait_for_ever(music):
+    music.process.free_bytes = 100 << 20
+    with pytest.MonkeyPatch.context() as shorter:
+        shorter.setattr(jobs, "WAIT_SECONDS_MAX", 20)
+        await music.restore(BackupArn=music.arn)
+        shown = await music.ended()
+
+    assert shown["Message"].startswith("it has waited too long: A disk has less")
     assert list(music.tables) == ["Music"]

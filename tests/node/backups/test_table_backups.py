@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
+from stator_node.backups import table_backups
 from support.archived_table import away
 from support.memory_store import at_once
-from support.one_node import item
+from support.one_node import item, table_body
 from support.restoring import ITEMS, with_music
 
 
@@ -89,3 +92,23 @@ async def test_a_backup_over_damage_says_so_and_a_deletion_makes_a_sound_one(mus
     (last,) = await system_backups(music)
     await music.restore(BackupArn=last["BackupArn"])
     await music.check_copy()
+
+
+@with_music
+async def test_a_backup_says_why_it_waits_and_fails_unless_its_table_is_being_deleted(music):
+    await music.process.create(table_body("Other"))
+    music.archive.before = away
+    await music.call("PutItem", TableName="Music", Item=item(b=1))
+    for name in ("Music", "Other"):
+        await music.call("CreateBackup", TableName=name, BackupName="late")
+    await music.call("DeleteTable", TableName="Other")
+    with pytest.MonkeyPatch.context() as shorter:
+        shorter.setattr(table_backups, "ARCHIVE_WAIT_SECONDS_MAX", 20)
+        await asyncio.sleep(45)
+
+    shown = await music.call("StatorDescribeArchive")
+    (failed,), (waiting,) = shown["FailedBackups"], shown["Jobs"]
+    assert "/Music/" in failed["BackupArn"] and "waited too long" in failed["Message"]
+    assert waiting["TableName"] == "Other" and "does not answer" in waiting["Message"]
+    await music.call("DeleteBackup", BackupArn=waiting["Id"])
+    await music.until(lambda: "Other" not in music.tables)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import http.server
 import threading
 from dataclasses import replace
@@ -42,6 +43,10 @@ def settings(request, tmp_path):
         return request.getfixturevalue("in_s3")
     (tmp_path / "my data" / "buckets" / BUCKET).mkdir(parents=True)
     return beside(tmp_path / "my data")
+
+
+async def content_of(bucket, name):
+    return b"".join([part async for part in bucket.read(name)])
 
 
 def test_the_archive_creates_once_lists_and_deletes(settings):
@@ -118,23 +123,17 @@ def test_a_key_is_rotated_by_adding_a_line(settings):
         asyncio.run(archive.get("old"))
 
 
-def test_a_stream_is_there_whole_or_not_at_all(settings, monkeypatch):
+def test_an_upload_has_its_etag_and_is_read_in_parts(settings, monkeypatch):
     monkeypatch.setattr(stored, "READ_BYTES", 4)
-    name = "out/Möwe & 100% [1].csv"
-
-    async def parts(*, fails):
-        yield b"abc"
-        yield b"def"
-        if fails:
-            raise LookupError
+    name = "out/Möwe & 100% [1]+#2"
 
     async def story():
         bucket = open_store(settings).bucket(BUCKET)
-        await bucket.write(name, parts(fails=False))
-        with pytest.raises(LookupError):
-            await bucket.write("out/half", parts(fails=True))
+        assert await bucket.upload(name, b"abcdef") == hashlib.md5(b"abcdef").hexdigest()
+        await bucket.upload("out/other", b"")
 
-        assert await bucket.listed("out/") == [(name, 6)]
+        assert await bucket.listed("out/Möwe & 1") == [(name, 6)]
+        assert [each.name for each in await bucket.listed("ou")] == [name, "out/other"]
         assert [part async for part in bucket.read(name)] == [b"abcd", b"ef"]
 
     asyncio.run(story())
@@ -144,7 +143,9 @@ def test_no_name_leads_elsewhere(settings):
     store = open_store(settings)
     for name in ("../../archive-keys", "/a", "a//b", "a\0"):
         with pytest.raises(AccessRefused):
-            asyncio.run(store.bucket(BUCKET).get(name))
+            asyncio.run(store.bucket(BUCKET).upload(name, b""))
+    with pytest.raises(AccessRefused):
+        asyncio.run(content_of(store.bucket(BUCKET), "../../archive-keys"))
     for name in ("..", "missing"):
         with pytest.raises(NoSuchBucket):
             asyncio.run(store.bucket(name).listed(""))
@@ -157,7 +158,27 @@ def test_clients_cannot_reach_the_archive_in_its_bucket(in_s3):
 
     assert asyncio.run(store.bucket(BUCKET).listed(prefix[:-1])) == []
     with pytest.raises(AccessRefused, match="is the archive's"):
-        asyncio.run(store.bucket(BUCKET).put(prefix + "kept", b""))
+        asyncio.run(store.bucket(BUCKET).upload(prefix + "kept", b""))
+    with pytest.raises(AccessRefused, match="is the archive's"):
+        asyncio.run(content_of(store.bucket(BUCKET), f"/{prefix}/kept"))
+
+
+@pytest.mark.long
+def test_a_real_bucket_with_object_lock_and_many_odd_keys(s3, in_s3):
+    s3.client.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    rule = {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}
+    lock = {"ObjectLockEnabled": "Enabled", "Rule": rule}
+    s3.client.put_object_lock_configuration(Bucket="locked", ObjectLockConfiguration=lock)
+    s3.client.put_object(Bucket="locked", Key="in/a\tb", Body=b"odd")
+    bucket, names = open_store(in_s3).bucket("locked"), [f"in/{n:04} +" for n in range(1001)]
+
+    async def story():
+        for name in names:
+            await bucket.upload(name, b"")
+        assert [each.name for each in await bucket.listed("in")] == [*names, "in/a\tb"]
+        assert await content_of(bucket, "in/a\tb") == b"odd"
+
+    asyncio.run(story())
 
 
 @pytest.mark.long

@@ -23,6 +23,15 @@ Json = dict[str, Any]
 PAUSE_SECONDS_MIN = 0.05
 PAUSE_SECONDS_MAX = 2.0
 PATIENCE_SECONDS = 600.0  # with a server that restarts, or still reads the store
+_FILLING = ("restore", "import")
+# By the kind of a job: the operation that ends it, and the member that names it.
+_CANCELS = {
+    "restore": ("StatorCancelRestore", "TableName"),
+    "rehearsal": ("StatorCancelRehearsal", "TableName"),
+    "export": ("StatorCancelExport", "ExportArn"),
+    "import": ("StatorCancelImport", "ImportArn"),
+    "backup": ("DeleteBackup", "BackupArn"),
+}
 
 
 def run(settings: ArchiveSettings) -> int:
@@ -43,6 +52,7 @@ class ArchiveCommand:
         self._sleep = sleep
         self._now = now
         self._said = ""
+        self._archive: Json = {}
 
     def run(self) -> int:
         actions = {
@@ -54,8 +64,8 @@ class ArchiveCommand:
         }
         try:
             # A wrong endpoint is said at once. Later, a silent server is waited for.
-            archive = self._call("StatorDescribeArchive", {})
-            if not archive["Configured"]:
+            self._archive = self._call("StatorDescribeArchive", {})
+            if not self._archive["Configured"]:
                 raise Refused("this pool has no archive")
             actions[self._settings.action]()
         except Refused as error:
@@ -83,6 +93,8 @@ class ArchiveCommand:
         ]
         text = table_text("TABLE DAYS EARLIEST LATEST LAG", tables)
         text += table_text("RESTORE FROM STATUS PROGRESS", restores)
+        jobs = [(j["Kind"], j["Id"], j.get("Message", "")) for j in answer.get("Jobs", ())]
+        text += table_text("KIND JOB MESSAGE", [job for job in jobs if job[0] != "restore"])
         for each in answer["FailedBackups"]:
             text += f"The backup {each['BackupArn']} has failed: {each['Message']}\n"
         self._print(answer, text or "No table has point-in-time recovery.")
@@ -114,9 +126,18 @@ class ArchiveCommand:
             self._print(ended, f"{given.target} is {source}: {ended['Items']:,} items.")
 
     def _cancel(self) -> None:
-        target = self._settings.target
-        answer = self._ask("StatorCancelRestore", TableName=target)
-        self._print(answer["Restore"], f"The restore is cancelled, and {target} is being deleted.")
+        target = self._settings.target or ""
+        jobs = self._archive.get("Jobs", ())
+        # A table's name means what fills it, or else its rehearsal.
+        its = [job for job in jobs if target == job["Id"] or _fills(job, target)]
+        if not its and target.startswith("arn:"):
+            raise Refused(f"no export, import or backup is under way as {target}")
+        kind, name = (its[0]["Kind"], its[0]["Id"]) if its else ("restore", target)
+        operation, member = _CANCELS[kind]
+        answer = self._ask(operation, **{member: name})
+        deleted = f", and {its[0]['TableName'] if its else target} is being deleted"
+        said = f"The {kind} is cancelled{deleted if kind in _FILLING else ''}."
+        self._print(answer.get("Restore", answer), said)
 
     def _rehearse(self) -> None:
         while True:
@@ -162,6 +183,10 @@ class ArchiveCommand:
         if text != self._said:
             print(f"stator: {text}", file=sys.stderr)
         self._said = text
+
+
+def _fills(job: Json, table: str) -> bool:
+    return job["Kind"] in _FILLING and job["TableName"] == table
 
 
 def _progress(restore: Json) -> str:

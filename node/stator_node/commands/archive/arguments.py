@@ -15,7 +15,7 @@ UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 
 def add_archive(parser: argparse.ArgumentParser) -> None:
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
-    actions.add_parser("status", help="the store's trouble, each table's window, and restores")
+    actions.add_parser("status", help="the store's trouble, each table's window, and jobs")
     listing = actions.add_parser("list", help="what the store holds, also of other clusters")
     listing.add_argument("--table", help="only of tables with this name")
     restore = actions.add_parser("restore", help="make a new table from the store, and wait for it")
@@ -26,8 +26,8 @@ def add_archive(parser: argparse.ArgumentParser) -> None:
     restore.add_argument("--table-id", metavar="ID", help="which one, of several with that name")
     restore.add_argument("--time", type=_time, help="such as 2026-03-01T12:00:00Z (the latest)")
     restore.add_argument("--dry-run", action="store_true", help="only say whether it is feasible")
-    cancel = actions.add_parser("cancel", help="end a restore, and delete its unfinished table")
-    cancel.add_argument("target", metavar="NEW_TABLE")
+    cancel = actions.add_parser("cancel", help="end a job, and delete its unfinished table")
+    cancel.add_argument("target", metavar="JOB", help="an ARN or a table, as `status` shows it")
     for action in actions.choices.values():
         add_endpoint(action)
 

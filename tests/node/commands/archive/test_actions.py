@@ -2,6 +2,8 @@
 
 import itertools
 
+import pytest
+
 from stator_node.commands import cli
 from stator_node.commands.archive.actions import PATIENCE_SECONDS, ArchiveCommand
 from stator_node.commands.archive.endpoint import Unanswered
@@ -54,3 +56,31 @@ def test_a_pool_without_an_archive_and_an_interruption_are_said(capsys):
     assert "has no archive" in capsys.readouterr().err
     assert run("rehearse Music", [THERE, KeyboardInterrupt()])[0] == 1
     assert "the server goes on" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "target,asked",
+    [
+        ("arn:export", ("StatorCancelExport", {"ExportArn": "arn:export"})),
+        ("arn:backup", ("DeleteBackup", {"BackupArn": "arn:backup"})),
+        ("New", ("StatorCancelImport", {"ImportArn": "arn:import"})),
+        ("Music", ("StatorCancelRehearsal", {"TableName": "Music"})),
+        ("Copy", ("StatorCancelRestore", {"TableName": "Copy"})),
+        ("arn:ended", None),
+    ],
+)
+def test_each_kind_of_job_is_cancelled_by_its_operation(target, asked):
+    jobs = [
+        {"Kind": "export", "Id": "arn:export", "TableName": "Music"},
+        {"Kind": "backup", "Id": "arn:backup", "TableName": "Music"},
+        {"Kind": "import", "Id": "arn:import", "TableName": "New"},
+        {"Kind": "rehearsal", "Id": "Music", "TableName": "Music"},
+    ]
+    calls = []
+
+    def call(*request):
+        calls.append(request)
+        return THERE | {"Jobs": jobs}
+
+    code = ArchiveCommand(cli.parse(["archive", "cancel", target]), call).run()
+    assert (code, calls[1:]) == ((0, [asked]) if asked else (1, []))
