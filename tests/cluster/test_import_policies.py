@@ -8,6 +8,7 @@ from support import blackbox
 from support.access_policies import allow, deny, document
 from support.file_rows import BOATS
 from support.service_clients import client_of
+from support.two_regions import THERE, two_regions
 
 pytestmark = pytest.mark.long
 
@@ -61,3 +62,21 @@ def test_on_three_zones_nobody_imports_what_they_may_not_read(tmp_path):
             assert (refused["FailureCode"], refused["ImportedItemCount"]) == ("S3AccessDenied", 0)
             assert "harbour/theirs/a.csv with an explicit deny" in refused["FailureMessage"]
             assert imported(dynamodb, name, "theirs-")["ImportStatus"] == "COMPLETED"
+
+
+def test_they_travel_with_a_request_to_another_region(tmp_path):
+    with two_regions(tmp_path) as (here, there):
+        (path := there.server.folder / "data" / "buckets" / "harbour" / "theirs").mkdir(
+            parents=True
+        )
+        (path / "a.csv").write_text("name\nPip\n")
+        here.grant(deny("s3:*", "arn:aws:s3:::harbour/theirs/*"))
+        ask, source = here.ann[THERE].surely, {"S3Bucket": "harbour"}
+        asked = {"S3BucketSource": source, "InputFormat": "CSV", "TableCreationParameters": BOATS}
+        arn = ask("ImportTable", **asked)["ImportTableDescription"]["ImportArn"]
+
+        def failure():
+            shown = ask("DescribeImport", ImportArn=arn)["ImportTableDescription"]
+            return shown["FailureMessage"] if "EndTime" in shown else None
+
+        assert "theirs/a.csv with an explicit deny" in blackbox.wait_for(failure, "its end", 30)

@@ -31,6 +31,8 @@ _KEY = {"pk": {"S": "a"}}
 _OWN = {
     "StatorCreateBackup": ("TableName", "BackupName"),
     "StatorRestore": ("SourceTableArn", "TargetTableName"),
+    "StatorCancelExport": ("ExportArn",),
+    "StatorCancelImport": ("ImportArn",),
     "StatorDescribeArchive": (),
     "StatorExplainAccess": ("UserName", "Action"),
 }
