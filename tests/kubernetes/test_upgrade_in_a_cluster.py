@@ -98,6 +98,8 @@ def installed(request, running_cluster, stator_image, helm3, tmp_path):
 @pytest.mark.timeout(2 * ROLLED_SECONDS, func_only=True)
 def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image, tmp_path):
     volumes = installed.volumes()
+    (pool,) = installed.kubectl.items("storagepools", installed.own)
+    is_enforcing = pool["spec"].get("enforceCapacity", False)
     with gateway_of(installed.cluster, "default", installed.namespace) as gateway:
         with gateway.client() as client:
             wait_for_supervisor(client)
@@ -118,7 +120,8 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
         with gateway.client() as client:
             assert is_there(client, "before")
             wait_for_supervisor(client)
-            assert flood_a_small_table(client, "After") is None, "an upgrade throttles nobody"
+            is_throttled = flood_a_small_table(client, "After") is not None
+            assert is_throttled == is_enforcing, "an upgrade throttles nobody who was not"
     installed.kubectl.wait("condition=Ready", "tables", "--all", installed.own, seconds=60)
     assert len(installed.kubectl.items("tables", installed.own)) == 2
     assert installed.volumes() == volumes

@@ -32,6 +32,12 @@ def call(server, operation, **request):
     return answer.body
 
 
+def error_of(server, operation, **request):
+    """The error of a request that is made once; None if it succeeds."""
+    with contextlib.closing(Connection(server.url)) as connection:
+        return connection.call(operation, request).error
+
+
 def read(server, operation, **request):
     """An answer with all its pages, and without what may differ from one time to the next."""
     page = call(server, operation, **request)
@@ -54,12 +60,13 @@ def _without_estimates(value):
     return list(map(_without_estimates, value)) if isinstance(value, list) else value
 
 
-def everything(server, tables):
-    """The exchanges that read these tables, and all streams."""
+def everything(server, tables, streams_of=None):
+    """The exchanges that read these tables, and the streams of some tables or of all."""
     requests = [each for name in tables for each in _of_table(server, name)]
     requests.append(("ListStreams", {}))
     for stream in call(server, "ListStreams")["Streams"]:
-        requests += _of_stream(server, stream["StreamArn"])
+        if streams_of is None or stream["TableName"] in streams_of:
+            requests += _of_stream(server, stream["StreamArn"])
     return [[name, request, read(server, name, **request)] for name, request in requests]
 
 

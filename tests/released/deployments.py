@@ -10,6 +10,7 @@ import contextlib
 import os
 import shutil
 import signal
+import socket
 import struct
 import subprocess
 import time
@@ -42,6 +43,17 @@ class Calendar:
         self._ahead += seconds
         with self.path.open("r+b") as file:  # In place: processes have it open.
             file.write(struct.pack("d", self._ahead))
+
+
+@contextlib.contextmanager
+def nobody_at(ports):
+    """Hold the ports at which nodes remember their peers, so that they meet no stranger there."""
+    with contextlib.ExitStack() as stack:
+        for port in ports:
+            held = stack.enter_context(socket.socket())
+            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+            held.bind(("127.0.0.1", port))
+        yield
 
 
 class Deployment:

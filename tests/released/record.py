@@ -4,7 +4,8 @@
 
 Each deployment hears the story twice. It is stopped after the first time, which leaves table files,
 and killed after the second, which leaves a write-ahead log, work on tables that is half done, and a
-replica that is behind. It runs in namespaces of its own (Linux: `unshare`, `ip`), because stores
+replica that is behind. Three Regions with every feature on follow (`features.py`).
+It runs in namespaces of its own (Linux: `unshare`, `ip`), because stores
 keep the host's name and their peers' ports. What is on record already is never written again.
 """
 
@@ -22,7 +23,7 @@ from pathlib import Path
 
 from cluster.frames import FramePeer, OperationCode, Status
 from cluster.zones import ZONES
-from released import answers, releases, stores, story, surface
+from released import answers, features, releases, stores, story, surface
 from released.deployments import DEPLOYMENTS, Pool, Replicated
 from stator_node.commands import cluster_file
 
@@ -31,9 +32,9 @@ APART = """hostname released && ip link set lo up &&
 echo 12000 18999 > /proc/sys/net/ipv4/ip_local_port_range && RECORDING=1 exec "$@" """
 POOL_PORTS = (19_001, 19_002, 19_003)
 SLOW_TABLES = "--table-delay-seconds=4"
-LEFT_OUT = ("LOG", "LOCK")  # RocksDB's diary names paths, a lock names a process
+LEFT_OUT = ("LOG", "LOCK", "cluster.json")  # They name paths and processes.
 
-# All that is stored, but for `meta probe`: an empty value after a failed sync, which nobody reads.
+# What every recording must hold. A later release may store more.
 EVERYWHERE = [
     *("item", "local index entry", "global index entry", "expiries"),
     *("table ACTIVE", "meta identifiers"),
@@ -50,6 +51,8 @@ KINDS = {
     "pool": [*EVERYWHERE, *REPLICATED, "meta wanted"],
 }
 HALF_DONE = ["table CREATING", "table UPDATING", "table DELETING"]
+OF_FEATURES = ("account", "alarm", "scaling", "memo", "tombstone", "journal")
+OF_TRANSACTIONS = ("lock", "decision")  # A kill leaves them by chance: record again if it has not.
 
 
 def tell(deployment, chapter):
@@ -137,14 +140,31 @@ def record_folders(release, name, target):
     then = time.time() - story.YEAR / 12
     with tempfile.TemporaryDirectory() as scratch, DEPLOYMENTS[name](Path(scratch), then) as made:
         found = write_folders(made, release)
-        found["kinds"] = {"table files": KINDS[name], "write-ahead log": KINDS[name] + HALF_DONE}
-        for place, kinds in stores.kinds(made.data).items():
-            odd = kinds ^ set(found["kinds"][place])
-            assert not odd, f"{name}, {place}: missing, or not in KINDS: {odd}"
-        Path(scratch, "expected.json").write_text(json.dumps(found, indent=1))
-        with tarfile.open(target, "w:gz") as packed:
-            for path in (Path(scratch, "expected.json"), *stores.under(made.data)):
-                packed.add(path, path.relative_to(scratch), filter=_anonymous)
+        found["kinds"] = {place: sorted(it) for place, it in stores.kinds(made.data).items()}
+        for place, more in (("table files", []), ("write-ahead log", HALF_DONE)):
+            missing = {*KINDS[name], *more} - set(found["kinds"][place])
+            assert not missing, f"{name}, {place}: missing: {missing}"
+        _pack(Path(scratch), found, stores.under(made.data), target)
+
+
+def record_features(release, target):
+    then = time.time() - story.YEAR / 12
+    with tempfile.TemporaryDirectory() as scratch, features.Regions(Path(scratch), then) as made:
+        found, paths = features.write_folders(made, release), []
+        for name, each in made.items():
+            kinds = found["regions"][name]["kinds"] = sorted(stores.meta_kinds(each.data))
+            more = OF_TRANSACTIONS if name == features.CLUSTER else ()
+            missing = {*OF_FEATURES, *more} - set(kinds)
+            assert not missing, f"{name}: missing: {missing}; there are {kinds}"
+            paths += [each.data, *each.folder.glob("key*")]
+        _pack(Path(scratch), found, paths, target)
+
+
+def _pack(scratch, found, paths, target):
+    (scratch / "expected.json").write_text(json.dumps(found, indent=1))
+    with tarfile.open(target, "w:gz") as packed:
+        for path in (scratch / "expected.json", *paths):
+            packed.add(path, path.relative_to(scratch), filter=_anonymous)
 
 
 def main(release):
@@ -156,6 +176,8 @@ def main(release):
     for name in DEPLOYMENTS:
         if not (target := folder / f"{name}.tar.gz").exists():
             record_folders(release, name, target)
+    if release != releases.FIRST and not (target := folder / "features.tar.gz").exists():
+        record_features(release, target)
     if not (target := folder / "surface.json").exists():
         lines = (f"{json.dumps(k)}: {json.dumps(v)}" for k, v in surface.of(release).items())
         target.write_text("{\n" + ",\n".join(lines) + "\n}\n")

@@ -6,9 +6,11 @@ that is started with `environment(release)` is that release, on today's Python a
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
+import tarfile
 import tempfile
 from pathlib import Path
 
@@ -16,6 +18,7 @@ from support.blackbox import CACHE, ROOT
 
 HERE = Path(__file__).resolve().parent
 RELEASES = sorted(path.parent.name for path in HERE.glob("*/surface.json"))
+FIRST = "e30f333"  # It has items, indexes, streams and time to live, and no other feature.
 PACKAGES = ("core", "node", "operator")
 
 
@@ -51,3 +54,12 @@ def environment(release: str | None, *more: Path) -> dict[str, str]:
         found = subprocess.check_output(asked, env=os.environ | variables, text=True)
         assert found.startswith(str(source(release))), f"{found} is not of {release}"
     return variables
+
+
+def unpack(release, name, folder):
+    """Lay the folders out under `folder`; returns what is expected of them."""
+    with tarfile.open(HERE / release / f"{name}.tar.gz") as packed:
+        for member in filter(tarfile.TarInfo.isfile, packed):
+            (folder / member.name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / member.name).write_bytes(packed.extractfile(member).read())
+    return json.loads((folder / "expected.json").read_text())

@@ -19,6 +19,7 @@ ENTRIES = (
 CHANGES = {2: "insert", 3: "modify", 1: "remove", 5: "expiry"}
 SEAL_BYTES = 9
 TOMBSTONE_BYTES = 25
+ENCRYPTED = b"\xff" * 8  # before each key of an encrypted store
 
 
 def under(data):
@@ -68,6 +69,12 @@ def kinds(data):
     return {
         place: {_kind(*at, value, tables) for at, value in held} for place, held in found.items()
     }
+
+
+def meta_kinds(data):
+    """The first words of the keys in `meta`, which an encrypted store leaves readable."""
+    keys = [key for store in under(data) for family, key in records(store) if family == "meta"]
+    return {key.removeprefix(ENCRYPTED).partition(b"/")[0].decode() for key in keys}
 
 
 def _descriptor(value):

@@ -28,7 +28,7 @@ from google.protobuf import descriptor_pool
 
 from cluster.separate import ZONES, Pods
 from released import releases
-from support.blackbox import ROOT, Connection, Stator
+from support.blackbox import AUTHORIZATION, ROOT, Connection, Stator, standard_headers
 
 PUBLIC_MODULES = ("stator_node.client", "stator_core.errors")
 # Flags whose default is a variable show it by these values.
@@ -44,6 +44,13 @@ FAILING = (
     "stator gateway --port {deaf} --grpc-port 0 --cluster-id c --seeds 127.0.0.1:{deaf}",
     "stator drain --health-port {deaf}",
     "kubectl-stator status",
+)
+SERVICES = ("dynamodb", "dynamodbstreams", "cloudwatch", "application-autoscaling", "iam", "sts")
+OWN_OPERATIONS = (
+    *("StatorDescribeArchive", "StatorListArchive", "StatorCreateBackup", "StatorRestore"),
+    *("StatorCancelRestore", "StatorRehearse", "StatorListHotKeys", "StatorEstimateCost"),
+    *("StatorDescribeReplication", "StatorUpdateReplication", "StatorListConflicts"),
+    "StatorExplainAccess",
 )
 PLAIN = (str, int, float, bool, type(None))
 
@@ -256,17 +263,39 @@ def _pod_metrics(scratch):
         pods.end()
 
 
+def _documented_metrics(tree):
+    """Most figures have a series only while their feature is in use. The page names all."""
+    page = tree / "docs/reference/metrics.md"
+    names = re.findall(r"`((?:stator|aws)_\w+)`", page.read_text() if page.exists() else "")
+    return [(f"documented metric {name}", {}) for name in names]
+
+
+def _is_served(connection, model, name):
+    signed = AUTHORIZATION.replace("/dynamodb/", f"/{model.signing_name}/")
+    headers = standard_headers(name) | {"Authorization": signed}
+    if prefix := model.metadata.get("targetPrefix"):
+        kind = f"application/x-amz-json-{model.metadata['jsonVersion']}"
+        body, headers = "{}", headers | {"X-Amz-Target": f"{prefix}.{name}", "Content-Type": kind}
+    else:
+        del headers["X-Amz-Target"]
+        headers["Content-Type"] = "application/x-www-form-urlencoded"
+        body = f"Action={name}&Version={model.api_version}"
+    answer = connection.send("POST", "/", body.encode(), headers)
+    return not re.search(rb"UnknownOperation|InvalidAction", answer.text)
+
+
 def _operations(scratch):
     server = Stator(scratch).start()
     try:
         with contextlib.closing(Connection(server.url)) as connection:
-            for service in ("dynamodb", "dynamodbstreams"):
-                model = botocore.session.get_session().get_service_model(service)
-                for name in model.operation_names:
-                    target = f"{model.metadata['targetPrefix']}.{name}"
-                    answer = connection.call(name, {}, **{"X-Amz-Target": target})
-                    if answer.error != "UnknownOperationException":
-                        yield f"operation {target}", {}
+            session = botocore.session.get_session()
+            for service in SERVICES:
+                model = session.get_service_model(service)
+                own = OWN_OPERATIONS if service == "dynamodb" else ()
+                assert not _is_served(connection, model, "NoSuchOperation")
+                for name in (*model.operation_names, *own):
+                    if _is_served(connection, model, name):
+                        yield f"operation {model.metadata.get('targetPrefix', service)}.{name}", {}
         yield "exit stator local, on SIGTERM", {"code": server.stop()}
     finally:
         server.kill()
@@ -277,7 +306,7 @@ def main(tree):
         scratch = Path(folder)
         things = [*_operations(scratch), *_pod_metrics(scratch), *_operator_metrics()]
         things += [*_commands(tree, scratch), *_modules(), *_contract()]
-        things += [*_resources(tree), *_chart(tree)]
+        things += [*_resources(tree), *_chart(tree), *_documented_metrics(tree)]
     json.dump(dict(things), sys.stdout, sort_keys=True)
 
 

@@ -5,17 +5,13 @@ The processes begin at the date on which the folders were left, whatever the mac
 
 from __future__ import annotations
 
-import contextlib
-import json
 import re
-import socket
-import tarfile
 
 import pytest
 
 from released import answers, stores, story
-from released.deployments import DEPLOYMENTS, Pool, Replicated
-from released.releases import HERE, RELEASES
+from released.deployments import DEPLOYMENTS, Pool, Replicated, nobody_at
+from released.releases import FIRST, RELEASES, unpack
 from stator_node.buckets.keyring import make_keys
 from support.blackbox import ServerFailed
 from support.sealed_stores import files_showing, wait_until_sealed
@@ -25,26 +21,6 @@ NAMES = [
     pytest.param(name, marks=[pytest.mark.long] if issubclass(kind, Replicated) else [])
     for name, kind in DEPLOYMENTS.items()
 ]
-
-
-def unpack(release, name, folder):
-    """Lay the folders out under `folder/data`; returns what is expected of them."""
-    with tarfile.open(HERE / release / f"{name}.tar.gz") as packed:
-        for member in filter(tarfile.TarInfo.isfile, packed):
-            (folder / member.name).parent.mkdir(parents=True, exist_ok=True)
-            (folder / member.name).write_bytes(packed.extractfile(member).read())
-    return json.loads((folder / "expected.json").read_text())
-
-
-@contextlib.contextmanager
-def nobody_at(ports):
-    """Hold the ports at which nodes remember their peers, so that they meet no stranger there."""
-    with contextlib.ExitStack() as stack:
-        for port in ports:
-            held = stack.enter_context(socket.socket())
-            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
-            held.bind(("127.0.0.1", port))
-        yield
 
 
 @pytest.mark.parametrize("name", DEPLOYMENTS)
@@ -77,7 +53,7 @@ def test_the_folders_are_read_written_and_verified(release, name, tmp_path):
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["one-process", "pool"])  # Three zones have a pool's folders.
-def test_the_folders_are_encrypted_and_then_refused_by_their_release(release, name, tmp_path):
+def test_the_folders_are_encrypted_and_then_refused_by_the_first_release(release, name, tmp_path):
     expected = unpack(release, name, tmp_path)
     for *_, answer in expected["exchanges"]:  # A key that a table only named is not its key now.
         answer.get("Table", {}).get("SSEDescription", {}).pop("KMSMasterKeyArn", None)
@@ -93,6 +69,7 @@ def test_the_folders_are_encrypted_and_then_refused_by_their_release(release, na
         assert files_showing(deployment.data, '{"S":"') == []
         if name == "one-process":
             deployment.verify(key)
+        if (name, release) == ("one-process", FIRST):
             with pytest.raises(ServerFailed, match=r"has format 2; .* Use the version that wrote"):
                 deployment.start(release)
 

@@ -3,7 +3,7 @@
 A gateway of each version serves the judged load throughout, from nodes that are all old at first
 and all new in the end. Twice on the way one node is of another version than the two others: it
 follows their log through a chapter of the story, and then gets their snapshots. Transactions
-are refused until the last node is new, because an old one could not apply their entries.
+are refused while a node is of the first release, which could not apply their entries.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import pytest
 from cluster.zones import TABLE, ZONES
 from released import answers, stores, story
 from released.deployments import Pool
-from released.releases import RELEASES
+from released.releases import FIRST, RELEASES
 from support.blackbox import Connection
 from support.history_doors import HttpDoor
 from support.history_load import judged_load
@@ -52,7 +52,10 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
 
             upgrade(pool, pool.pods.nodes[first])
             make_table(pool, "Mixed1")  # The old supervisor makes a partition on a new node.
-            assert_no_transactions(pool, new)
+            if release == FIRST:
+                assert_no_transactions(pool, new)
+            else:
+                assert_transaction_commits(gateways)
 
             # Before tables change: that of e30f333 may never finish a change while leaders move.
             upgrade(pool, pool.pods.supervisor)
@@ -62,10 +65,12 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
             pool.server = old
             story.make_tables(pool, "2")
             follow(pool, "2", leader=first, follower=third)
-            assert_no_transactions(pool, new)
+            if release == FIRST:
+                assert_no_transactions(pool, new)
 
             upgrade(pool, pool.pods.nodes[third])
-            assert_transaction_commits(gateways)
+            if release == FIRST:
+                assert_transaction_commits(gateways)
             assert_both_serve(pool, gateways, "2", 50)
             load.wait_for_success()
 
