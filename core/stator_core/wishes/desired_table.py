@@ -20,13 +20,13 @@ from stator_core.requests.tables.time_to_live import parse_update_time_to_live
 from stator_core.scaling import wishes
 from stator_core.scaling.targets import DIRECTIONS, Key
 from stator_core.tables.table import Index, KeySchema, Table, Throughput
+from stator_core.wishes import settings
 
 Members = dict[str, Any]
 
 TIME_TO_LIVE = "TimeToLiveSpecification"
 RECOVERY = "PointInTimeRecovery"
-# What is compared with the table that there is, and changed. Settings that are not among them stay
-# as whoever last set them wanted.
+# What is compared with the table that there is, and changed.
 MEMBERS = frozenset(
     {
         "TableName",
@@ -42,6 +42,7 @@ MEMBERS = frozenset(
         TIME_TO_LIVE,
         RECOVERY,
         wishes.MEMBER,
+        *settings.MEMBERS,
     }
 )
 
@@ -55,6 +56,8 @@ class DesiredTable:
     expires_by: str | None
     recovery_days: int | None = None  # 0: off; None: as clients set it
     scaling: wishes.Wishes = field(default_factory=dict)
+    policy: str | None = None  # empty: none; None: as clients set it
+    capacity: dict[str, settings.Capacity] = field(default_factory=dict)  # by index; "": the table
 
     @property
     def name(self) -> str:
@@ -73,13 +76,20 @@ def parse(members: Members) -> DesiredTable:
     body = _without_scaling(body, body, scaling)
     if isinstance(indexes := body.get("GlobalSecondaryIndexes"), list):
         body["GlobalSecondaryIndexes"] = [_without_scaling(it, body, scaling) for it in indexes]
+    policy, capacity = settings.take_policy(body), {"": settings.take_capacity(body)}
+    for index in body["GlobalSecondaryIndexes"] if isinstance(indexes, list) else ():
+        if isinstance(index, dict):
+            capacity[str(index.get("IndexName"))] = settings.take_capacity(index)
     create = create_table.parse(body)
     expires_by = None
     if TIME_TO_LIVE in members:
         asked = {"TableName": create.table_name, TIME_TO_LIVE: members[TIME_TO_LIVE]}
         setting = parse_update_time_to_live(asked)
         expires_by = setting.attribute_name if setting.enabled else None
-    return DesiredTable(body, create, expires_by, _recovery_days(members.get(RECOVERY)), scaling)
+    if policy:  # The table is never there without it.
+        body[settings.POLICY] = policy
+    days = _recovery_days(members.get(RECOVERY))
+    return DesiredTable(body, create, expires_by, days, scaling, policy, capacity)
 
 
 def with_scaled_units(
@@ -106,10 +116,12 @@ def with_scaled_units(
 
 
 def _without_scaling(part: Any, body: Members, scaling: wishes.Wishes) -> Any:
-    """Of the table or an index. Units that are left out begin at their minimums."""
-    if not isinstance(part, dict) or wishes.MEMBER not in part:
+    """A copy of the table or an index. Units that are left out begin at their minimums."""
+    if not isinstance(part, dict):
         return part
     part = dict(part)
+    if wishes.MEMBER not in part:
+        return part
     names = str(body.get("TableName")), str(part.get("IndexName", ""))
     found = wishes.wishes_of(*names, part.pop(wishes.MEMBER))
     scaling.update(found)
@@ -130,8 +142,11 @@ def _recovery_days(wanted: object) -> int | None:
     raise ValidationException(f"{RECOVERY} has Enabled and RecoveryPeriodInDays")
 
 
-def body_of(table: Table) -> Members:
-    """What `parse` takes for a table like this one, indexes that are going left out."""
+def body_of(table: Table, *, with_warm: bool = False) -> Members:
+    """What `parse` takes for a table like this one, indexes that are going left out.
+
+    Warm units rise with provisioned ones by themselves, so they are said only on request.
+    """
     indexes = [index for index in table.global_indexes if index.status != "DELETING"]
     body: Members = {
         "TableName": table.name,
@@ -143,9 +158,13 @@ def body_of(table: Table) -> Members:
         body["LocalSecondaryIndexes"] = [_index(each) for each in table.local_indexes]
     if indexes:
         body["GlobalSecondaryIndexes"] = [
-            _index(each) | _units(table, each.throughput) for each in indexes
+            _index(each)
+            | _units(table, each.throughput)
+            | settings.members_of_capacity(each, with_warm=with_warm)
+            for each in indexes
         ]
-    body |= _units(table, table.throughput)
+    body |= _units(table, table.throughput) | settings.members_of_table(table)
+    body |= settings.members_of_capacity(table, with_warm=with_warm)
     if table.stream_view is not None:
         body["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": table.stream_view}
     if table.deletion_protection:

@@ -17,6 +17,7 @@ from typing import Any
 from stator_core.requests.tables.index_definition import IndexDefinition
 from stator_core.requests.tables.throughput import Units
 from stator_core.tables.table import Index, IndexProjection, Table, Throughput
+from stator_core.wishes import settings
 from stator_core.wishes.desired_table import DesiredTable
 
 Members = dict[str, Any]
@@ -56,7 +57,7 @@ def next_step(desired: DesiredTable, present: Table | None) -> Step | Waiting | 
         return Step("CreateTable", desired.body)
     if present.shown_status in ("CREATING", "DELETING"):
         return Waiting(f"the table is {present.shown_status}")
-    for at_once in (_protection, _tags, _time_to_live):
+    for at_once in (_policy, _protection, _tags, _time_to_live):
         step = at_once(desired, present)
         if step is not None:
             return step
@@ -66,7 +67,9 @@ def next_step(desired: DesiredTable, present: Table | None) -> Step | Waiting | 
         _billing_mode,
         _throughput,
         _index_throughput,
+        _capacity,
         _created_index,
+        _class_and_key,
     )
     for taking_time in steps:
         step = taking_time(desired, present)
@@ -88,6 +91,16 @@ def _recovery(desired: DesiredTable, present: Table) -> Step | None:
         specification["RecoveryPeriodInDays"] = wanted
     body = {"TableName": present.name, "PointInTimeRecoverySpecification": specification}
     return Step("UpdateContinuousBackups", body)
+
+
+def _policy(desired: DesiredTable, present: Table) -> Step | None:
+    """First: a Deny does not wait for an index to be filled."""
+    wanted = desired.policy
+    if wanted is None or settings.is_same_policy(wanted, present.policy_text(None)):
+        return None
+    if not wanted:
+        return Step("DeleteResourcePolicy", {"ResourceArn": present.arn})
+    return Step("PutResourcePolicy", {"ResourceArn": present.arn, "Policy": wanted})
 
 
 def _protection(desired: DesiredTable, present: Table) -> Step | None:
@@ -173,6 +186,22 @@ def _index_throughput(desired: DesiredTable, present: Table) -> Step | None:
         changed = {"IndexName": index.name, "ProvisionedThroughput": _units(wanted)}
         return _update(present, {"GlobalSecondaryIndexUpdates": [{"Update": changed}]})
     return None
+
+
+def _capacity(desired: DesiredTable, present: Table) -> Step | None:
+    mode = present.billing_mode
+    if change := settings.capacity_change(desired.capacity[""], mode, present):
+        return _update(present, change)
+    for index in present.global_indexes:
+        if change := settings.capacity_change(desired.capacity[index.name], mode, index):
+            updates = [{"Update": {"IndexName": index.name, **change}}]
+            return _update(present, {"GlobalSecondaryIndexUpdates": updates})
+    return None
+
+
+def _class_and_key(desired: DesiredTable, present: Table) -> Step | None:
+    change = settings.table_change(desired.body, present)
+    return None if change is None else _update(present, change)
 
 
 def _created_index(desired: DesiredTable, present: Table) -> Step | None:

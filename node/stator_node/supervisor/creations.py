@@ -1,7 +1,8 @@
 """Clients' CreateTable requests on Kubernetes, on record until their table is there.
 
-An object says less than the request: no resource policy, key or caps. If the ask ends after its
-object was made, the table is made from this record, and so never without them.
+An object may say less than the request: the definitions of earlier releases drop its resource
+policy, key and caps. If the ask ends after its object was made, the table is made from this record,
+and so never without them.
 
     asked/ID   a record of `usage/records.py`: {"name": table, "body": request, "uid": object}
 """

@@ -18,6 +18,7 @@ import logging
 import uuid
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from stator_core.errors import (
@@ -30,7 +31,7 @@ from stator_core.errors import (
 )
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX
 from stator_core.tables.status import IN_USE
-from stator_core.wishes import desired_table
+from stator_core.wishes import desired_table, settings
 from stator_node.doors import Caller, ItemStore, StorageFailed
 from stator_node.operations.streams import StreamOperation
 from stator_node.pending import Pending
@@ -147,7 +148,7 @@ class TableAsks:
                 f"Subscriber limit exceeded: Only {CONTROL_PLANE_OPERATIONS_MAX} tables can be "
                 "created, updated, or deleted simultaneously"
             )
-        before, after = _said(operation, change)
+        before, after = _said(operation, body, change)
         if before == after:
             return self._tables.carry_out(operation, body, caller)
         ask = Ask(str(uuid.uuid4()), operation, name, before, after, body, caller)
@@ -174,8 +175,13 @@ class TableAsks:
         ask.answer.fail(error)
 
 
-def _said(operation: str, change: Change) -> tuple[Members | None, Members | None]:
+def _said(operation: str, body: Members, change: Change) -> tuple[Members | None, Members | None]:
     """What an object says of the table before and after."""
-    before = None if change.before is None else desired_table.body_of(change.before)
-    after = None if operation == "DeleteTable" else desired_table.body_of(change.after)
-    return before, after
+    updates = body.get("GlobalSecondaryIndexUpdates") if operation == "UpdateTable" else None
+    parts = [body, *(action for each in updates or () for action in each.values())]
+    with_warm = operation == "CreateTable" or any(
+        isinstance(each, dict) and each.get(settings.WARM) for each in parts
+    )
+    body_of = partial(desired_table.body_of, with_warm=with_warm)
+    before = None if change.before is None else body_of(change.before)
+    return before, None if operation == "DeleteTable" else body_of(change.after)

@@ -50,6 +50,7 @@ from stator_operator.resources.schema import (
     stays_or_stays_away,
     unchangeable,
 )
+from stator_operator.resources.table_settings_schema import CAPS_RULES, SETTINGS, with_capacity
 
 NAME_PATTERN = "^[A-Za-z0-9_.-]+$"
 INDEX_KEY_ATTRIBUTES_MAX = INDEX_HASH_ATTRIBUTES_MAX + INDEX_RANGE_ATTRIBUTES_MAX
@@ -348,6 +349,7 @@ SPEC = Structure(
             "The StoragePool that the table lies in, of the same namespace.",
             POOL_NAME_CHARACTERS_MAX,
             1,
+            POOL_NAME_PATTERN,
             rules=(unchangeable("pool"),),
         ),
         "storage": storage_pool_resource.SPEC,
@@ -371,7 +373,7 @@ SPEC = Structure(
         ),
         "keySchema": key_schema(TABLE_KEY_ATTRIBUTES_MAX, _SIMPLE_KEY_RULES, "a table's key"),
         "localSecondaryIndexes": LOCAL_INDEXES,
-        "globalSecondaryIndexes": with_auto_scaling(GLOBAL_INDEXES),
+        "globalSecondaryIndexes": with_capacity(with_auto_scaling(GLOBAL_INDEXES)),
         "billingMode": Text(
             "How capacity is counted.",
             values=("PAY_PER_REQUEST", "PROVISIONED"),
@@ -379,6 +381,7 @@ SPEC = Structure(
         ),
         "provisionedThroughput": PROVISIONED_THROUGHPUT,
         "autoScaling": AUTO_SCALING,
+        **SETTINGS,
         "streamSpecification": STREAM,
         "timeToLive": TIME_TO_LIVE,
         "pointInTimeRecovery": RECOVERY,
@@ -395,7 +398,7 @@ SPEC = Structure(
         ),
     },
     required=("tableName", "attributeDefinitions", "keySchema"),
-    rules=(*_PLACE_RULES, *_ATTRIBUTE_RULES, *_BILLING_RULES),
+    rules=(*_PLACE_RULES, *_ATTRIBUTE_RULES, *_BILLING_RULES, *CAPS_RULES),
 )
 
 _INDEX_STATUS = Structure(

@@ -28,9 +28,24 @@ _SHARED = (
     "pointInTimeRecovery",
     "tags",
     "deletionProtectionEnabled",
+    "onDemandThroughput",
+    "warmThroughput",
+    "tableClass",
+    "sseSpecification",
+    "resourcePolicy",
 )
-_OF_AN_INDEX = {"indexName", "keySchema", "projection", "provisionedThroughput", "autoScaling"}
-_OTHERWISE = {"timeToLive": TIME_TO_LIVE}  # spelt with another word
+_OF_AN_INDEX = {
+    *("indexName", "keySchema", "projection", "provisionedThroughput", "autoScaling"),
+    *("onDemandThroughput", "warmThroughput"),
+}
+# Where more than the first letter differs.
+_OTHERWISE = {
+    "timeToLive": TIME_TO_LIVE,
+    "sseSpecification": "SSESpecification",
+    "sseType": "SSEType",
+    "kmsMasterKeyId": "KMSMasterKeyId",
+}
+_AS_WRITTEN = ("resourcePolicy", "ResourcePolicy")  # in IAM's language, not in DynamoDB's
 _OTHERWISE_BACK = {word: name for name, word in _OTHERWISE.items()}
 # A stream that is not wanted, and protection that is off, are what is there without a word.
 _UNSAID: dict[str, Any] = {
@@ -46,19 +61,16 @@ class NotAnObject(ValueError):
 
 def desired_body(spec: dict[str, Any]) -> dict[str, Any]:
     """What is asked for a table that is wanted like this."""
-    return {
-        _OTHERWISE.get(name) or _capital(name): _respelt(spec[name], _capital)
-        for name in _SHARED
-        if name in spec and spec[name] != _UNSAID.get(name)
+    said = {
+        name: spec[name] for name in _SHARED if name in spec and spec[name] != _UNSAID.get(name)
     }
+    body: dict[str, Any] = _respelt(said, _capital)
+    return body
 
 
 def spec_of_body(body: dict[str, Any]) -> dict[str, Any]:
     """The spec, but for where the table lies and how it ends. Raises NotAnObject."""
-    spec = {
-        _OTHERWISE_BACK.get(name) or _small(name): _respelt(value, _small)
-        for name, value in body.items()
-    }
+    spec = _respelt(body, _small)
     more = sorted(_capital(name) for name in set(spec) - set(_SHARED))
     if more:
         raise NotAnObject(f"a Table object cannot say: {', '.join(more)}")
@@ -75,15 +87,18 @@ def _refuse_more(members: dict[str, Any], known: set[str]) -> None:
 
 def _respelt(value: Any, spell: Callable[[str], str]) -> Any:
     if isinstance(value, dict):
-        return {spell(name): _respelt(each, spell) for name, each in value.items()}
+        return {
+            spell(name): each if name in _AS_WRITTEN else _respelt(each, spell)
+            for name, each in value.items()
+        }
     if isinstance(value, list):
         return [_respelt(each, spell) for each in value]
     return value
 
 
 def _capital(name: str) -> str:
-    return name[0].upper() + name[1:]
+    return _OTHERWISE.get(name) or name[0].upper() + name[1:]
 
 
 def _small(name: str) -> str:
-    return name[0].lower() + name[1:]
+    return _OTHERWISE_BACK.get(name) or name[0].lower() + name[1:]

@@ -15,7 +15,6 @@ Spec = dict[str, Any]
 
 # The lists whose elements have names, and the member that is the name.
 _NAMED = {"globalSecondaryIndexes": "indexName", "tags": "key"}
-_OBJECTS_OWN = ("autoScaling",)  # of an element: no client's request says it
 _DEFINITIONS = "attributeDefinitions"
 
 
@@ -31,11 +30,26 @@ def spec_patch(spec: Spec, before: Spec, after: Spec) -> Spec:
         else:
             wanted = after.get(name)
         if wanted != spec.get(name):
-            patch[name] = wanted
+            patch[name] = _replacing(spec.get(name), wanted)
     definitions = _definitions(spec, patch, after)
     if definitions != used_definitions(spec):
         patch[_DEFINITIONS] = definitions
     return patch
+
+
+def _replacing(present: Any, wanted: Any) -> Any:
+    """A merge patch keeps the members of an object that it does not name."""
+    if isinstance(present, dict) and isinstance(wanted, dict):
+        return dict.fromkeys(present) | wanted
+    return wanted
+
+
+def _changed(present: Spec, before: Spec, after: Spec) -> Spec:
+    """An element with those of its members changed that the client has changed."""
+    changes = {
+        name: after.get(name) for name in before | after if before.get(name) != after.get(name)
+    }
+    return {name: each for name, each in (present | changes).items() if each is not None}
 
 
 def _merged(name: str, present: list[Spec], before: list[Spec], after: list[Spec]) -> list[Spec]:
@@ -47,9 +61,7 @@ def _merged(name: str, present: list[Spec], before: list[Spec], after: list[Spec
         known = each[name]
         if known in old and known not in new:
             continue
-        changed = known in new and new[known] != old.get(known)
-        own = {member: each[member] for member in _OBJECTS_OWN if member in each}
-        kept.append(new[known] | own if changed else each)
+        kept.append(_changed(each, old.get(known, {}), new[known]) if known in new else each)
     there = {each[name] for each in kept}
     added = [each for known, each in new.items() if known not in there and each != old.get(known)]
     return kept + added

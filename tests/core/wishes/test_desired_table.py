@@ -76,7 +76,7 @@ def test_an_index_that_goes_is_not_said_nor_are_the_attributes_that_only_it_has(
     "members, words",
     [
         ({"KeySchema": []}, "'keySchema'"),
-        ({"TableClass": "STANDARD"}, "cannot be wanted with TableClass"),
+        ({"TableClass": "CHEAP"}, "(?i)table-?class"),
         ({"Colour": "red", "Age": 1}, "cannot be wanted with Age, Colour"),
         ({"TimeToLiveSpecification": {"Enabled": True}}, "attributeName"),
         ({"ProvisionedThroughput": UNITS}, "BillingMode is PAY_PER_REQUEST"),

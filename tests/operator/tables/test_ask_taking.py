@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from typing import Any
 
 import pytest
@@ -78,21 +79,100 @@ def test_what_boto3_makes_kubectl_sees_and_both_ways() -> None:
     play(scene)
 
 
-def test_an_object_leaves_a_clients_resource_policy_alone() -> None:
-    first, second = (document(deny(f"dynamodb:{it}", Principal="*")) for it in ("Scan", "Query"))
+POLICY, OTHER_POLICY = (document(deny(f"dynamodb:{it}", Principal="*")) for it in ("Scan", "Query"))
+CAPS = {"OnDemandThroughput": {"MaxReadRequestUnits": 7, "MaxWriteRequestUnits": 8}}
+SETTINGS = CAPS | {
+    "ResourcePolicy": POLICY,
+    "TableClass": "STANDARD_INFREQUENT_ACCESS",
+    "SSESpecification": {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "alias/orders"},
+    "WarmThroughput": {"ReadUnitsPerSecond": 20_000, "WriteUnitsPerSecond": 5_000},
+}
+FIELDS = (
+    "onDemandThroughput",
+    "resourcePolicy",
+    "tableClass",
+    "sseSpecification",
+    "warmThroughput",
+)
 
+
+def edit(kept: Kept, *dropped: str, **members: Any) -> None:
+    spec = {name: each for name, each in kept.object()["spec"].items() if name not in dropped}
+    kept.server.put({**kept.object(), "spec": spec | members})
+
+
+def test_a_clients_settings_are_written_into_the_object() -> None:
     async def scene(kept: Kept) -> None:
-        await asked(kept, "CreateTable", **BODY, ResourcePolicy=first)
+        async def update(**members: Any) -> Any:
+            await asked(kept, "UpdateTable", **{"TableName": "music"} | members)
+            await kept.until_rest()
+            assert agrees(kept)
+            return kept.object()["spec"]
+
+        await asked(kept, "CreateTable", **BODY, **SETTINGS)
+        await kept.until_rest()
+        assert desired_body(kept.object()["spec"]).items() >= SETTINGS.items()
+
+        spec = await update(OnDemandThroughput={"MaxWriteRequestUnits": -1})
+        assert spec["onDemandThroughput"] == {"maxReadRequestUnits": 7}
+        assert (await update(TableClass="STANDARD"))["tableClass"] == "STANDARD"
+        assert "sseSpecification" not in await update(SSESpecification={"Enabled": False})
+        await update(**ADD)
+        for change in ({"WarmThroughput": {"ReadUnitsPerSecond": 30_000}}, CAPS):
+            updates = [{"Update": {"IndexName": "by-a", **change}}]
+            (of_index,) = (await update(GlobalSecondaryIndexUpdates=updates))[
+                "globalSecondaryIndexes"
+            ]
+        assert of_index["warmThroughput"]["readUnitsPerSecond"] == 30_000
+        assert of_index["onDemandThroughput"]["maxWriteRequestUnits"] == 8
+
+        units = {"ProvisionedThroughput": {"ReadCapacityUnits": 25_000, "WriteCapacityUnits": 1}}
+        updates = [{"Update": {"IndexName": "by-a", **units}}]
+        spec = await update(BillingMode="PROVISIONED", GlobalSecondaryIndexUpdates=updates, **units)
+        assert "onDemandThroughput" not in str(spec)
+        assert spec["warmThroughput"]["readUnitsPerSecond"] == 20_000
+
+    play(scene)
+
+
+def test_a_policy_is_changed_by_the_object_and_by_clients() -> None:
+    async def scene(kept: Kept) -> None:
+        await asked(kept, "CreateTable", **BODY)
+        edit(kept, resourcePolicy=json.loads(POLICY))
         await kept.until_rest()
         tables = kept.cluster.catalog.tables
-        assert tables["music"].policy_text(None) == first
+        assert json.loads(tables["music"].policy_text(None)) == json.loads(POLICY)
 
-        arn = tables["music"].arn
-        await kept.client("PutResourcePolicy", ResourceArn=arn, Policy=second)  # No operator.
-        await asked(kept, "TagResource", ResourceArn=arn, Tags=TAGS)
+        await asked(kept, "PutResourcePolicy", ResourceArn=tables["music"].arn, Policy=OTHER_POLICY)
         await kept.until_rest()
-        assert agrees(kept)
-        assert tables["music"].policy_text(None) == second
+        assert kept.object()["spec"]["resourcePolicy"] == OTHER_POLICY
+
+        edit(kept, resourcePolicy={"Statement": "all"})
+        await kept.until(lambda: "StepRefused" in str(kept.object()["status"]))
+        assert "Invalid policy document" in str(kept.object()["status"])
+        assert tables["music"].policy_text(None) == OTHER_POLICY
+
+        await asked(kept, "DeleteResourcePolicy", ResourceArn=tables["music"].arn)
+        await kept.until_rest()
+        assert "resourcePolicy" not in kept.object()["spec"]
+        assert tables["music"].policy_text(None) is None
+
+    play(scene)
+
+
+def test_an_object_of_an_earlier_release_leaves_a_clients_settings_alone() -> None:
+    async def scene(kept: Kept) -> None:
+        await asked(kept, "CreateTable", **BODY, **SETTINGS)
+        await kept.until_rest()
+        tables = kept.cluster.catalog.tables
+
+        edit(kept, *FIELDS)
+        await kept.until_rest()
+        await asked(kept, "TagResource", ResourceArn=tables["music"].arn, Tags=TAGS)
+        await kept.until_rest()
+
+        assert desired_table.body_of(tables["music"], with_warm=True).items() >= SETTINGS.items()
+        assert not kept.object()["spec"].keys() & set(FIELDS)
 
     play(scene)
 
@@ -320,6 +400,8 @@ def test_a_table_whose_ask_has_ended_is_made_with_all_that_its_client_said() -> 
         answer = asyncio.ensure_future(kept.client("CreateTable", **body))
         (ask,) = await asks.waiting(1)
         made = decide(ask_of(ask.members()), [], None, NAMESPACE, "default")
+        for field in FIELDS:  # As the definition of an earlier release drops them.
+            made.bodies[0]["spec"].pop(field, None)
         kept.server.put(made.bodies[0])  # The operator's last act.
         with pytest.raises(InternalServerError):
             await answer

@@ -11,7 +11,10 @@ from hypothesis import strategies as st
 
 import table_specs
 from stator_core.errors import ValidationException
+from stator_core.requests.tables import create_table
+from stator_core.requests.tables.members import GLOBAL_INDEX_MEMBERS
 from stator_core.wishes import desired_table
+from stator_operator.resources.table_resource import SPEC
 from stator_operator.tables.request import NotAnObject, desired_body, spec_of_body
 from table_specs import REFUSED, Refused
 
@@ -75,10 +78,21 @@ def test_there_and_back_is_the_same(left_out: set[str], provisioned: bool) -> No
 @pytest.mark.parametrize(
     "members",
     [
-        {"WarmThroughput": {"ReadUnitsPerSecond": 20_000}},
-        {"GlobalSecondaryIndexes": [{"IndexName": "i", "OnDemandThroughput": {}}]},
+        {"OtherThroughput": {"ReadUnitsPerSecond": 20_000}},
+        {"GlobalSecondaryIndexes": [{"IndexName": "i", "OtherThroughput": {}}]},
     ],
 )
 def test_what_no_object_can_say_is_not_left_out_silently(members: dict[str, Any]) -> None:
     with pytest.raises(NotAnObject, match="Throughput"):
         spec_of_body({"TableName": "Music", **members})
+
+
+def test_a_table_can_say_all_that_create_table_takes() -> None:
+    spec = SPEC.openapi()["properties"]
+    of_index = spec["globalSecondaryIndexes"]["items"]["properties"]
+    said = desired_body(
+        dict.fromkeys(spec, 1) | {"globalSecondaryIndexes": [dict.fromkeys(of_index)]}
+    )
+
+    assert said.keys() >= set(create_table.SHAPE.members) - set(create_table.UNSUPPORTED)
+    assert said["GlobalSecondaryIndexes"][0].keys() >= set(GLOBAL_INDEX_MEMBERS)

@@ -1,0 +1,91 @@
+"""A Table's fields that may be left unsaid: policy, key, class, on-demand caps, warm throughput.
+
+Read by `table_resource.py`. Invariant: none has a default, so an object that does not say one
+leaves it as clients have set it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from stator_core.limits import THROUGHPUT_UNITS_VALUE_MAX
+from stator_core.requests.members.constraints import TABLE_CLASS
+from stator_operator.resources.schema import (
+    Document,
+    Field,
+    ListOf,
+    Rule,
+    Structure,
+    Text,
+    Truth,
+    Whole,
+)
+
+_STAYS = "Without it, what is set stays."
+
+
+def _units(what: str) -> Whole:
+    return Whole(f"{what} units per second.", 1, THROUGHPUT_UNITS_VALUE_MAX)
+
+
+_CAPACITY: dict[str, Field] = {
+    "onDemandThroughput": Structure(
+        f"Caps, with the billing mode PAY_PER_REQUEST. An empty object removes them. {_STAYS}",
+        {"maxReadRequestUnits": _units("Read"), "maxWriteRequestUnits": _units("Write")},
+    ),
+    "warmThroughput": Structure(
+        "The units that it is ready for, at least. They never go down.",
+        {"readUnitsPerSecond": _units("Read"), "writeUnitsPerSecond": _units("Write")},
+    ),
+}
+
+SETTINGS: dict[str, Field] = {
+    **_CAPACITY,
+    "tableClass": Text(f"The class, which decides its prices. {_STAYS}", values=tuple(TABLE_CLASS)),
+    "sseSpecification": Structure(
+        f"The key that encrypts it. {_STAYS}",
+        {
+            "enabled": Truth("False: the pool's default key.", default=True),
+            "sseType": Text("The kind of key.", values=("KMS",)),
+            "kmsMasterKeyId": Text("The key, as NAME, alias/NAME or the ARN of either.", 2_048, 1),
+        },
+        rules=(
+            Rule("self.enabled || !has(self.sseType)", "sseType needs enabled", at=".sseType"),
+            Rule(
+                "has(self.sseType) || !has(self.kmsMasterKeyId)",
+                "kmsMasterKeyId needs the sseType KMS",
+                at=".sseType",
+            ),
+        ),
+    ),
+    "resourcePolicy": Document(
+        f"The table's own policy, as YAML or as JSON text. An empty one removes it. {_STAYS}"
+    ),
+}
+
+
+def with_capacity(indexes: ListOf) -> ListOf:
+    assert isinstance(indexes.items, Structure)
+    fields = {**indexes.items.fields, **_CAPACITY}
+    return replace(indexes, items=replace(indexes.items, fields=fields))
+
+
+def _has_no_caps(part: str) -> str:
+    caps = f"{part}.onDemandThroughput"
+    either = f"has({caps}.maxReadRequestUnits) || has({caps}.maxWriteRequestUnits)"
+    return f"!has({caps}) || !({either})"
+
+
+CAPS_RULES = (
+    Rule(
+        f"self.billingMode == 'PAY_PER_REQUEST' || {_has_no_caps('self')}",
+        "only PAY_PER_REQUEST has an onDemandThroughput",
+        at=".onDemandThroughput",
+    ),
+    Rule(
+        "self.billingMode == 'PAY_PER_REQUEST' || !has(self.globalSecondaryIndexes)"
+        f" || self.globalSecondaryIndexes.all(index, {_has_no_caps('index')})",
+        "only indexes of PAY_PER_REQUEST have an onDemandThroughput",
+        at=".globalSecondaryIndexes",
+    ),
+)
