@@ -93,6 +93,7 @@ spec:
               zones:
                 type: array
                 description: The zones, by the values of the nodes' zone label. One more can be added.
+                  Without them, a StoragePool gets the first three that nodes stand in.
                 items:
                   type: string
                   description: A zone.
@@ -144,6 +145,7 @@ spec:
                     description: The storage class. Without it, the cluster's default.
                     minLength: 1
                     maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: storageClassName cannot be changed
@@ -256,6 +258,154 @@ spec:
                     fieldPath: .value
                 maxItems: 16
                 x-kubernetes-list-type: atomic
+              serviceAccountName:
+                type: string
+                description: The ServiceAccount of all pods, by which a cloud knows them. They get no
+                  token for the Kubernetes API.
+                minLength: 1
+                maxLength: 253
+                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+              podLabels:
+                type: object
+                description: Further labels of all pods.
+                maxProperties: 32
+                additionalProperties:
+                  type: string
+                  maxLength: 63
+                x-kubernetes-validations:
+                - rule: self.all(key, !key.startsWith('stator.dev/'))
+                  message: keys that begin with stator.dev/ are the operator's
+                - rule: '!(''app.kubernetes.io/name'' in self) && !(''app.kubernetes.io/component'' in
+                    self) && !(''app.kubernetes.io/instance'' in self) && !(''app.kubernetes.io/managed-by''
+                    in self)'
+                  message: the operator sets the labels app.kubernetes.io/name, app.kubernetes.io/component,
+                    app.kubernetes.io/instance, app.kubernetes.io/managed-by
+              podAnnotations:
+                type: object
+                description: Annotations of all pods.
+                maxProperties: 32
+                additionalProperties:
+                  type: string
+                  maxLength: 4096
+                x-kubernetes-validations:
+                - rule: self.all(key, !key.startsWith('stator.dev/'))
+                  message: keys that begin with stator.dev/ are the operator's
+              env:
+                type: array
+                description: Further environment variables of all pods.
+                items:
+                  type: object
+                  description: A variable, as in a container.
+                  properties:
+                    name:
+                      type: string
+                      description: Its name.
+                      minLength: 1
+                      maxLength: 253
+                      pattern: ^[A-Za-z_][A-Za-z0-9_]*$
+                      x-kubernetes-validations:
+                      - rule: '!(self in [''POD_IP'', ''POD_NAME'', ''STATOR_ZONE''])'
+                        message: the operator sets POD_IP, POD_NAME, STATOR_ZONE
+                    value:
+                      type: string
+                      description: Its value.
+                      maxLength: 4096
+                    valueFrom:
+                      type: object
+                      description: Where its value is.
+                      properties:
+                        secretKeyRef:
+                          type: object
+                          description: An entry of a Secret.
+                          properties:
+                            name:
+                              type: string
+                              description: The Secret.
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            key:
+                              type: string
+                              description: The entry.
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[-\w][-\w.]*$|^\.[-\w][-\w.]*$
+                            optional:
+                              type: boolean
+                              description: Whether pods start without it.
+                          required:
+                          - name
+                          - key
+                        configMapKeyRef:
+                          type: object
+                          description: An entry of a ConfigMap.
+                          properties:
+                            name:
+                              type: string
+                              description: The ConfigMap.
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            key:
+                              type: string
+                              description: The entry.
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[-\w][-\w.]*$|^\.[-\w][-\w.]*$
+                            optional:
+                              type: boolean
+                              description: Whether pods start without it.
+                          required:
+                          - name
+                          - key
+                      x-kubernetes-validations:
+                      - rule: has(self.secretKeyRef) != has(self.configMapKeyRef)
+                        message: valueFrom has either secretKeyRef or configMapKeyRef
+                  required:
+                  - name
+                  x-kubernetes-validations:
+                  - rule: '!has(self.value) || !has(self.valueFrom)'
+                    message: a variable has a value or valueFrom
+                maxItems: 32
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - name
+              caBundle:
+                type: object
+                description: Certificate authorities in PEM that pods trust beside the image's, such as
+                  that of the object store. Pods read them when they start.
+                properties:
+                  configMapName:
+                    type: string
+                    description: The ConfigMap that has them.
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                  secretName:
+                    type: string
+                    description: The Secret that has them.
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                  key:
+                    type: string
+                    description: The entry.
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[-\w][-\w.]*$|^\.[-\w][-\w.]*$
+                    default: ca.crt
+                x-kubernetes-validations:
+                - rule: has(self.configMapName) != has(self.secretName)
+                  message: caBundle has either configMapName or secretName
+              ipFamilyPolicy:
+                type: string
+                description: 'That of the Services for clients and Regions. With two families, storage
+                  pods and the supervisor listen on both too. Without it, SingleStack: the cluster''s
+                  first family.'
+                enum:
+                - SingleStack
+                - PreferDualStack
+                - RequireDualStack
               gateway:
                 type: object
                 description: The pods that clients speak to.
@@ -322,6 +472,7 @@ spec:
                       verifies.
                     minLength: 1
                     maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                   deduplicateRetries:
                     type: boolean
                     description: Whether a write is done once however often an SDK retries it. Makes writes
@@ -353,15 +504,18 @@ spec:
                         description: Its name.
                         minLength: 1
                         maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       kind:
                         type: string
                         description: Issuer or ClusterIssuer, or another issuer's.
                         maxLength: 63
+                        pattern: ^[A-Za-z0-9]*$
                         default: Issuer
                       group:
                         type: string
                         description: The API group of its kind.
                         maxLength: 253
+                        pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         default: cert-manager.io
                     required:
                     - name
@@ -526,7 +680,7 @@ spec:
                     type: string
                     description: The collector that takes OTLP over HTTP, such as http://collector.monitoring:4318.
                     maxLength: 512
-                    pattern: ^https?://\w[-\w.]*(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?(/[-\w./~%]*)?$
+                    pattern: ^https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?(/[-\w./~%]*)?$
                   traceSampleRatio:
                     type: number
                     description: The share of requests that are traced. Without it, 0.001.
@@ -599,13 +753,14 @@ spec:
                 description: Whether the pool has no pods for now. Its volumes stay.
                 default: false
             required:
-            - zones
             - volume
             x-kubernetes-validations:
             - rule: has(self.region) || !has(oldSelf.region)
               message: a region cannot be taken away
             - rule: has(self.encryption) || !has(oldSelf.encryption)
               message: 'encryption cannot be taken away: the volumes could not be read'
+            - rule: has(self.zones) || !has(oldSelf.zones)
+              message: zones cannot be taken away
           status:
             type: object
             description: What there is.

@@ -95,6 +95,7 @@ spec:
                 description: The StoragePool that the table lies in, of the same namespace.
                 minLength: 1
                 maxLength: 30
+                pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: pool cannot be changed
@@ -105,6 +106,7 @@ spec:
                   zones:
                     type: array
                     description: The zones, by the values of the nodes' zone label. One more can be added.
+                      Without them, a StoragePool gets the first three that nodes stand in.
                     items:
                       type: string
                       description: A zone.
@@ -157,6 +159,7 @@ spec:
                         description: The storage class. Without it, the cluster's default.
                         minLength: 1
                         maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         x-kubernetes-validations:
                         - rule: self == oldSelf
                           message: storageClassName cannot be changed
@@ -269,6 +272,154 @@ spec:
                         fieldPath: .value
                     maxItems: 16
                     x-kubernetes-list-type: atomic
+                  serviceAccountName:
+                    type: string
+                    description: The ServiceAccount of all pods, by which a cloud knows them. They get
+                      no token for the Kubernetes API.
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                  podLabels:
+                    type: object
+                    description: Further labels of all pods.
+                    maxProperties: 32
+                    additionalProperties:
+                      type: string
+                      maxLength: 63
+                    x-kubernetes-validations:
+                    - rule: self.all(key, !key.startsWith('stator.dev/'))
+                      message: keys that begin with stator.dev/ are the operator's
+                    - rule: '!(''app.kubernetes.io/name'' in self) && !(''app.kubernetes.io/component''
+                        in self) && !(''app.kubernetes.io/instance'' in self) && !(''app.kubernetes.io/managed-by''
+                        in self)'
+                      message: the operator sets the labels app.kubernetes.io/name, app.kubernetes.io/component,
+                        app.kubernetes.io/instance, app.kubernetes.io/managed-by
+                  podAnnotations:
+                    type: object
+                    description: Annotations of all pods.
+                    maxProperties: 32
+                    additionalProperties:
+                      type: string
+                      maxLength: 4096
+                    x-kubernetes-validations:
+                    - rule: self.all(key, !key.startsWith('stator.dev/'))
+                      message: keys that begin with stator.dev/ are the operator's
+                  env:
+                    type: array
+                    description: Further environment variables of all pods.
+                    items:
+                      type: object
+                      description: A variable, as in a container.
+                      properties:
+                        name:
+                          type: string
+                          description: Its name.
+                          minLength: 1
+                          maxLength: 253
+                          pattern: ^[A-Za-z_][A-Za-z0-9_]*$
+                          x-kubernetes-validations:
+                          - rule: '!(self in [''POD_IP'', ''POD_NAME'', ''STATOR_ZONE''])'
+                            message: the operator sets POD_IP, POD_NAME, STATOR_ZONE
+                        value:
+                          type: string
+                          description: Its value.
+                          maxLength: 4096
+                        valueFrom:
+                          type: object
+                          description: Where its value is.
+                          properties:
+                            secretKeyRef:
+                              type: object
+                              description: An entry of a Secret.
+                              properties:
+                                name:
+                                  type: string
+                                  description: The Secret.
+                                  minLength: 1
+                                  maxLength: 253
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                key:
+                                  type: string
+                                  description: The entry.
+                                  minLength: 1
+                                  maxLength: 253
+                                  pattern: ^[-\w][-\w.]*$|^\.[-\w][-\w.]*$
+                                optional:
+                                  type: boolean
+                                  description: Whether pods start without it.
+                              required:
+                              - name
+                              - key
+                            configMapKeyRef:
+                              type: object
+                              description: An entry of a ConfigMap.
+                              properties:
+                                name:
+                                  type: string
+                                  description: The ConfigMap.
+                                  minLength: 1
+                                  maxLength: 253
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                key:
+                                  type: string
+                                  description: The entry.
+                                  minLength: 1
+                                  maxLength: 253
+                                  pattern: ^[-\w][-\w.]*$|^\.[-\w][-\w.]*$
+                                optional:
+                                  type: boolean
+                                  description: Whether pods start without it.
+                              required:
+                              - name
+                              - key
+                          x-kubernetes-validations:
+                          - rule: has(self.secretKeyRef) != has(self.configMapKeyRef)
+                            message: valueFrom has either secretKeyRef or configMapKeyRef
+                      required:
+                      - name
+                      x-kubernetes-validations:
+                      - rule: '!has(self.value) || !has(self.valueFrom)'
+                        message: a variable has a value or valueFrom
+                    maxItems: 32
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - name
+                  caBundle:
+                    type: object
+                    description: Certificate authorities in PEM that pods trust beside the image's, such
+                      as that of the object store. Pods read them when they start.
+                    properties:
+                      configMapName:
+                        type: string
+                        description: The ConfigMap that has them.
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      secretName:
+                        type: string
+                        description: The Secret that has them.
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      key:
+                        type: string
+                        description: The entry.
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[-\w][-\w.]*$|^\.[-\w][-\w.]*$
+                        default: ca.crt
+                    x-kubernetes-validations:
+                    - rule: has(self.configMapName) != has(self.secretName)
+                      message: caBundle has either configMapName or secretName
+                  ipFamilyPolicy:
+                    type: string
+                    description: 'That of the Services for clients and Regions. With two families, storage
+                      pods and the supervisor listen on both too. Without it, SingleStack: the cluster''s
+                      first family.'
+                    enum:
+                    - SingleStack
+                    - PreferDualStack
+                    - RequireDualStack
                   gateway:
                     type: object
                     description: The pods that clients speak to.
@@ -335,6 +486,7 @@ spec:
                           its ca.crt verifies.
                         minLength: 1
                         maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       deduplicateRetries:
                         type: boolean
                         description: Whether a write is done once however often an SDK retries it. Makes
@@ -367,15 +519,18 @@ spec:
                             description: Its name.
                             minLength: 1
                             maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           kind:
                             type: string
                             description: Issuer or ClusterIssuer, or another issuer's.
                             maxLength: 63
+                            pattern: ^[A-Za-z0-9]*$
                             default: Issuer
                           group:
                             type: string
                             description: The API group of its kind.
                             maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                             default: cert-manager.io
                         required:
                         - name
@@ -541,7 +696,7 @@ spec:
                         type: string
                         description: The collector that takes OTLP over HTTP, such as http://collector.monitoring:4318.
                         maxLength: 512
-                        pattern: ^https?://\w[-\w.]*(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?(/[-\w./~%]*)?$
+                        pattern: ^https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?(/[-\w./~%]*)?$
                       traceSampleRatio:
                         type: number
                         description: The share of requests that are traced. Without it, 0.001.
@@ -1080,6 +1235,39 @@ spec:
                               || has(self.disableScaleIn))
                             message: cooldowns and disableScaleIn need a targetValue
                             fieldPath: .targetValue
+                    onDemandThroughput:
+                      type: object
+                      description: Caps, with the billing mode PAY_PER_REQUEST. An empty object removes
+                        them. Without it, what is set stays.
+                      properties:
+                        maxReadRequestUnits:
+                          type: integer
+                          format: int64
+                          description: Read units per second.
+                          minimum: 1
+                          maximum: 1000000000000
+                        maxWriteRequestUnits:
+                          type: integer
+                          format: int64
+                          description: Write units per second.
+                          minimum: 1
+                          maximum: 1000000000000
+                    warmThroughput:
+                      type: object
+                      description: The units that it is ready for, at least. They never go down.
+                      properties:
+                        readUnitsPerSecond:
+                          type: integer
+                          format: int64
+                          description: Read units per second.
+                          minimum: 1
+                          maximum: 1000000000000
+                        writeUnitsPerSecond:
+                          type: integer
+                          format: int64
+                          description: Write units per second.
+                          minimum: 1
+                          maximum: 1000000000000
                   required:
                   - indexName
                   - keySchema
@@ -1321,6 +1509,74 @@ spec:
                         || has(self.disableScaleIn))
                       message: cooldowns and disableScaleIn need a targetValue
                       fieldPath: .targetValue
+              onDemandThroughput:
+                type: object
+                description: Caps, with the billing mode PAY_PER_REQUEST. An empty object removes them.
+                  Without it, what is set stays.
+                properties:
+                  maxReadRequestUnits:
+                    type: integer
+                    format: int64
+                    description: Read units per second.
+                    minimum: 1
+                    maximum: 1000000000000
+                  maxWriteRequestUnits:
+                    type: integer
+                    format: int64
+                    description: Write units per second.
+                    minimum: 1
+                    maximum: 1000000000000
+              warmThroughput:
+                type: object
+                description: The units that it is ready for, at least. They never go down.
+                properties:
+                  readUnitsPerSecond:
+                    type: integer
+                    format: int64
+                    description: Read units per second.
+                    minimum: 1
+                    maximum: 1000000000000
+                  writeUnitsPerSecond:
+                    type: integer
+                    format: int64
+                    description: Write units per second.
+                    minimum: 1
+                    maximum: 1000000000000
+              tableClass:
+                type: string
+                description: The class, which decides its prices. Without it, what is set stays.
+                enum:
+                - STANDARD
+                - STANDARD_INFREQUENT_ACCESS
+              sseSpecification:
+                type: object
+                description: The key that encrypts it. Without it, what is set stays.
+                properties:
+                  enabled:
+                    type: boolean
+                    description: 'False: the pool''s default key.'
+                    default: true
+                  sseType:
+                    type: string
+                    description: The kind of key.
+                    enum:
+                    - KMS
+                  kmsMasterKeyId:
+                    type: string
+                    description: The key, as NAME, alias/NAME or the ARN of either.
+                    minLength: 1
+                    maxLength: 2048
+                x-kubernetes-validations:
+                - rule: self.enabled || !has(self.sseType)
+                  message: sseType needs enabled
+                  fieldPath: .sseType
+                - rule: has(self.sseType) || !has(self.kmsMasterKeyId)
+                  message: kmsMasterKeyId needs the sseType KMS
+                  fieldPath: .sseType
+              resourcePolicy:
+                description: The table's own policy, as YAML or as JSON text. An empty one removes it.
+                  Without it, what is set stays.
+                x-kubernetes-preserve-unknown-fields: true
               streamSpecification:
                 type: object
                 description: The stream of changes.
@@ -1474,6 +1730,15 @@ spec:
                 && has(index.autoScaling.write)) : !has(index.provisionedThroughput)))'
               message: indexes of PROVISIONED have a provisionedThroughput, those of PAY_PER_REQUEST have
                 none
+              fieldPath: .globalSecondaryIndexes
+            - rule: self.billingMode == 'PAY_PER_REQUEST' || !has(self.onDemandThroughput) || !(has(self.onDemandThroughput.maxReadRequestUnits)
+                || has(self.onDemandThroughput.maxWriteRequestUnits))
+              message: only PAY_PER_REQUEST has an onDemandThroughput
+              fieldPath: .onDemandThroughput
+            - rule: self.billingMode == 'PAY_PER_REQUEST' || !has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index,
+                !has(index.onDemandThroughput) || !(has(index.onDemandThroughput.maxReadRequestUnits)
+                || has(index.onDemandThroughput.maxWriteRequestUnits)))
+              message: only indexes of PAY_PER_REQUEST have an onDemandThroughput
               fieldPath: .globalSecondaryIndexes
           status:
             type: object

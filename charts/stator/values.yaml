@@ -65,6 +65,11 @@ pool:
   policies: {}
   roles: {}
   #   shop: {serviceAccounts: [shop/web], policies: [AmazonDynamoDBReadOnlyAccess]}
+  # A ServiceAccount for its pods: spec.serviceAccountName, or else NAME-pods.
+  serviceAccount:
+    create: false
+    annotations: {}
+    #   eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/stator
   # The rest is a StoragePool's spec. Without `zones`, the first three that nodes stand in.
   spec:
     volume:
@@ -77,6 +82,13 @@ pool:
     #   url: s3://BUCKET/PREFIX
     #   credentialsSecretName: store-credentials
     #   keysSecretName: archive-keys
+    # What all pods get, as a cloud's identity or a store with a private authority needs it.
+    # podLabels: {azure.workload.identity/use: "true"}
+    # podAnnotations: {}
+    # env: [{name: AZURE_STORAGE_ACCOUNT_NAME, value: backups}]
+    # caBundle: {configMapName: store-ca}
+    # In a dual-stack cluster, serve clients and Regions in both families.
+    # ipFamilyPolicy: PreferDualStack
     # Encryption at rest. Make the Secret yourself, and keep a copy elsewhere. Once set, it stays.
     # encryption:
     #   keysSecretName: encryption-keys

@@ -290,9 +290,9 @@ REFUSED = {
         "which operator.namespaces does not name",
     ),
     "no account": (values(serviceAccount={"create": False}), "serviceAccount.name is needed"),
-    "zones that nobody can find": (
-        {"pool": {"spec": {"volume": {"size": "1Gi"}}}},
-        "set pool.spec.zones",
+    "annotations of no account": (
+        values(pool={"serviceAccount": {"annotations": {"a": "b"}}}),
+        "need pool.serviceAccount.create",
     ),
 }
 
@@ -395,3 +395,27 @@ def test_pods_of_pools_are_found_by_what_the_operator_gives_them(render: Any) ->
         assert "stator.dev/pool" in labels.keys() & monitor["podTargetLabels"]
     named = the_one(render(NAMESPACED | {"podMonitor": {"enabled": True}}), "PodMonitor", "-pools")
     assert named["spec"]["namespaceSelector"] == {"matchNames": [NAMESPACE, "music"]}
+
+
+def test_default_values_render_without_a_cluster_and_the_operator_may_find_the_zones(
+    helm: Path, render: Any, tmp_path: Path
+) -> None:
+    assert "kind: StoragePool" in Helm(helm, tmp_path)("template", str(CHART))
+    objects = render({})
+
+    assert "zones" not in the_one(objects, "StoragePool")["spec"]
+    (rule,) = the_one(objects, "ClusterRole", "-zones")["rules"]
+    assert (rule["resources"], rule["verbs"]) == (["nodes"], ["list"])
+    (subject,) = the_one(objects, "ClusterRoleBinding", "-zones")["subjects"]
+    operator = the_one(objects, "Deployment")["spec"]["template"]["spec"]
+    assert subject["name"] == operator["serviceAccountName"]
+    assert "nodes" not in str([each["rules"] for each in of_kind(render(values()), "ClusterRole")])
+
+
+def test_the_pools_service_account_is_made_and_stays_with_the_pool(render: Any) -> None:
+    role = {"eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/stator"}
+    objects = render(values(pool={"serviceAccount": {"create": True, "annotations": role}}))
+
+    account = the_one(objects, "ServiceAccount", "-pods")["metadata"]
+    assert account["annotations"] == role | {"helm.sh/resource-policy": "keep"}
+    assert the_one(objects, "StoragePool")["spec"]["serviceAccountName"] == account["name"]

@@ -18,6 +18,8 @@ from table_specs import Spec, index, key
 
 Object = dict[str, Any]
 Start = Callable[[], Object]
+ENTRY = {"name": "store", "key": "token"}
+PATH = "../../team-b/secrets/x"
 
 
 def an_object(kind: str, spec: Spec, name: str = "one", status: Spec | None = None) -> Object:
@@ -74,6 +76,15 @@ def full_pool() -> Object:
             "audit": {"table": "audit", "data": ["reads"], "dataTables": ["abc"], "values": "keys"},
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
             "pricesConfigMapName": "prices",
+            "serviceAccountName": "backups",
+            "podLabels": {"azure.workload.identity/use": "true"},
+            "podAnnotations": {"example.com/team": "music"},
+            "env": [
+                {"name": "A", "value": "b"},
+                {"name": "B", "valueFrom": {"secretKeyRef": ENTRY}},
+            ],
+            "caBundle": {"configMapName": "store-ca"},
+            "ipFamilyPolicy": "PreferDualStack",
             "encryption": {"keysSecretName": "keys", "kmsSocketName": "kms.sock"},
         },
     )
@@ -166,6 +177,25 @@ def _scaled() -> Object:
     return table(spec | {"billingMode": "PROVISIONED"})
 
 
+def _with_settings() -> Object:
+    spec, capacity = (
+        table_specs.with_indexes(),
+        {
+            "onDemandThroughput": {"maxReadRequestUnits": 7},
+            "warmThroughput": {"writeUnitsPerSecond": 5_000},
+        },
+    )
+    spec["globalSecondaryIndexes"][0] |= capacity
+    key = {"sseType": "KMS", "kmsMasterKeyId": "alias/orders"}
+    policy = {"Statement": [{"Effect": "Deny", "Principal": "*", "Action": "*", "Resource": "*"}]}
+    settings = {"sseSpecification": key, "resourcePolicy": policy, "tableClass": "STANDARD"}
+    return table(spec | capacity | settings)
+
+
+def _with_variable(**members: Any) -> Callable[[Object], object]:
+    return _set("env", [{"name": "A"} | members])
+
+
 def _sample(kind: str) -> Start:
     return lambda: an_object(kind, SPECS[kind])
 
@@ -173,6 +203,55 @@ def _sample(kind: str) -> Start:
 # Of a new object. What is refused of a Table's spec is in table_specs.REFUSED.
 NEW = (
     Case("a plain table", table, lambda made: None),
+    Case("a policy as text", _with_settings, _set("resourcePolicy", "{}")),
+    Case("policy, key, class and caps", _with_settings, lambda made: None),
+    Case(
+        "a key that is off",
+        _with_settings,
+        _set("sseSpecification.enabled", False),
+        "needs enabled",
+    ),
+    Case(
+        "a key of no type", table, _set("sseSpecification.kmsMasterKeyId", "a"), "needs the sseType"
+    ),
+    Case(
+        "caps and units",
+        _scaled,
+        _set("onDemandThroughput.maxReadRequestUnits", 1),
+        "only PAY_PER_REQUEST has",
+    ),
+    Case("no caps and units", _scaled, _set("onDemandThroughput", {})),
+    Case(
+        "caps and units of an index",
+        _scaled,
+        lambda made: global_indexes(made)[0].update(onDemandThroughput={"maxWriteRequestUnits": 1}),
+        "only indexes of PAY_PER_REQUEST",
+    ),
+    Case("a path for a Secret", pool, _set("gateway.tlsSecretName", PATH), "tlsSecretName"),
+    Case("a path for a pool", table, _set("pool", "../b/storagepools/c"), "spec.pool"),
+    Case("a pool without zones", pool, _drop("zones")),
+    Case("a collector at IPv6", full_pool, _set("telemetry.otlpEndpoint", "http://[fd00::1]:4318")),
+    Case(
+        "all pods fenced",
+        pool,
+        _set("podAnnotations", {"stator.dev/fenced": "true"}),
+        "are the operator's",
+    ),
+    Case(
+        "another component",
+        pool,
+        _set("podLabels", {"app.kubernetes.io/component": "a"}),
+        "sets the labels",
+    ),
+    Case("another address", pool, _with_variable(name="POD_IP"), "the operator sets POD_IP"),
+    Case("a value from nowhere", pool, _with_variable(valueFrom={}), "valueFrom has either"),
+    Case(
+        "two values",
+        pool,
+        _with_variable(value="a", valueFrom={"configMapKeyRef": ENTRY}),
+        "a value or valueFrom",
+    ),
+    Case("two bundles", full_pool, _set("caBundle.secretName", "a"), "caBundle has either"),
     Case("all is scaled, without units", _scaled, lambda made: None),
     Case(
         "reads with neither units nor scaling",
@@ -351,6 +430,7 @@ CHANGES = (
     Case("more pods", pool, _set("podsPerZone", 3)),
     Case("fewer pods", full_pool, _set("podsPerZone", 1)),
     Case("another label of zones", pool, _set("zoneKey", "rack"), "zoneKey cannot be changed"),
+    Case("no zones any more", pool, _drop("zones"), "zones cannot be taken away"),
     Case("a larger volume", pool, _set("volume.size", "11Gi")),
     Case("a smaller volume", pool, _set("volume.size", "9Gi"), "volumes cannot shrink"),
     Case("another class", pool, _set("volume.storageClassName", "slow"),

@@ -8,6 +8,7 @@ from released import surface
 from released.narrowings import narrowings
 from released.releases import HERE, RELEASES
 from stator_operator.resources.scaling_schema import has_fitting_units
+from stator_operator.resources.table_settings_schema import CAPS_RULES
 
 # What the comparison tells -> why no program that worked can notice it.
 HARMLESS: dict[str, str] = {
@@ -29,6 +30,41 @@ HARMLESS |= {
         ),
     )
 }
+RESOURCE = "resource stator.dev/v1alpha1"
+POOL_SPECS = (
+    f"{RESOURCE} StoragePool.spec",
+    f"{RESOURCE} Table.spec.storage",
+    "chart schema.pool.spec",
+)
+NAMES = [
+    *(
+        f"{spec}.{member}"
+        for spec in POOL_SPECS
+        for member in (
+            "gateway.tlsSecretName",
+            "volume.storageClassName",
+            "tls.issuer.name",
+            "tls.issuer.kind",
+            "tls.issuer.group",
+        )
+    ),
+    *(f"{RESOURCE} Access{kind}.spec.policies[]" for kind in ("User", "Group", "Role")),
+    *(f"{RESOURCE} Access{kind}.spec.permissionsBoundary" for kind in ("User", "Role")),
+    f"{RESOURCE} AccessRole.spec.serviceAccounts[]",
+    f"{RESOURCE} Table.spec.pool",
+]
+HARMLESS |= {
+    f"{name}: pattern": "nothing can have a name that it refuses, and stored objects keep theirs"
+    for name in NAMES
+}
+HARMLESS |= {f"{spec}.telemetry.otlpEndpoint: pattern": "it takes IPv6 too" for spec in POOL_SPECS}
+HARMLESS |= {
+    f"{RESOURCE} Table.spec: rules {rule.expression}": "the releases had no onDemandThroughput"
+    for rule in CAPS_RULES
+}
+HARMLESS[f"{RESOURCE} StoragePool.spec: rules has(self.zones) || !has(oldSelf.zones)"] = (
+    "the releases required zones"
+)
 
 
 def test_nothing_that_a_release_offered_is_gone_or_narrower():

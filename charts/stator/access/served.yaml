@@ -169,6 +169,12 @@
   - create
   - patch
 - apiGroups:
+  - ''
+  resources:
+  - serviceaccounts
+  verbs:
+  - get
+- apiGroups:
   - cert-manager.io
   resources:
   - certificates

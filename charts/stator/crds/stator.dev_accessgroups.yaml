@@ -75,6 +75,7 @@ spec:
                   description: An AccessPolicy, or a built-in policy such as AdministratorAccess.
                   minLength: 1
                   maxLength: 253
+                  pattern: ^(arn:[-\w+=,.@:/]+|[-\w+=,.@]+)$
                 maxItems: 20
                 x-kubernetes-list-type: set
           status:

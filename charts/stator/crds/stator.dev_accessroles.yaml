@@ -78,6 +78,7 @@ spec:
                   description: An AccessPolicy, or a built-in policy such as AdministratorAccess.
                   minLength: 1
                   maxLength: 253
+                  pattern: ^(arn:[-\w+=,.@:/]+|[-\w+=,.@]+)$
                 maxItems: 20
                 x-kubernetes-list-type: set
               serviceAccounts:
@@ -88,6 +89,7 @@ spec:
                   description: NAME in this namespace, or NAMESPACE/NAME.
                   minLength: 1
                   maxLength: 317
+                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 maxItems: 50
                 x-kubernetes-list-type: set
               trust:
@@ -104,6 +106,7 @@ spec:
                 description: A policy that limits what the others can allow.
                 minLength: 1
                 maxLength: 253
+                pattern: ^(arn:[-\w+=,.@:/]+|[-\w+=,.@]+)$
               tags:
                 type: object
                 description: What conditions find as aws:PrincipalTag.

@@ -78,6 +78,7 @@ spec:
                   description: An AccessPolicy, or a built-in policy such as AdministratorAccess.
                   minLength: 1
                   maxLength: 253
+                  pattern: ^(arn:[-\w+=,.@:/]+|[-\w+=,.@]+)$
                 maxItems: 20
                 x-kubernetes-list-type: set
               groups:
@@ -96,6 +97,7 @@ spec:
                 description: A policy that limits what the others can allow.
                 minLength: 1
                 maxLength: 253
+                pattern: ^(arn:[-\w+=,.@:/]+|[-\w+=,.@]+)$
               tags:
                 type: object
                 description: What conditions find as aws:PrincipalTag.

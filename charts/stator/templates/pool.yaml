@@ -38,11 +38,11 @@
 {{- end }}
 {{- if not $spec.zones }}
 {{- /* A pool keeps its zones: those that it has come before those that nodes have by now. */}}
-{{- $zones := list }}
-{{- if $there }}
-{{- $zones = $there.spec.zones }}
-{{- else }}
-{{- range (lookup "v1" "Node" "" "").items }}
+{{- $zones := dig "spec" "zones" list $there }}
+{{- if not $zones }}
+{{- /* Where Helm only renders, it gets no list at all. Then the operator chooses. */}}
+{{- with lookup "v1" "Node" "" "" }}
+{{- range .items }}
 {{- with index (default dict .metadata.labels) $key }}
 {{- $zones = append $zones . }}
 {{- end }}
@@ -53,7 +53,18 @@
 {{- end }}
 {{- $zones = slice $zones 0 3 }}
 {{- end }}
+{{- end }}
+{{- if $zones }}
 {{- $_ := set $spec "zones" $zones }}
+{{- else }}
+{{- $_ := unset $spec "zones" }}
+{{- end }}
+{{- end }}
+{{- $account := default dict .Values.pool.serviceAccount }}
+{{- if $account.create }}
+{{- $_ := set $spec "serviceAccountName" (default (printf "%s-pods" .Values.pool.name) $spec.serviceAccountName) }}
+{{- else if $account.annotations }}
+{{- fail "pool.serviceAccount.annotations need pool.serviceAccount.create: set it to true, or annotate your own ServiceAccount" }}
 {{- end }}
 apiVersion: stator.dev/v1alpha1
 kind: StoragePool
@@ -68,4 +79,48 @@ metadata:
   {{- end }}
 spec:
   {{- toYaml $spec | nindent 2 }}
+{{- if $account.create }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $spec.serviceAccountName }}
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "stator.labels" . | nindent 4 }}
+  {{- $kept := ternary (dict "helm.sh/resource-policy" "keep") dict .Values.pool.keep }}
+  {{- with merge $kept (default dict $account.annotations) }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+automountServiceAccountToken: false
+{{- end }}
+{{- if and .Values.rbac.create (not $spec.zones) }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ include "stator.clusterName" . }}-zones
+  labels:
+    {{- include "stator.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ include "stator.clusterName" . }}-zones
+  labels:
+    {{- include "stator.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ include "stator.clusterName" . }}-zones
+subjects:
+  - kind: ServiceAccount
+    name: {{ include "stator.serviceAccountName" . }}
+    namespace: {{ .Release.Namespace }}
+{{- end }}
 {{- end }}

@@ -48,7 +48,7 @@ class PoolView:
         names = {
             _plain(address): pod["metadata"]["name"]
             for pod in self.pods
-            if (address := pod.get("status", {}).get("podIP"))
+            for address in _addresses(pod)
         }
         nodes = [
             {**node, "pod": names.get(_plain(node["address"].rpartition(":")[0]))}
@@ -154,6 +154,13 @@ def _with_pods_for_addresses(cluster: Object) -> Object:
 def _label(made: Object, name: str) -> str:
     labels: dict[str, str] = made["metadata"].get("labels") or {}
     return labels.get(name, "")
+
+
+def _addresses(pod: Object) -> list[str]:
+    """One of each family that the cluster has."""
+    status = pod.get("status", {})
+    found = [status.get("podIP"), *(each["ip"] for each in status.get("podIPs", ()))]
+    return [each for each in found if each]
 
 
 def _plain(address: str) -> str:

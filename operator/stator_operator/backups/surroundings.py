@@ -14,7 +14,7 @@ from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.metrics import Metrics
-from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, path_of
 from stator_operator.tables.adoption import TableAdoption
 from stator_operator.tables.object import table_object
 from stator_operator.tables.observing import TableObserver
@@ -84,11 +84,11 @@ class Surroundings:
     async def run(self, pool: str, operation: str, body: Object) -> Object:
         """The answer to an operation, as a client would get it."""
         await self.pool(pool)
-        return await self.ask(pool, "POST", f"/v1/operations/{operation}", body)
+        return await self.ask(pool, "POST", path_of("operations", operation), body)
 
     async def adopt(self, pool: str, table_name: str) -> list[Object]:
         """Give a table its object, unless it has one. The objects of that table name."""
-        entry = await self.ask(pool, "GET", f"/v1/tables/{table_name}", None)
+        entry = await self.ask(pool, "GET", path_of("tables", table_name), None)
         adoption = TableAdoption(self._api, self.observer.supervisors, self.observer, self.metrics)
         await adoption.adopt(self.namespace, pool, entry)
         return await self.tables(table_name)

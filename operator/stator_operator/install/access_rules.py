@@ -66,6 +66,7 @@ SERVED: Final = (
     AccessRule("", ("services",), APPLY),
     # Read one by one, by the names that objects give them; never listed, never watched.
     AccessRule("", ("secrets",), ("get", "create", "patch")),
+    AccessRule("", ("serviceaccounts",), ("get",)),  # No pod is stopped for one that is not there.
     AccessRule("cert-manager.io", ("certificates",), ("get", "create", "patch")),
     AccessRule("", ("persistentvolumeclaims",), (*READ, "patch", "delete")),  # grow, go
     # Annotated, so that kubelets bring changed access keys; deleted where nobody reaches a machine.

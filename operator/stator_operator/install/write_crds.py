@@ -82,9 +82,7 @@ def with_pool_schema(text: str) -> str:
     member that it does not know and say nothing: so the chart's own schema refuses it.
     """
     schema = json.loads(text)
-    spec = _json_schema(STORAGE_POOL.spec.openapi())
-    spec["required"].remove("zones")  # the chart finds them
-    schema["properties"]["pool"]["properties"]["spec"] = spec
+    schema["properties"]["pool"]["properties"]["spec"] = _json_schema(STORAGE_POOL.spec.openapi())
     return json.dumps(schema, indent=2) + "\n"
 
 

@@ -81,9 +81,8 @@ class KubernetesApi:
 
         Raises ApiError.
         """
-        path = KINDS[kind].path(namespace, name)
         try:
-            found = await self._ask("GET", path, accept=METADATA)
+            found = await self._ask("GET", KINDS[kind].path(namespace, name), accept=METADATA)
         except NotFound:
             return None
         metadata: Object = found["metadata"]
@@ -190,9 +189,8 @@ class KubernetesApi:
             "metadata": {"name": name, "namespace": namespace},
             "deleteOptions": {"preconditions": {"uid": uid}},
         }
-        path = f"{KINDS['Pod'].path(namespace, name)}/eviction"
         try:
-            await self._ask("POST", path, {}, body)
+            await self._ask("POST", f"{KINDS['Pod'].path(namespace, name)}/eviction", {}, body)
         except (NotFound, Conflict):
             return
 

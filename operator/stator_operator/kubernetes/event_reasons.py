@@ -17,6 +17,9 @@ EventType = Literal["Normal", "Warning"]
 
 EVENTS: Final[dict[str, EventType]] = {
     # A person must change something.
+    "InvalidName": "Warning",
+    "ZonesUnknown": "Warning",
+    "ServiceAccountMissing": "Warning",
     "NameTaken": "Warning",
     "ObjectRefused": "Warning",
     "VolumesAreLarger": "Warning",

@@ -29,7 +29,7 @@ class EventPoster:
     def __init__(self, api: KubernetesApi, identity: str, wall: Callable[[], datetime]) -> None:
         self._api = api
         self._identity = identity
-        self._wall = wall
+        self.wall = wall
 
     async def post(self, about: Object, said: Iterable[Said]) -> None:
         """Say all of it."""
@@ -42,7 +42,7 @@ class EventPoster:
                 *(each.reason, each.message),
             )
             try:
-                await self._api.create(event(about, each, self._identity, self._wall()))
+                await self._api.create(event(about, each, self._identity, self.wall()))
             except Conflict:
                 continue  # It was said before the operator was killed.
             except ApiError as error:

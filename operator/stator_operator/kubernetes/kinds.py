@@ -8,7 +8,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import Any, Final
+from urllib.parse import quote
 
+from stator_operator.kubernetes.errors import NotFound
 from stator_operator.resources.custom_resource import API_VERSION
 
 Object = dict[str, Any]
@@ -32,10 +34,20 @@ class Kind:
         return self.api_version.rpartition("/")[2]
 
     def path(self, namespace: str | None, name: str | None = None) -> str:
-        """The path of an object, or of all in a namespace, or (None) in all namespaces."""
+        """The path of an object, or of all in a namespace, or (None) in all namespaces.
+
+        Raises NotFound for a name that no object can have.
+        """
         root = f"/apis/{self.api_version}" if self.group else f"/api/{self.api_version}"
-        within = f"/namespaces/{namespace}" if namespace is not None else ""
-        return f"{root}{within}/{self.plural}" + (f"/{name}" if name is not None else "")
+        within = f"/namespaces/{_segment(namespace)}" if namespace is not None else ""
+        return f"{root}{within}/{self.plural}" + (f"/{_segment(name)}" if name is not None else "")
+
+
+def _segment(name: str) -> str:
+    """Quoting alone is not enough: the API server unquotes a path before it takes it apart."""
+    if name in ("", ".", "..") or "/" in name or "%" in name:
+        raise NotFound(404, "InvalidName", f"{name!r} is no name of an object")
+    return quote(name, safe="")
 
 
 KINDS: Final = {
@@ -59,6 +71,8 @@ KINDS: Final = {
         Kind("Pod", "v1", "pods"),
         Kind("PersistentVolumeClaim", "v1", "persistentvolumeclaims"),
         Kind("Service", "v1", "services"),
+        Kind("ServiceAccount", "v1", "serviceaccounts"),
+        Kind("Node", "v1", "nodes"),
         Kind("Secret", "v1", "secrets"),
         Kind("PodDisruptionBudget", "policy/v1", "poddisruptionbudgets"),
         Kind("NetworkPolicy", "networking.k8s.io/v1", "networkpolicies"),

@@ -9,11 +9,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.conditions import Condition, merged
 from stator_operator.kubernetes.errors import Conflict, NotFound
 from stator_operator.kubernetes.event_reasons import changes
 from stator_operator.kubernetes.events import EventPoster
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.metrics import Metrics
+from stator_operator.resources.name_checks import invalid_names
+
+NAMES_VALID = "NamesValid"
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +31,7 @@ class StatusWriter:
     async def write(self, body: Object, status: Object) -> None:
         """Have the object's status be this. It may have gone meanwhile. Raises ApiError."""
         own = body["metadata"]
+        status = {**status, "conditions": self._with_names(body, status["conditions"])}
         self.metrics.said(body["kind"], own["namespace"], own["name"], status["conditions"])
         before = body.get("status", {})
         if before == status:
@@ -40,3 +45,13 @@ class StatusWriter:
             await self.api.apply_status({**head, "metadata": metadata, "status": status})
         except (NotFound, Conflict):
             return  # It has gone; another of its name has a reconcile of its own.
+
+    def _with_names(self, body: Object, conditions: list[Object]) -> list[Object]:
+        """An object of any kind has one more condition while its spec has an invalid name."""
+        others = [each for each in conditions if each["type"] != NAMES_VALID]
+        if not (invalid := invalid_names(body)):
+            return others
+        said = Condition(NAMES_VALID, False, "InvalidName", "; ".join(invalid))
+        before = body.get("status", {}).get("conditions", [])
+        now = self.poster.wall().strftime("%Y-%m-%dT%H:%M:%SZ")
+        return [*others, *merged((said,), before, body["metadata"]["generation"], now)]

@@ -15,6 +15,7 @@ from stator_operator.objects.pod import (
     HOSTNAME,
     container,
     pod_spec,
+    pod_template,
     secret_volume,
     spread_over,
 )
@@ -42,7 +43,7 @@ def gateway_deployment(pool: Pool) -> Object:
     supervisor = f"{naming.supervisor_name(pool.name)}.{pool.namespace}.svc:{FRAMES_PORT}"
     arguments = [
         "gateway",
-        "--host=0.0.0.0",  # and so on loopback, where `kubectl port-forward` comes from
+        "--host=0.0.0.0",  # both families, and loopback for `kubectl port-forward`
         f"--port={HTTP_PORT}",
         f"--grpc-port={GRPC_PORT}",
         f"--health-port={HEALTH_PORT}",
@@ -90,7 +91,7 @@ def gateway_deployment(pool: Pool) -> Object:
             "revisionHistoryLimit": 3,
             "strategy": {"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}},
             "selector": {"matchLabels": selector},
-            "template": {"metadata": {"labels": {**own["labels"]}}, "spec": spec},
+            "template": pod_template(pool, own["labels"], spec),
         },
     }
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 from typing import Any
 
 from stator_operator import naming
-from stator_operator.resources.storage_pool import Pool
+from stator_operator.resources.storage_pool import CaBundle, Pool
 
 Object = dict[str, Any]
 
@@ -26,6 +26,11 @@ SECRET_MODE = 0o440
 
 TLS = "tls"
 TLS_PATH = "/etc/stator/tls"
+CA_BUNDLE = "ca-bundle"
+CA_BUNDLE_PATH = "/etc/stator/ca-bundle"
+# OpenSSL and the object store's client trust both. With the file alone, the latter would trust
+# nothing else, and so no cloud.
+TRUST_VARIABLES = {"SSL_CERT_FILE": f"{CA_BUNDLE_PATH}/ca.crt", "SSL_CERT_DIR": "/etc/ssl/certs"}
 
 
 def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]) -> Object:
@@ -36,6 +41,8 @@ def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]
         # A folder and not a file in it: only so does a changed Secret reach a running pod.
         mounts.append({"name": TLS, "mountPath": TLS_PATH, "readOnly": True})
         arguments = [*arguments, *_tls_arguments(pool)]
+    if pool.ca_bundle is not None:
+        mounts.append({"name": CA_BUNDLE, "mountPath": CA_BUNDLE_PATH, "readOnly": True})
     if pool.enforces_capacity:
         arguments = [*arguments, "--enforce-capacity"]
     return {
@@ -45,10 +52,7 @@ def container(pool: Pool, name: str, arguments: list[str], ports: dict[str, int]
         "args": arguments,
         # What a process says at its end is in the pod's status, for `pod_reading.py`.
         "terminationMessagePolicy": "FallbackToLogsOnError",
-        "env": [
-            {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
-            *_telemetry_variables(pool),
-        ],
+        "env": _variables(pool),
         "ports": [
             {"name": name, "containerPort": port, "protocol": "TCP"}
             for name, port in {**ports, "health": HEALTH_PORT}.items()
@@ -84,6 +88,10 @@ def pod_spec(pool: Pool, containers: list[Object], grace_seconds: int) -> Object
     }
     if pool.tls.is_wanted:
         spec["volumes"].append(secret_volume(TLS, naming.tls_secret_name(pool.name)))
+    if pool.ca_bundle is not None:
+        spec["volumes"].append(_ca_bundle_volume(pool.ca_bundle))
+    if pool.service_account is not None:
+        spec["serviceAccountName"] = pool.service_account
     if pool.node_selector:
         spec["nodeSelector"] = dict(pool.node_selector)
     if pool.tolerations:
@@ -92,6 +100,20 @@ def pod_spec(pool: Pool, containers: list[Object], grace_seconds: int) -> Object
         names = pool.settings.image_pull_secrets
         spec["imagePullSecrets"] = [{"name": name} for name in names]
     return spec
+
+
+def pod_template(pool: Pool, labels: dict[str, str], spec: Object) -> Object:
+    """A workload's template. `labels`: the operator's own."""
+    metadata: Object = {"labels": pool.pod_labels | labels}
+    if pool.pod_annotations:
+        metadata["annotations"] = dict(pool.pod_annotations)
+    return {"metadata": metadata, "spec": spec}
+
+
+def host_flag(pool: Pool) -> str:
+    """Where peers are listened for. A Service's first family need not be that of its pods."""
+    is_dual = pool.ip_family_policy not in (None, "SingleStack")
+    return "--host=0.0.0.0" if is_dual else "--host=$(POD_IP)"
 
 
 def secret_volume(name: str, secret: str) -> Object:
@@ -120,6 +142,28 @@ def _tls_arguments(pool: Pool) -> list[str]:
         f"--tls-authority={TLS_PATH}/ca.crt",
         f"--tls-peer-name={naming.peer_name(pool.name, pool.namespace)}",
     ]
+
+
+def _ca_bundle_volume(bundle: CaBundle) -> Object:
+    """Optional, as the archive's Secrets are: a pod serves without it."""
+    source = {"items": [{"key": bundle.key, "path": "ca.crt"}], "optional": True}
+    if bundle.secret is None:
+        return {"name": CA_BUNDLE, "configMap": {"name": bundle.config_map, **source}}
+    volume = secret_volume(CA_BUNDLE, bundle.secret)
+    volume["secret"] |= source
+    return volume
+
+
+def _variables(pool: Pool) -> list[Object]:
+    """Those of the spec come last, and take the place of others of their name."""
+    trust = TRUST_VARIABLES if pool.ca_bundle else {}
+    own: list[Object] = [
+        {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
+        *_telemetry_variables(pool),
+        *({"name": name, "value": value} for name, value in trust.items()),
+    ]
+    given = {each["name"] for each in pool.variables}
+    return [*(each for each in own if each["name"] not in given), *map(dict, pool.variables)]
 
 
 def _telemetry_variables(pool: Pool) -> list[Object]:

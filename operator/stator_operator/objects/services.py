@@ -40,6 +40,7 @@ def gateway_service(pool: Pool) -> Object:
             "trafficDistribution": "PreferClose",
             "selector": naming.selector(pool.name, naming.GATEWAY),
             "ports": [_port("http", HTTP_PORT), _port("grpc", GRPC_PORT)],
+            **_families(pool),
         },
     }
 
@@ -50,7 +51,7 @@ def region_service(pool: Pool, region: Region) -> Object:
     own = metadata(pool, naming.region_service_name(pool.name), naming.GATEWAY)
     port = _port("region", REGION_PORT)
     selector = naming.selector(pool.name, naming.GATEWAY)
-    spec = {"type": wanted["type"], "selector": selector, "ports": [port]}
+    spec = {"type": wanted["type"], "selector": selector, "ports": [port], **_families(pool)}
     for part, name in (
         (own, "annotations"),
         (port, "nodePort"),
@@ -64,6 +65,11 @@ def region_service(pool: Pool, region: Region) -> Object:
 def frames_port() -> Object:
     """What pods speak to each other by."""
     return _port("frames", FRAMES_PORT)
+
+
+def _families(pool: Pool) -> Object:
+    """Not for headless Services: peers are to find each pod at one address."""
+    return {} if pool.ip_family_policy is None else {"ipFamilyPolicy": pool.ip_family_policy}
 
 
 def _port(name: str, port: int) -> Object:

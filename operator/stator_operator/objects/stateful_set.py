@@ -13,7 +13,15 @@ from stator_operator import naming
 from stator_operator.objects.archive import with_archive
 from stator_operator.objects.encryption import with_encryption
 from stator_operator.objects.metadata import metadata
-from stator_operator.objects.pod import HEALTH_PORT, HOSTNAME, container, pod_spec, spread_over
+from stator_operator.objects.pod import (
+    HEALTH_PORT,
+    HOSTNAME,
+    container,
+    host_flag,
+    pod_spec,
+    pod_template,
+    spread_over,
+)
 from stator_operator.objects.region import with_region
 from stator_operator.resources.storage_pool import Pool
 
@@ -53,10 +61,7 @@ def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
                 "whenScaled": "Retain",
             },
             "selector": {"matchLabels": selector},
-            "template": {
-                "metadata": {"labels": {**own["labels"]}},
-                "spec": _pod(pool, zone),
-            },
+            "template": pod_template(pool, own["labels"], _pod(pool, zone)),
             "volumeClaimTemplates": [volume_claim(pool, pool.volume_size, selector)],
         },
     }
@@ -66,7 +71,7 @@ def _pod(pool: Pool, zone: str) -> Object:
     arguments = [
         "node",
         f"--folder={FOLDER}",
-        "--host=$(POD_IP)",
+        host_flag(pool),
         f"--port={FRAMES_PORT}",
         f"--health-port={HEALTH_PORT}",
         f"--cluster-id={pool.cluster_id}",

@@ -14,7 +14,7 @@ from stator_operator.objects.archive import with_archive
 from stator_operator.objects.encryption import with_encryption
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.network_policies import from_components, from_operator, policy
-from stator_operator.objects.pod import HEALTH_PORT, container, pod_spec
+from stator_operator.objects.pod import HEALTH_PORT, container, host_flag, pod_spec, pod_template
 from stator_operator.objects.region import with_region
 from stator_operator.objects.services import frames_port
 from stator_operator.objects.stateful_set import (
@@ -44,7 +44,7 @@ def supervisor_set(pool: Pool) -> Object:
     arguments = [
         "supervisor",
         f"--folder={FOLDER}",
-        "--host=$(POD_IP)",
+        host_flag(pool),
         f"--port={FRAMES_PORT}",
         f"--operator-port={OPERATOR_PORT}",
         "--tables-by-operator",
@@ -75,10 +75,7 @@ def supervisor_set(pool: Pool) -> Object:
                 "whenScaled": "Retain",
             },
             "selector": {"matchLabels": selector},
-            "template": {
-                "metadata": {"labels": {**own["labels"]}},
-                "spec": spec,
-            },
+            "template": pod_template(pool, own["labels"], spec),
             "volumeClaimTemplates": [volume_claim(pool, VOLUME_SIZE, selector)],
         },
     }

@@ -80,7 +80,9 @@ class PartitionPublisher:
         labels = naming.selector(pool, naming.STORAGE)
         selector = ",".join(f"{name}={value}" for name, value in labels.items())
         found = await self.api.items("Pod", namespace, selector)
-        names = {each.get("status", {}).get("podIP"): each["metadata"]["name"] for each in found}
+        names = {
+            address: each["metadata"]["name"] for each in found for address in _addresses(each)
+        }
         hosts = {each["node_id"]: each["address"].rpartition(":")[0].strip("[]") for each in nodes}
         return {node_id: names[host] for node_id, host in hosts.items() if host in names}
 
@@ -119,3 +121,9 @@ class PartitionPublisher:
             known.objects[name] = await self.api.apply_status({**head, "status": action.status})
         except (NotFound, Conflict):
             known.objects.pop(name, None)  # Somebody has deleted it: it is made again.
+
+
+def _addresses(pod: Object) -> list[str]:
+    """One of each family that the cluster has."""
+    status = pod.get("status", {})
+    return [status.get("podIP"), *(each["ip"] for each in status.get("podIPs", ()))]

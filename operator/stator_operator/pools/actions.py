@@ -125,8 +125,10 @@ class Reason(StrEnum):
     POD_REFUSES = "PodRefuses"
     ROLE_LACKS_RULE = "RoleLacksRule"
     SECRET_TAKEN = "SecretTaken"
+    SERVICE_ACCOUNT_MISSING = "ServiceAccountMissing"
     SUPERVISOR_REFUSES = "SupervisorRefuses"
     VOLUMES_ARE_LARGER = "VolumesAreLarger"
+    ZONES_UNKNOWN = "ZonesUnknown"
 
 
 PASSING = frozenset(

@@ -96,6 +96,13 @@ class Writer:
                 outcome.waiting.append(refused)
         return outcome
 
+    async def set_zones(self, pool: Object, zones: list[str]) -> None:
+        """Raises ApiError; Conflict where the pool has changed meanwhile."""
+        own = pool["metadata"]
+        patch = {"metadata": {"resourceVersion": own["resourceVersion"]}, "spec": {"zones": zones}}
+        self.metrics.wrote("StoragePool")
+        await self.api.merge("StoragePool", own["namespace"], own["name"], patch)
+
     async def _carry_out(
         self,
         key: Key,

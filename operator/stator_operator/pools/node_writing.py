@@ -23,6 +23,7 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAway,
     SupervisorRefused,
     Supervisors,
+    path_of,
 )
 
 
@@ -34,7 +35,7 @@ async def ask_for(
         return Waiting(Reason.SUPERVISOR_AWAY, f"nobody can be asked: {_text(action)}")
     method, members = _request(action)
     try:
-        await supervisors.ask(address, method, f"/v1/nodes/{action.node_id}", members)
+        await supervisors.ask(address, method, path_of("nodes", action.node_id), members)
     except SupervisorAway as error:
         return Waiting(Reason.SUPERVISOR_AWAY, f"the supervisor does not answer: {error}")
     except SupervisorRefused as refused:

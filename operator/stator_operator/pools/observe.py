@@ -55,6 +55,7 @@ class PoolObservation:
     secrets: dict[str, Object]  # by name: those of `pool_secrets.secret_names`
     supervisor: SupervisorAddress | None
     facts: Members | None  # the answer to GET /v1/pool; None: nobody answers
+    lacks_service_account: bool = False
 
     def of_kind(self, kind: str) -> list[Object]:
         return [each for (found, _), each in self.children.items() if found == kind]
@@ -79,20 +80,28 @@ class Observer:
         children = {
             (each["kind"], each["metadata"]["name"]): each for listed in lists for each in listed
         }
-        zones = body["spec"]["zones"]
+        zones = body["spec"].get("zones", ())
         sets = [("StatefulSet", naming.stateful_set_name(key.name, zone)) for zone in zones]
         children |= await self.named(key.namespace, sets, children)
         names = [("Secret", name) for name in secret_names(body)]
         found = await self.named(key.namespace, names, {})
         secrets = {name: each for (_, name), each in found.items()}
+        account = body["spec"].get("serviceAccountName")
+        is_missing = bool(account) and not await self.api.get(
+            "ServiceAccount", key.namespace, account
+        )
         pod = children.get(("Pod", naming.supervisor_pod_name(key.name)))
         supervisor = await self._address(pod, secrets)
         facts = await self._facts(supervisor)
-        return PoolObservation(body, children, secrets, supervisor, facts)
+        return PoolObservation(body, children, secrets, supervisor, facts, is_missing)
 
     async def pool_itself(self, key: Key) -> Object | None:
         """The pool's object and nothing about it. Raises ApiError."""
         return await self.api.get("StoragePool", key.namespace, key.name)
+
+    async def nodes(self) -> list[Object]:
+        """The cluster's machines. Raises ApiError."""
+        return await self.api.items("Node", None)
 
     async def named(
         self, namespace: str, names: Iterable[tuple[str, str]], known: Children

@@ -11,12 +11,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
 from stator_operator.kubernetes.errors import RoleLacksRule
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.pools.actions import Apply, Plan
+from stator_operator.pools.actions import Apply, Draft, Plan, Reason, Waiting
 from stator_operator.pools.apply import Writer, role_lacks_rule
 from stator_operator.pools.observe import Observer, PoolObservation
 from stator_operator.pools.ownership import separate
@@ -29,10 +30,12 @@ from stator_operator.pools.reading import (
 )
 from stator_operator.pools.secrets import Create, SecretsPlan, certificate_end, plan_secrets
 from stator_operator.pools.status import pool_status
+from stator_operator.pools.zones import NODES_UNREADABLE, chosen_zones
 from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 
 # While something is under way, what the supervisor knows is asked for this often.
 AGAIN_SECONDS = 5.0
+NO_ZONES_SECONDS = 30.0
 AWAITED = ("Ready", "FullyReplicated", "Archiving", "Encrypted", "KeysAvailable")
 
 
@@ -63,6 +66,8 @@ class PoolReconcile:
             return None
         if "deletionTimestamp" in found.body["metadata"]:
             return None  # Kubernetes deletes its children; nothing of ours has to be done before.
+        if "zones" not in found.body["spec"]:
+            return await self._choose_zones(found)
         pool = self._pool(found)
         observed = observed_pool(
             pool,
@@ -73,7 +78,7 @@ class PoolReconcile:
             self._whole_seconds(pool, found),
             self.wall(),
         )
-        wanted = plan(pool, observed)
+        wanted = _without_account(pool) if found.lacks_service_account else plan(pool, observed)
         secrets = plan_secrets(pool, found.secrets, self.wall().timestamp())
         end = certificate_end(pool.name, found.secrets)
         self.status_writer.metrics.certificate_ends(key.namespace, key.name, end)
@@ -88,9 +93,24 @@ class PoolReconcile:
     async def _say_role_lacks_rule(self, key: Key, refused: RoleLacksRule) -> None:
         """What the operator may not see, as far as it may say so: nothing else can be said now."""
         body = await self.observer.pool_itself(key)
-        if body is None:
-            return
-        waiting = role_lacks_rule(refused)
+        if body is not None:
+            await self._say_not_accepted(body, role_lacks_rule(refused))
+
+    async def _choose_zones(self, found: PoolObservation) -> float:
+        """Write them into the spec, where they then stay whatever becomes of the nodes."""
+        labels = (each["metadata"]["labels"] for each in found.of_kind("PersistentVolumeClaim"))
+        earlier = {each[naming.ZONE_LABEL] for each in labels if naming.ZONE_LABEL in each}
+        try:
+            zones = chosen_zones(found.body["spec"], await self.observer.nodes(), earlier)
+        except RoleLacksRule:
+            zones = NODES_UNREADABLE
+        if isinstance(zones, Waiting):
+            await self._say_not_accepted(found.body, zones)
+            return NO_ZONES_SECONDS
+        await self.writer.set_zones(found.body, zones)
+        return AGAIN_SECONDS
+
+    async def _say_not_accepted(self, body: Object, waiting: Waiting) -> None:
         accepted = Condition("Accepted", False, waiting.reason, waiting.message)
         now = self.wall().strftime("%Y-%m-%dT%H:%M:%SZ")
         before = body.get("status", {})
@@ -136,6 +156,17 @@ class PoolReconcile:
         done = tuple(each for each in outcome.done if not isinstance(each, Create))
         waiting = (*secrets.waiting, *wanted.waiting, *taken, *outcome.waiting)
         return replace(wanted, actions=done, waiting=waiting), outcome.retemplated
+
+
+def _without_account(pool: Pool) -> Plan:
+    """Nothing is changed: a pod that was stopped would not come back."""
+    draft = Draft()
+    draft.wait(
+        Reason.SERVICE_ACCOUNT_MISSING,
+        f"namespace {pool.namespace} has no ServiceAccount {pool.service_account}: make it, or"
+        " change spec.serviceAccountName",
+    )
+    return draft.plan()
 
 
 def _is_under_way(done: Plan, status: dict[str, object]) -> bool:

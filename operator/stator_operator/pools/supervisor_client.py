@@ -13,6 +13,7 @@ import json
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol
+from urllib.parse import quote
 
 import aiohttp
 
@@ -65,6 +66,11 @@ def supervisor_address(
     return SupervisorAddress(host, f"{service}.{metadata['namespace']}.svc", identity=identity)
 
 
+def path_of(collection: str, name: str) -> str:
+    """The path of a table, a node or the like: whatever its name is, it stays one segment."""
+    return f"/v1/{collection}/{quote(name, safe='')}"
+
+
 class Supervisors(Protocol):
     """Whoever can ask a supervisor. Tests have one of their own."""
 
@@ -107,6 +113,8 @@ class SupervisorClient:
         """The answer. `path` begins with `/v1/`. Raises SupervisorRefused and SupervisorAway."""
         host = f"[{address.host}]" if ":" in address.host else address.host
         asked = f"{method} {path} of {address.name}"
+        if {".", ".."} & set(path.split("/")):  # aiohttp would follow them, quoted or not.
+            raise SupervisorRefused(404, "NotFound", f"there is no {path}", asked)
         if method != "GET" and not self._may_write():
             raise SupervisorAway(f"{asked}: nothing was asked, another operator may be at work")
         scheme = "http" if address.identity is None else "https"

@@ -9,6 +9,7 @@ from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.schema import (
     CONDITIONS,
+    OBJECT_NAME,
     OBSERVED_GENERATION,
     Document,
     Field,
@@ -31,9 +32,12 @@ _POOL = Text(
     POOL_NAME_PATTERN,
     default="default",
 )
-_POLICY_NAME = Text("An AccessPolicy, or a built-in policy such as AdministratorAccess.", 253, 1)
+_POLICY_PATTERN = r"^(arn:[-\w+=,.@:/]+|[-\w+=,.@]+)$"
+_POLICY_NAME = Text(
+    "An AccessPolicy, or a built-in policy such as AdministratorAccess.", 253, 1, _POLICY_PATTERN
+)
 _POLICIES = ListOf("The policies that hold for it.", _POLICY_NAME, NAMES_MAX, is_set=True)
-_BOUNDARY = Text("A policy that limits what the others can allow.", 253, 1)
+_BOUNDARY = Text("A policy that limits what the others can allow.", 253, 1, _POLICY_PATTERN)
 _TAGS = TextByName("What conditions find as aws:PrincipalTag.", 50, 256)
 _ARN: dict[str, Field] = {"arn": Text("What policies and requests call it.", 2_048)}
 _POLICIES_COLUMN = Column("Policies", ".spec.policies")
@@ -100,7 +104,12 @@ ACCESS_ROLE = _resource(
         "policies": _POLICIES,
         "serviceAccounts": ListOf(
             "The service accounts whose pods may assume it.",
-            Text("NAME in this namespace, or NAMESPACE/NAME.", 317, 1),
+            Text(
+                "NAME in this namespace, or NAMESPACE/NAME.",
+                317,
+                1,
+                f"^({OBJECT_NAME}/)?{OBJECT_NAME}$",
+            ),
             SERVICE_ACCOUNTS_MAX,
             is_set=True,
         ),

@@ -146,14 +146,16 @@ class TextByName:
     description: str
     entries_max: int
     length_max: int
+    rules: tuple[Rule, ...] = ()
 
     def openapi(self) -> dict[str, Any]:
-        return {
+        schema = {
             "type": "object",
             "description": self.description,
             "maxProperties": self.entries_max,
             "additionalProperties": {"type": "string", "maxLength": self.length_max},
         }
+        return _with_options(schema, rules=self.rules)
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,9 +218,12 @@ def quantity(description: str, *rules: Rule, default: str | None = None) -> Text
     return Text(description, QUANTITY_CHARACTERS_MAX, 1, default=default, rules=(is_one, *rules))
 
 
-def object_name(description: str) -> Text:
+OBJECT_NAME = "[a-z0-9]([-a-z0-9.]*[a-z0-9])?"
+
+
+def object_name(description: str, *rules: Rule) -> Text:
     """The name of another object."""
-    return Text(description, 253, 1, "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
+    return Text(description, 253, 1, f"^{OBJECT_NAME}$", rules=rules)
 
 
 CONDITIONS = ListOf(

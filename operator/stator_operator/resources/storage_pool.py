@@ -6,7 +6,7 @@ settings. Out: `Pool`. Read by the builders in `objects/` and by `pools/plan.py`
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from stator_operator import naming
@@ -64,6 +64,15 @@ class Archive:
     credentials_secret: str | None
     endpoint: str | None
     region: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class CaBundle:
+    """Where further authorities are: in this entry of either a ConfigMap or a Secret."""
+
+    config_map: str | None
+    secret: str | None
+    key: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +152,12 @@ class Pool:
     telemetry: Telemetry | None = None
     audit: Audit | None = None
     prices_config_map: str | None = None
+    service_account: str | None = None
+    pod_labels: dict[str, str] = field(default_factory=dict)
+    pod_annotations: dict[str, str] = field(default_factory=dict)
+    variables: tuple[dict[str, Any], ...] = ()
+    ca_bundle: CaBundle | None = None
+    ip_family_policy: str | None = None
 
     def owner(self) -> dict[str, Any]:
         """The reference by which its children are its own."""
@@ -200,6 +215,12 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         audit=_audit(spec["audit"]) if "audit" in spec else None,
         region=_region(spec["region"]) if "region" in spec else None,
         prices_config_map=spec.get("pricesConfigMapName"),
+        service_account=spec.get("serviceAccountName"),
+        pod_labels=spec.get("podLabels", {}),
+        pod_annotations=spec.get("podAnnotations", {}),
+        variables=tuple(spec.get("env", ())),
+        ca_bundle=_ca_bundle(spec["caBundle"]) if "caBundle" in spec else None,
+        ip_family_policy=spec.get("ipFamilyPolicy"),
     )
 
 
@@ -211,6 +232,10 @@ def _archive(spec: dict[str, str]) -> Archive:
         endpoint=spec.get("endpoint"),
         region=spec.get("region"),
     )
+
+
+def _ca_bundle(spec: dict[str, str]) -> CaBundle:
+    return CaBundle(spec.get("configMapName"), spec.get("secretName"), spec["key"])
 
 
 def _encryption(spec: dict[str, str]) -> Encryption:

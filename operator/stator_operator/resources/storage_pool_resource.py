@@ -11,8 +11,10 @@ from dataclasses import replace
 
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
+from stator_operator.resources.pod_schema import POD_FIELDS
 from stator_operator.resources.schema import (
     CONDITIONS,
+    OBJECT_NAME,
     OBSERVED_GENERATION,
     ListOf,
     Number,
@@ -81,11 +83,9 @@ VOLUME = Structure(
                 "volumes cannot shrink",
             ),
         ),
-        "storageClassName": Text(
+        "storageClassName": object_name(
             "The storage class. Without it, the cluster's default.",
-            253,
-            1,
-            rules=(unchangeable("storageClassName"),),
+            unchangeable("storageClassName"),
         ),
         "whenScaled": Text(
             "What becomes of the volume of a pod that the pool gave up, once it is empty.",
@@ -126,11 +126,9 @@ GATEWAY = Structure(
     {
         "replicas": Whole("How many gateway pods there are.", 1, GATEWAYS_MAX, 2),
         "resources": resources("What a gateway pod has.", "500m", "512Mi"),
-        "tlsSecretName": Text(
+        "tlsSecretName": object_name(
             "The Secret (kubernetes.io/tls) of the certificate that clients are shown; without it"
-            " gateways speak plainly. POOL-tls is the pool's own, which its ca.crt verifies.",
-            253,
-            1,
+            " gateways speak plainly. POOL-tls is the pool's own, which its ca.crt verifies."
         ),
         "deduplicateRetries": Truth(
             "Whether a write is done once however often an SDK retries it. Makes writes slower."
@@ -152,9 +150,19 @@ TLS = Structure(
         "issuer": Structure(
             "The issuer of cert-manager: one that gives ca.crt.",
             {
-                "name": Text("Its name.", 253, 1),
-                "kind": Text("Issuer or ClusterIssuer, or another issuer's.", 63, default="Issuer"),
-                "group": Text("The API group of its kind.", 253, default="cert-manager.io"),
+                "name": object_name("Its name."),
+                "kind": Text(
+                    "Issuer or ClusterIssuer, or another issuer's.",
+                    63,
+                    pattern="^[A-Za-z0-9]*$",
+                    default="Issuer",
+                ),
+                "group": Text(
+                    "The API group of its kind.",
+                    253,
+                    pattern=f"^({OBJECT_NAME})?$",
+                    default="cert-manager.io",
+                ),
             },
             required=("name",),
         ),
@@ -293,7 +301,7 @@ TELEMETRY = Structure(
         "otlpEndpoint": Text(
             "The collector that takes OTLP over HTTP, such as http://collector.monitoring:4318.",
             512,
-            pattern=rf"^https?://\w[-\w.]*(:({PORT_PATTERN}))?(/[-\w./~%]*)?$",
+            pattern=rf"^https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:({PORT_PATTERN}))?(/[-\w./~%]*)?$",
         ),
         "traceSampleRatio": Number(
             "The share of requests that are traced. Without it, 0.001.", 0, 1
@@ -327,7 +335,8 @@ SPEC = Structure(
     "The pods that are wanted.",
     {
         "zones": ListOf(
-            "The zones, by the values of the nodes' zone label. One more can be added.",
+            "The zones, by the values of the nodes' zone label. One more can be added."
+            " Without them, a StoragePool gets the first three that nodes stand in.",
             Text("A zone.", LABEL_VALUE_CHARACTERS_MAX, 1, LABEL_VALUE_PATTERN),
             items_min=ZONES_MIN,
             items_max=ZONES_MAX,
@@ -353,6 +362,12 @@ SPEC = Structure(
         "image": Text("The image of all pods. Without it, the operator's own.", 512, 1),
         "nodeSelector": TextByName("Further labels of the nodes that pods stand on.", 16, 63),
         "tolerations": TOLERATIONS,
+        **POD_FIELDS,
+        "ipFamilyPolicy": Text(
+            "That of the Services for clients and Regions. With two families, storage pods and the"
+            " supervisor listen on both too. Without it, SingleStack: the cluster's first family.",
+            values=("SingleStack", "PreferDualStack", "RequireDualStack"),
+        ),
         "gateway": GATEWAY,
         "tls": TLS,
         "archive": ARCHIVE,
@@ -431,7 +446,14 @@ STORAGE_POOL = Resource(
     plural="storagepools",
     short_name="spool",
     description="Storage pods over zones, and the gateway before them.",
-    spec=SPEC,
+    spec=replace(
+        SPEC,
+        required=("volume",),
+        rules=(
+            *SPEC.rules,
+            Rule("has(self.zones) || !has(oldSelf.zones)", "zones cannot be taken away"),
+        ),
+    ),
     status=STATUS,
     columns=(
         Column("Ready", condition("Ready", "status")),

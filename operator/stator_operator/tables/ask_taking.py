@@ -22,6 +22,7 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorRefused,
     Supervisors,
+    path_of,
 )
 from stator_operator.tables.ask_plan import (
     Ask,
@@ -163,12 +164,12 @@ class AskTaker:
         self.wake(Key("Table", table.namespace, table.name))
 
     async def _tell(self, asker: Asker, ask: Ask, method: str, members: Object) -> None:
-        path = f"/v1/tables/{ask.table_name}"
+        path = path_of("tables", ask.table_name)
         given = {**members, "ask": ask.ask_id}
         await self.supervisors.ask(asker.supervisor, method, path, given)
 
     async def _refuse(self, asker: Asker, ask: Ask, refusal: RefuseAsk) -> None:
         logger.info("%s of table %s: %s", ask.operation, ask.table_name, refusal.message)
         members = {"error": refusal.error, "message": refusal.message}
-        path = f"/v1/asks/{ask.ask_id}"
+        path = path_of("asks", ask.ask_id)
         await self.supervisors.ask(asker.supervisor, "DELETE", path, members)

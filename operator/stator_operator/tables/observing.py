@@ -20,6 +20,7 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAway,
     SupervisorRefused,
     Supervisors,
+    path_of,
 )
 from stator_operator.tables.object import (
     SupervisorEntry,
@@ -124,7 +125,7 @@ class TableObserver:
     async def entry(self, supervisor: SupervisorAddress, table_name: str) -> SupervisorEntry | None:
         """What the supervisor says of a table; None: it does not answer."""
         try:
-            said = await self.supervisors.ask(supervisor, "GET", f"/v1/tables/{table_name}")
+            said = await self.supervisors.ask(supervisor, "GET", path_of("tables", table_name))
         except (SupervisorAway, SupervisorRefused) as error:
             logger.info("nothing is known of table %s: %s", table_name, error)
             return None

@@ -15,7 +15,12 @@ from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.actions import Apply, Waiting
 from stator_operator.pools.apply import Writer, write_refused
-from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, Supervisors
+from stator_operator.pools.supervisor_client import (
+    SupervisorAway,
+    SupervisorRefused,
+    Supervisors,
+    path_of,
+)
 from stator_operator.tables.object import SupervisorEntry, supervisor_entry, wish
 from stator_operator.tables.observing import TableObservation
 from stator_operator.tables.plan import (
@@ -121,7 +126,7 @@ class TableWriter:
         """Say it to the supervisor. What it does not take is a reason to wait."""
         table = found.observed.table
         assert found.supervisor is not None
-        path = f"/v1/{about}/{table.table_name}"
+        path = path_of(about, table.table_name)
         try:
             said = await self.supervisors.ask(found.supervisor, method, path, members)
         except SupervisorAway:

@@ -268,3 +268,28 @@ def test_an_answer_that_never_ends_is_given_up(monkeypatch: pytest.MonkeyPatch) 
     short = web.Response(body=b"{", headers={"Content-Length": "2"})
     with pytest.raises(Unavailable, match="TimeoutError"):
         ask(lambda api, _: api.apply(service()), lambda _: short)
+
+
+@pytest.mark.parametrize(
+    "name", ["../../theirs/services/one", "..", ".", "", "%2e%2e", "one/status"]
+)
+def test_a_name_that_is_a_path_is_nobodys_and_nothing_is_asked(name: str) -> None:
+    async def what(api: KubernetesApi, server: PretendedApi) -> list[Asked]:
+        assert await api.get("Service", "ours", name) is None
+        assert await api.get("Service", name, "one") is None
+        assert await api.metadata("Service", "ours", name) is None
+        await api.delete("Service", "ours", name, "uid")
+        await api.evict("ours", name, "uid")
+        with pytest.raises(NotFound, match="no name of an object"):
+            await api.apply(service(name))
+        return server.asked
+
+    assert ask(what) == []
+
+
+def test_a_name_is_no_query() -> None:
+    async def what(api: KubernetesApi, server: PretendedApi) -> Any:
+        server.put(service())
+        return [await api.get("Service", "ours", name) for name in ("one?a=b", "one#a")]
+
+    assert ask(what) == [None, None]

@@ -6,6 +6,7 @@ import asyncio
 from typing import Any
 
 from real_supervisor import NAMESPACE, NOON, Kept, play
+from stator_operator import naming
 from stator_operator.metrics import Metrics
 from stator_operator.partitions.publishing import PartitionPublisher
 
@@ -85,5 +86,21 @@ def test_a_pool_without_a_supervisor_is_left_as_it_is() -> None:
         assert kept.server.writes == []
         assert len(shown(kept)) == 1
         await asyncio.sleep(0)
+
+    play(scene)
+
+
+def test_a_pod_is_known_by_its_address_of_either_family() -> None:
+    async def scene(kept: Kept) -> None:
+        labels = naming.labels("default", naming.STORAGE)
+        metadata = {"name": "one", "namespace": NAMESPACE, "labels": labels}
+        status = {"podIP": "10.0.0.2", "podIPs": [{"ip": "10.0.0.2"}, {"ip": "fd00::2"}]}
+        kept.server.put({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "status": status})
+        addresses = ["10.0.0.2:8002", "fd00::2:8002", "[fd00::2]:8002"]
+        nodes = [{"node_id": each, "address": each} for each in addresses]
+
+        found = await publisher_of(kept)._pods(NAMESPACE, "default", nodes)
+
+        assert found == dict.fromkeys(addresses, "one")
 
     play(scene)

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import copy
-from collections.abc import Awaitable, Callable
-from typing import Any
 
 import pytest
 from aiohttp import web
 
+from pool_scenes import change, condition, events, play, pool_of
 from pretended_api import Asked, Object, PretendedApi, refusal
 from pretended_cluster import MovingSupervisor, Operators, pool_body, settle
 from sample_pool import BODY
@@ -24,41 +23,6 @@ CHILDREN = {
     "Service": 3,
     "StatefulSet": 4,
 }
-Scene = Callable[[Operators, PretendedApi], Awaitable[None]]
-
-
-def play(scene: Scene) -> None:
-    """A pool that has just been made, and an operator that has just begun."""
-
-    async def played() -> None:
-        async with PretendedApi() as server:
-            server.put(pool_body())
-            operators = Operators(server)
-            operators.begin()
-            try:
-                await scene(operators, server)
-            finally:
-                await operators.end()
-
-    virtual_hosts.run(played())
-
-
-def pool_of(server: PretendedApi) -> Object:
-    return server.objects["storagepools", "music", "default"]
-
-
-def change(server: PretendedApi, **spec: Any) -> None:
-    found = pool_of(server)
-    server.put({**found, "spec": {**found["spec"], **spec}})
-
-
-def condition(server: PretendedApi, type_: str) -> tuple[str, str, str]:
-    (found,) = [each for each in pool_of(server)["status"]["conditions"] if each["type"] == type_]
-    return found["status"], found["reason"], found["message"]
-
-
-def events(server: PretendedApi) -> list[tuple[str, str]]:
-    return [(each["type"], each["reason"]) for each in server.of("Event")]
 
 
 def images(server: PretendedApi) -> set[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import socket
 from collections.abc import Awaitable, Callable
 from typing import Any
 
@@ -15,13 +16,21 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAway,
     SupervisorClient,
     SupervisorRefused,
+    path_of,
     supervisor_address,
 )
 
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 
-def ask(handler: Handler, members: dict[str, Any] | None = None, seconds: float = 60.0) -> Any:
+def ask(
+    handler: Handler,
+    members: dict[str, Any] | None = None,
+    seconds: float = 60.0,
+    *,
+    name: str = "n",
+    host: str = "127.0.0.1",
+) -> Any:
     """The answer of a supervisor that answers so."""
 
     async def asked() -> Any:
@@ -29,11 +38,13 @@ def ask(handler: Handler, members: dict[str, Any] | None = None, seconds: float 
         application.router.add_route("*", "/{path:.*}", handler)
         runner = web.AppRunner(application, access_log=None, shutdown_timeout=0.1)
         await runner.setup()
-        await web.TCPSite(runner, "127.0.0.1", 0).start()
-        address = SupervisorAddress("127.0.0.1", "one-supervisor.ours.svc", runner.addresses[0][1])
+        await web.TCPSite(runner, host, 0).start()
+        address = SupervisorAddress(host, "one-supervisor.ours.svc", runner.addresses[0][1])
         client = SupervisorClient()
         try:
-            return await client.ask(address, "PUT", "/v1/nodes/n", members, seconds=seconds)
+            return await client.ask(
+                address, "PUT", path_of("nodes", name), members, seconds=seconds
+            )
         finally:
             await client.close()
             await runner.cleanup()
@@ -110,3 +121,18 @@ def test_a_supervisor_is_where_its_pod_is() -> None:
     ending = pod(podIP="10.0.0.7")
     ending["metadata"]["deletionTimestamp"] = "now"
     assert supervisor_address(ending) is None
+
+
+async def echo(request: web.Request) -> web.Response:
+    return web.json_response({"path": request.raw_path})
+
+
+def test_a_name_stays_one_segment() -> None:
+    assert ask(echo, name="../pool?a") == {"path": "/v1/nodes/..%2Fpool%3Fa"}
+    with pytest.raises(SupervisorRefused, match="NotFound"):
+        ask(echo, name="..")
+
+
+@pytest.mark.skipif(not socket.has_dualstack_ipv6(), reason="this machine has no IPv6")
+def test_a_supervisor_is_asked_at_an_address_of_ipv6() -> None:
+    assert ask(echo, host="::1") == {"path": "/v1/nodes/n"}

@@ -1,0 +1,143 @@
+"""What a pool adds to all its pods and Services: identity, variables, authorities, families."""
+
+from __future__ import annotations
+
+import http.server
+import json
+import os
+import ssl
+import subprocess
+import sys
+import threading
+
+import pytest
+
+from released import releases
+from sample_pool import a_pool
+from stator_operator.objects.gateway_deployment import gateway_deployment
+from stator_operator.objects.pod import CA_BUNDLE_PATH, TRUST_VARIABLES
+from stator_operator.objects.stateful_set import stateful_set
+from stator_operator.objects.supervisor import supervisor_set
+from stator_operator.pools.plan import common_children
+from support.blackbox import ROOT
+from support.certificates import Authority
+
+WORKLOADS = [gateway_deployment, supervisor_set, lambda pool: stateful_set(pool, "zone-1", 1)]
+FROM_SECRET = {"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}
+
+
+@pytest.mark.parametrize("make", WORKLOADS)
+def test_every_pod_gets_the_account_labels_annotations_and_variables(make):
+    own = {"name": "OTEL_RESOURCE_ATTRIBUTES", "value": "team=music"}
+    pool = a_pool(
+        serviceAccountName="backups",
+        podLabels={"azure.workload.identity/use": "true"},
+        podAnnotations={"a": "b"},
+        env=[FROM_SECRET, own],
+        telemetry={"otlpEndpoint": "http://[::1]:4318"},
+    )
+
+    made, plain = make(pool)["spec"], make(a_pool())["spec"]
+
+    metadata, spec = made["template"]["metadata"], made["template"]["spec"]
+    assert metadata["labels"] == plain["template"]["metadata"]["labels"] | pool.pod_labels
+    assert (metadata["annotations"], made["selector"]) == ({"a": "b"}, plain["selector"])
+    assert (spec["serviceAccountName"], spec["automountServiceAccountToken"]) == ("backups", False)
+    variables = spec["containers"][0]["env"]
+    assert FROM_SECRET in variables
+    assert [each for each in variables if each["name"] == own["name"]] == [own]
+
+
+@pytest.mark.parametrize("make", WORKLOADS)
+@pytest.mark.parametrize("kind, member", [("configMap", "name"), ("secret", "secretName")])
+def test_the_authorities_lie_where_the_variable_says(make, kind, member):
+    spec = make(a_pool(caBundle={f"{kind}Name": "ours", "key": "all.pem"}))["spec"]["template"][
+        "spec"
+    ]
+
+    (container,) = spec["containers"]
+    (mount,) = (each for each in container["volumeMounts"] if each["mountPath"] == CA_BUNDLE_PATH)
+    (source,) = (each[kind] for each in spec["volumes"] if each["name"] == mount["name"])
+    (item,) = source["items"]
+    assert (source[member], item["key"]) == ("ours", "all.pem")
+    assert {"name": "SSL_CERT_FILE", "value": f"{CA_BUNDLE_PATH}/{item['path']}"} in container[
+        "env"
+    ]
+
+
+def test_two_families_are_for_clients_and_regions_and_peers_have_one_address():
+    region = {"name": "eu-1", "tlsSecretName": "tls", "service": {"type": "ClusterIP"}}
+    pool = a_pool(ipFamilyPolicy="PreferDualStack", region=region)
+
+    services = [each for each in common_children(pool, 2) if each["kind"] == "Service"]
+
+    dual = [each["metadata"]["name"] for each in services if "ipFamilyPolicy" in each["spec"]]
+    assert dual == ["default-gateway", "default-region"]
+    for make in WORKLOADS:
+        assert "--host=0.0.0.0" in make(pool)["spec"]["template"]["spec"]["containers"][0]["args"]
+
+
+TEMPLATES = """
+import json
+from sample_pool import a_pool
+from stator_operator.objects.stateful_set import stateful_set
+from stator_operator.pools.plan import common_children
+pool = a_pool(telemetry={"otlpEndpoint": "http://collector"})
+made = [stateful_set(pool, "zone-1", 1), *common_children(pool, 2)]
+print(json.dumps([each["spec"].get("template") for each in made]))
+"""
+
+
+@pytest.mark.long
+def test_a_pool_that_says_none_of_it_has_the_pods_of_the_last_release():
+    def templates(release):
+        variables = os.environ | releases.environment(release, ROOT / "tests/operator")
+        return json.loads(subprocess.check_output([sys.executable, "-c", TEMPLATES], env=variables))
+
+    assert templates(None) == templates("5cc1aab")
+
+
+FETCH = """
+import sys, obstore.store
+config = {"access_key_id": "a", "secret_access_key": "b", "region": "r", "endpoint": sys.argv[1]}
+obstore.store.S3Store("bucket", config=config, retry_config={"max_retries": 0}).delete("key")
+"""
+
+
+class Store(http.server.BaseHTTPRequestHandler):
+    def do_DELETE(self):
+        self.send_response(204)
+        self.end_headers()
+
+    def do_POST(self):
+        answer = b"<DeleteResult><Deleted><Key>key</Key></Deleted></DeleteResult>"
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(answer)))
+        self.end_headers()
+        self.wfile.write(answer)
+
+
+@pytest.mark.long
+def test_the_stores_client_trusts_the_bundle_and_the_images_authorities(tmp_path):
+    (tmp_path / "image").mkdir()
+    private, public = Authority(tmp_path, "private"), Authority(tmp_path / "image", "public")
+    places = {"SSL_CERT_FILE": private.certificate, "SSL_CERT_DIR": tmp_path / "image"}
+    variables = {name: str(places[name]) for name in TRUST_VARIABLES}
+
+    def is_trusted(authority):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(*authority.sign("store"))
+        with http.server.HTTPServer(("127.0.0.1", 0), Store) as server:
+            server.socket = context.wrap_socket(server.socket, server_side=True)
+            threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+            words = [sys.executable, "-c", FETCH, f"https://127.0.0.1:{server.server_port}"]
+            done = subprocess.run(words, env=variables, check=False)
+            server.shutdown()
+        return done.returncode == 0
+
+    assert [*map(is_trusted, (private, public, Authority(tmp_path, "other")))] == [
+        True,
+        True,
+        False,
+    ]
