@@ -65,6 +65,18 @@ HARMLESS |= {
 HARMLESS[f"{RESOURCE} StoragePool.spec: rules has(self.zones) || !has(oldSelf.zones)"] = (
     "the releases required zones"
 )
+HARMLESS |= {
+    f"{spec}.encryption: rules {rule}": "without oldKmsSocketName it says what was said before"
+    for spec in POOL_SPECS[:2]
+    for rule in (
+        (
+            "!has(oldSelf.kmsSocketName) || !has(self.kmsSocketName)"
+            " || self.kmsSocketName == oldSelf.kmsSocketName"
+            " || has(self.oldKmsSocketName) && self.oldKmsSocketName == oldSelf.kmsSocketName"
+        ),
+        "has(self.kmsSocketName) || !has(self.oldKmsSocketName)",
+    )
+}
 
 
 def test_nothing_that_a_release_offered_is_gone_or_narrower():
