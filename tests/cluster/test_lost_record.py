@@ -167,3 +167,30 @@ def dropped(client: Any) -> bool | None:
     except client.exceptions.ClientError:
         return None
     return True
+
+
+def test_an_old_copy_of_the_control_folder_is_brought_up_to_date(
+    zones: Zones, tmp_path: Path
+) -> None:
+    control, copy = zones.data / "control", tmp_path / "copy"
+    zones.end()
+    shutil.copytree(control, copy)
+    zones.start()
+    zones.create_table("Salaries")
+    client = boto3_client(zones.url)
+    surely(client.put_item, TableName="Salaries", Item=item(0))
+    client.close()
+    zones.end()
+    shutil.rmtree(control)
+    copy.rename(control)
+
+    zones.start()
+    assert "the control store is an old copy" in zones.written
+    zones.create_table("Scratch")
+    client = boto3_client(zones.url)
+    assert surely(client.scan, TableName="Scratch", ConsistentRead=True)["Items"] == []
+    client.delete_table(TableName="Scratch")
+    client.get_waiter("table_not_exists").wait(TableName="Scratch", WaiterConfig={"Delay": 1})
+    assert "Salaries" in client.list_tables()["TableNames"]
+    assert surely(client.scan, TableName="Salaries", ConsistentRead=True)["Items"] == [item(0)]
+    client.close()

@@ -177,13 +177,19 @@ class SmallCluster:
         self.tables.resume()
         self.supervising = asyncio.get_running_loop().create_task(self.supervisor.run())
 
-    async def lose_record(self) -> None:
-        """The supervisor ends, and another begins with an empty store."""
+    def copy_record(self) -> MemoryItemStore:
+        """The supervisor's store as it is now."""
+        copy = MemoryItemStore()
+        copy.write([("meta", *each) for each in self.store.cursor("meta", b"", b"\xff")], sync=True)
+        return copy
+
+    async def lose_record(self, copy: MemoryItemStore | None = None) -> None:
+        """The supervisor ends, and another begins with an empty store, or with this copy."""
         await self._end_supervisor()
         for pod in self.pods:
             self.links.disconnect(pod.node_id)
         clock = self.clock
-        self.store = MemoryItemStore()
+        self.store = copy or MemoryItemStore()
         self.view = ClusterView(self.links, clock, "z0")
         for pod in self.pods:
             if pod.node is not None:

@@ -93,6 +93,28 @@ class PartitionState:
         """Whether this holds entries of a global index, and not items."""
         return self.descriptor.table_identifier != self.table.identifier
 
+    def check_table(self, table_id: str) -> None:
+        """Raises ValueError unless this is a partition of that table, or of an index of it."""
+        if table_id != self.table.table_id:
+            raise ValueError(f"{self._name} is of the table with the id {self.table.table_id}")
+
+    def check_beside(self, other: PartitionState) -> None:
+        """Raises ValueError if `other` has this one's id or identifier, but is of something else.
+
+        Stored keys begin with the identifier, so the two would show and delete each other's items.
+        """
+        mine, its = self.descriptor, other.descriptor
+        is_same = (self.table.table_id, mine.table_name) == (other.table.table_id, its.table_name)
+        if mine.table_identifier == its.table_identifier:
+            if not is_same:
+                raise ValueError(f"identifier {mine.table_identifier} belongs to {self._name}")
+        elif mine.partition_id == its.partition_id:
+            raise ValueError(f"its id belongs to {self._name}")
+
+    @property
+    def _name(self) -> str:
+        return f"partition {self.descriptor.partition_id} of {self.descriptor.table_name}"
+
     def follower(self, name: str) -> Follower | None:
         """The follower of that name, if it is known here."""
         return next((each for each in self.followers if each.name == name), None)

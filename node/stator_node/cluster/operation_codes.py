@@ -60,6 +60,7 @@ class OperationCode(IntEnum):
     USAGE = 56  # `usage/carrying.py`
     CLAIM_UNITS = 57  # these two: `usage/sharing.py`
     SHARE_UNITS = 58
+    STORE_COUNTERS = 59  # its body: `counters.py`
     FIGURES = 62  # `figures.py`
     TRACE = 63  # its body: `traced_errand.py`
     CLUSTER_STATUS = 64

@@ -256,13 +256,13 @@ async def _serve_cluster(
     )
     try:
         await _start(processes, store, view, clock)
-        await _serve_clients(settings, store, view, record, lost, access)
+        code = await _serve_clients(settings, store, view, record, lost, access)
     finally:
         await record.close()
         await processes.stop()
         links.close()
     store.flush()
-    return 0
+    return code
 
 
 async def _serve_clients(
@@ -272,8 +272,8 @@ async def _serve_clients(
     record: ClusterRecord,
     lost: LostNodes,
     access: LocalAccess,
-) -> None:
-    """Put the parts of supervisor and gateway together, serve, take them apart."""
+) -> int:
+    """Put supervisor and gateway together, serve, take them apart. Returns the exit code."""
     clock, chance, hello = SystemClock(), random.Random(), view.links.hello
     catalog = Catalog(store)
     lasting = MovableClock(clock) if settings.test_clock else clock
@@ -312,6 +312,7 @@ async def _serve_clients(
     )
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
+    supervisor.on_outdated = stopped.set
     background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]
     background += renewing(settings.tls, view.links, server)
     background += following(lasting, view) + oversight.begin(operations)
@@ -332,3 +333,4 @@ async def _serve_clients(
     await supervisor.stop()
     await tables.stop()
     oversight.close()
+    return 1 if supervisor.check.outdated else 0

@@ -113,12 +113,11 @@ async def _steer(settings: SupervisorSettings, store: DiskStore, health: Health)
     is_known = await found.take_up(lambda: not stopped.is_set())
     for task in renewals:
         task.cancel()
-    if is_known:
-        await _steer_on(settings, store, view, health, stopped)
+    code = await _steer_on(settings, store, view, health, stopped) if is_known else 0
     looking.cancel()
     links.close()
     store.flush()
-    return 0
+    return code
 
 
 async def _steer_on(
@@ -127,11 +126,12 @@ async def _steer_on(
     view: ClusterView,
     health: Health,
     stopped: asyncio.Event,
-) -> None:
-    """Put the parts together, steer, take them apart."""
+) -> int:
+    """Put the parts together, steer, take them apart. Returns the exit code."""
     clock, hello = SystemClock(), view.links.hello
     catalog = Catalog(store)
     supervisor = Supervisor(store, catalog, view, clock, Configuration())
+    supervisor.on_outdated = stopped.set
     objects, describe = open_store(settings.store), supervisor.descriptions.describe
     archive = objects.archive if objects else None
     keeper = cluster_keeper(store, catalog, view, describe, archive, clock)
@@ -192,6 +192,7 @@ async def _steer_on(
     await supervisor.stop()
     await tables.stop()
     oversight.close()
+    return 1 if supervisor.check.outdated else 0
 
 
 def _region(

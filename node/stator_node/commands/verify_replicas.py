@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 from stator_core.formats import log_format
 from stator_core.formats.log_format import LogDamaged
 from stator_core.partitions.state import PartitionState
+from stator_node.cluster.counters import COUNTERS_KEY
 from stator_node.cluster.members import MEMBERS_KEY
 from stator_node.doors import ItemStore, StorageFailed
 from stator_node.storage.log_store import LogStore, read_replica, stored_partitions
@@ -22,7 +23,11 @@ SLICE_BYTES = 4 * 1024 * 1024
 
 def check_records(store: ItemStore, damage: Say, note: Say) -> None:
     """A node's list of its peers, and the supervisor's record."""
-    for key, name in ((MEMBERS_KEY, "the list of nodes"), (RECORD_KEY, "the supervisor's record")):
+    for key, name in (
+        (MEMBERS_KEY, "the list of nodes"),
+        (RECORD_KEY, "the supervisor's record"),
+        (COUNTERS_KEY, "the counters of the supervisor's record"),
+    ):
         try:
             stored = store.get_from("meta", key)
             if stored is not None:

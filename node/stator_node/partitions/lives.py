@@ -90,8 +90,9 @@ class Lives:
     def create(self, state: PartitionState, done: Callable[[], None]) -> None:
         """Begin a replica of a new partition, as its descriptor says; `done` when it is durable.
 
-        To be asked twice is nothing: the second time it is here already.
+        To be asked twice is nothing: the second time it is here already. Raises ValueError.
         """
+        self.check_identifiers(state)
         partition_id = state.descriptor.partition_id
         member = state.descriptor.replica_on(self._host.node_id)
         known = self._partitions.get(partition_id)
@@ -119,6 +120,16 @@ class Lives:
 
         self._coming.add(partition_id)
         self._host.sync.append(first_records(partition_id, record), durable)
+
+    def check_identifiers(self, state: PartitionState) -> None:
+        """Raises ValueError for a partition whose id or identifier is another table's here."""
+        try:
+            for hosted in self._partitions.values():
+                if hosted.state is not None:
+                    hosted.state.check_beside(state)
+        except ValueError as error:
+            logger.error("a partition of %s is refused: %s", state.descriptor.table_name, error)
+            raise
 
     def may_begin(self, partition_id: int, replica_id: int) -> bool:
         """Whether a peer's message may bring about a replica of a partition that is not here."""

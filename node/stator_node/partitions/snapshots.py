@@ -124,6 +124,10 @@ class Snapshots:
         Whoever is in what comes ends here with it: a replica that is behind would write old values
         over new ones.
         """
+        try:
+            self._lives.check_identifiers(chunk.state)
+        except ValueError as error:
+            raise ChunkRefused(str(error)) from None
         ended = [
             other
             for other in self._host.partitions.values()

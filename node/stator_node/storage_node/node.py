@@ -40,6 +40,7 @@ from stator_node.storage_node import (
 )
 from stator_node.storage_node.archive_requests import ArchiveRequests
 from stator_node.storage_node.catching_up import CatchingUp
+from stator_node.storage_node.counter_requests import CounterRequests
 from stator_node.storage_node.item_requests import ItemRequests
 from stator_node.storage_node.node_requests import NodeRequests
 from stator_node.storage_node.partition_load import PartitionLoads
@@ -175,6 +176,7 @@ def build(
     requests.dock(replica_requests.handlers(host))
     requests.dock(member_requests.handlers(host))
     requests.dock(range_requests.handlers(host))
+    CounterRequests(host).dock(requests)
     host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
     sources = usage_requests.dock(host, requests)
     archiving = ArchiveRequests(host, archive, loads.free_bytes)

@@ -47,6 +47,7 @@ def _describe(host: PartitionHost, request: Request) -> None:
     description, epoch = table.from_json(members["table"]), int(members["epoch"])
     hosted = open_to_change(host, request)
     assert hosted.state is not None
+    hosted.state.check_table(description.table_id)
     present = hosted.state.description_epoch
     if hosted.state.table != description:
         if epoch != present:

@@ -40,7 +40,10 @@ def _create_partition(host: PartitionHost, request: Request) -> None:
 
 
 def _destroy_replica(host: PartitionHost, request: Request) -> None:
-    replica_id = orjson.loads(request.body)["replica_id"]
+    members = orjson.loads(request.body)
+    replica_id, hosted = members["replica_id"], host.partitions.get(request.partition_id)
+    if hosted is not None and hosted.state is not None and "table_id" in members:
+        hosted.state.check_table(members["table_id"])
     host.lives.destroy(request.partition_id, replica_id, lambda: request.answer(Status.RESULT, OK))
 
 

@@ -59,6 +59,15 @@ class ClusterActions:
         )
         return all(taken)
 
+    async def delete(self, action: DeletePartition, table: Table) -> bool:
+        """Every node throws its replica away, unless that is of another table than this."""
+        body = orjson.dumps({"replica_id": ANY_REPLICA, "table_id": table.table_id})
+        taken = [
+            await self.ask(node_id, action.partition_id, OperationCode.DESTROY_REPLICA, body)
+            for node_id in action.node_ids
+        ]
+        return all(taken)
+
     async def execute(
         self,
         action: AddLearner
@@ -67,7 +76,6 @@ class ClusterActions:
         | SplitPartition
         | MergePartitions
         | TransferLeader
-        | DeletePartition
         | DeleteStray,
     ) -> bool:
         """Ask for one action. True: it was taken."""
@@ -93,11 +101,6 @@ class ClusterActions:
             case TransferLeader(partition_id=partition_id, term=term, to_node_id=node_id):
                 members = {"node_id": node_id, "term": term}
                 return await self._ask_leader(partition_id, OperationCode.TRANSFER_LEADER, members)
-            case DeletePartition(partition_id=partition_id, node_ids=node_ids):
-                taken = [
-                    await self._destroy(node_id, partition_id, ANY_REPLICA) for node_id in node_ids
-                ]
-                return all(taken)
             case DeleteStray(partition_id=partition_id, node_id=node_id, replica_id=stray):
                 # No later one: by the time this arrives, the node may be a member again.
                 return await self._destroy(node_id, partition_id, stray)

@@ -1,7 +1,7 @@
-"""A supervisor without a record asks the pods first: they may hold a cluster that is not new.
+"""A supervisor asks the pods first: its record may be lost, or an old copy.
 
-In: an empty control store, and the storage pods that are found. Out: where pods hold anything, a
-catalog and a record in that store, rebuilt of what they say
+In: a control store, and the storage pods that are found. Out: where pods know more than the store,
+a catalog and a record in that store, rebuilt of what they say
 (`stator_core.partitions.catalog_rebuilding`). Called by `supervisor_process.py` and
 `local_zones.py`, before there is a supervisor. Invariants: until it returns nothing is made,
 deleted or planned, and no table operation answered; what it writes is one synced batch.
@@ -14,14 +14,24 @@ import logging
 from collections.abc import Callable
 
 from stator_core.partitions import catalog_rebuilding
-from stator_core.partitions.catalog_rebuilding import Hearing, RebuiltCatalog, Witness
+from stator_core.partitions.catalog_rebuilding import (
+    NUMBERS_MARGIN,
+    Hearing,
+    RebuiltCatalog,
+    Witness,
+)
+from stator_node.archive.record import ArchiveRecord
+from stator_node.cluster import counters
+from stator_node.cluster.counters import Counters
 from stator_node.cluster.reports import HeardReplica
 from stator_node.cluster.view import ClusterView, NodeView
-from stator_node.doors import Clock, ItemStore
+from stator_node.doors import Clock, ItemStore, Operation
+from stator_node.supervisor import creations, wanted_tables
 from stator_node.supervisor import record as supervisor_record
 from stator_node.supervisor.actions import ClusterActions
 from stator_node.supervisor.record import SupervisorRecord
-from stator_node.tables.catalog import Catalog
+from stator_node.supervisor.record_check import RecordCheck
+from stator_node.tables.catalog import DELETED_PREFIX, TABLE_PREFIX, Catalog
 from stator_node.transport.links import Address
 
 logger = logging.getLogger(__name__)
@@ -29,10 +39,14 @@ logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.1
 SAY_AFTER_SECONDS = 3.0  # pods that start with it are heard by then
 SAY_AGAIN_SECONDS = 30.0
+CONFIRM_SECONDS = 3.0  # then the supervisor starts, and changes nothing until it is confirmed
+# What an old copy says of tables. An object's wish is among it: that may be to delete a table whose
+# name is another's by now. The operator repeats those that still hold.
+OF_TABLES = TABLE_PREFIX, DELETED_PREFIX, wanted_tables.WANTED_PREFIX, f"{creations.KIND}/".encode()
 
 
 class FoundCluster:
-    """What the pods of a cluster hold, for a supervisor that knows nothing of it."""
+    """What the pods of a cluster hold, for a supervisor that knows nothing of it, or too little."""
 
     def __init__(
         self,
@@ -54,14 +68,24 @@ class FoundCluster:
         self._actions = ClusterActions(view)
         self._said: tuple[str, float] = "", 0.0
         self._began = clock.monotonic()
+        self._state = "empty"  # of the control store
 
     async def take_up(self, waits: Callable[[], bool]) -> bool:
         """Have in the store what a supervisor needs. False: it was told to wait no longer.
 
-        A store with a record is left as it is. Raises StorageFailed.
+        A record is left as it is, unless a pod knows a later one. Raises StorageFailed.
         """
-        if supervisor_record.read(self._store) or Catalog.is_begun(self._store):
-            return True
+        record = supervisor_record.read(self._store)
+        if record is not None or Catalog.is_begun(self._store):
+            outdated = await self._outdated(record or SupervisorRecord(), waits)
+            if outdated is None:
+                return waits()
+            logger.warning(
+                "the control store is an old copy: %s. Tables are taken from the pods; users, keys,"
+                " alarms and scaling targets stay as the copy has them",
+                outdated,
+            )
+            self._state = "an old copy"
         began = self._began = self._clock.monotonic()
         while waits():
             await self._view.poll()
@@ -78,6 +102,19 @@ class FoundCluster:
             self._say(why)
             await asyncio.sleep(LOOK_SECONDS)
         return False
+
+    async def _outdated(self, record: SupervisorRecord, waits: Callable[[], bool]) -> str | None:
+        """How the pods show that the record is old; None: those that answer in time do not."""
+        catalog, until = Catalog(self._store), self._clock.monotonic() + CONFIRM_SECONDS
+        check = RecordCheck(
+            self._store, catalog, record, self._view, self._clock, self._lost_seconds
+        )
+        while waits():
+            await self._view.poll()
+            if check.doubt() is None or check.outdated or self._clock.monotonic() >= until:
+                break
+            await asyncio.sleep(LOOK_SECONDS)
+        return check.outdated
 
     def _hearing(self) -> Hearing:
         """What the pods say at this moment."""
@@ -105,10 +142,26 @@ class FoundCluster:
             logger.info("the pods hold nothing: the cluster is new")
             return
         found = catalog_rebuilding.rebuilt(hearing)
-        record = SupervisorRecord(found.next_partition_id, members=self._view.members())
-        operations = Catalog.begun(found.tables, found.deleted, found.next_identifier)
-        self._store.write([*operations, record.operation()], sync=True)
-        _say_what(found, hearing)
+        before = supervisor_record.read(self._store) or SupervisorRecord()
+        given = Counters(0, Catalog(self._store).next_identifier, before.next_partition_id)
+        for node in self._view.fresh():  # They also count what was deleted since.
+            given = given.merged(counters.reported(node.report))
+        least = Counters(
+            given.revision + NUMBERS_MARGIN, found.next_identifier, found.next_partition_id
+        )
+        counted = given.merged(least)
+        record = SupervisorRecord(counted.next_partition_id, members=self._view.members())
+        archive = ArchiveRecord(self._store)
+        if archive.owner:  # Lines and backups that were begun since the copy are to be found.
+            archive.save_owner(archive.owner, is_lost=True)
+        operations: list[Operation] = [
+            ("meta", key, None)
+            for prefix in OF_TABLES
+            for key, _ in self._store.cursor("meta", prefix, prefix[:-1] + b"0")
+        ]
+        operations += Catalog.begun(found.tables, found.deleted, counted.next_identifier)
+        self._store.write([*operations, record.operation(), counted.operation()], sync=True)
+        _say_what(self._state, found, counted, hearing)
 
     def _say(self, why: str) -> None:
         """Why it goes on waiting: when that changes, and now and then."""
@@ -117,7 +170,9 @@ class FoundCluster:
         if now - self._began < SAY_AFTER_SECONDS:
             return
         if why != text or now - said_at > SAY_AGAIN_SECONDS:
-            logger.warning("the control store is empty, and the pods are asked first: %s", why)
+            logger.warning(
+                "the control store is %s, and the pods are asked first: %s", self._state, why
+            )
             self._said = why, now
 
 
@@ -141,15 +196,16 @@ def _witness(replica: HeardReplica) -> Witness:
     )
 
 
-def _say_what(found: RebuiltCatalog, hearing: Hearing) -> None:
+def _say_what(state: str, found: RebuiltCatalog, counted: Counters, hearing: Hearing) -> None:
     logger.warning(
-        "the control store was empty, and is rebuilt from what %d pods hold; tables: %d, deleted"
+        "the control store was %s, and is rebuilt from what %d pods hold; tables: %d, deleted"
         " ones whose streams are read: %d; numbers of tables go on at %d, of partitions at %d",
+        state,
         len(hearing.held),
         len(found.tables),
         len(found.deleted),
-        found.next_identifier,
-        found.next_partition_id,
+        counted.next_identifier,
+        counted.next_partition_id,
     )
     for text in found.left_alone:
         logger.warning("left alone: %s", text)

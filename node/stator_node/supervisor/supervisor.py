@@ -5,7 +5,7 @@ requests to pods (`actions.py`), and which tables are ready or gone. Each round 
 `membership.py`, `descriptions.py` and `upkeep.py`. What has to survive (partition ids, the
 partitions that were begun, the members) is in the control store before anybody hears of it.
 Invariants: one plan at a time; the supervisor may die between any two requests and goes on from
-what it sees.
+what it sees; nothing is done by a record that may be an old copy (`record_check.py`).
 """
 
 from __future__ import annotations
@@ -44,6 +44,7 @@ from stator_node.supervisor.actions import ClusterActions
 from stator_node.supervisor.descriptions import Descriptions
 from stator_node.supervisor.membership import Membership
 from stator_node.supervisor.record import SupervisorRecord
+from stator_node.supervisor.record_check import RecordCheck
 from stator_node.supervisor.specification import made_before, specified_tables
 from stator_node.supervisor.upkeep import Merges, Scrubs, clear_empty
 from stator_node.tables.catalog import Catalog
@@ -84,6 +85,10 @@ class Supervisor:
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all have leaders
         self.gone: set[int] = set()  # identifiers of tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord()
+        lost_seconds = configuration.dead_node_seconds
+        self.check = RecordCheck(store, catalog, self._record, view, clock, lost_seconds)
+        catalog.doubt = self.check.doubt()
+        self.on_outdated: Callable[[], None] = lambda: None  # the process is to start again
         self.membership = Membership(self._record, store, view, self._actions, clock)
         self.descriptions = Descriptions(catalog, view, self._actions, self.ready)
         self.merges = Merges(view, self._actions, clock)
@@ -96,11 +101,16 @@ class Supervisor:
         }
 
     async def run(self) -> None:
-        """Round after round, forever."""
+        """Round after round, until a node that was away shows that the record is an old copy."""
         while True:
             try:
                 await self._view.poll()
                 await self.round()
+                if self.check.outdated is not None:
+                    self.check.mark_outdated()
+                    logger.critical("%s; the next start brings it up to date", self._catalog.doubt)
+                    self.on_outdated()
+                    return
             except Exception:
                 # A bug must not end the care of everything else; the next round sees anew.
                 logger.exception("a round of the supervisor failed")
@@ -116,7 +126,13 @@ class Supervisor:
 
     async def round(self) -> None:
         """Observe, plan, begin what is planned."""
-        await self.membership.introduce()
+        doubt = self._catalog.doubt = self.check.doubt()
+        if self.check.outdated is None:
+            await self.membership.introduce()
+        if doubt is not None:
+            self.reasons = (Reason("nothing is changed", doubt),)
+            return
+        self.check.publish()
         await clear_empty(self._catalog, self._view, self._actions)
         await self.descriptions.round()
         self.descriptions.let_deleted_go(self.gone)
@@ -139,6 +155,8 @@ class Supervisor:
 
     async def carry_out(self, action: SplitPartition | MergePartitions | TransferLeader) -> bool:
         """Do what a person asks for, as if the planner had decided it. False: it was refused."""
+        if self._catalog.doubt is not None:
+            return False
         self._take_on(action)
         return await self._execute(action)
 
@@ -214,6 +232,10 @@ class Supervisor:
                 # Gateways serve whatever partitions describe as ACTIVE.
                 described = table if table.fill else table_status.table_active(table)
                 taken = await self._actions.create(action, described)
+        elif isinstance(action, DeletePartition):
+            table = self._table(action.table_identifier)
+            table = table or self._catalog.deleted.get(action.table_identifier)
+            taken = table is not None and await self._actions.delete(action, table)
         else:
             taken = await self._actions.execute(action)  # type: ignore[arg-type]  # _begin filters
         if taken:

@@ -26,6 +26,7 @@ from stator_core.errors import (
     DynamoDBError,
     LimitExceededException,
     ResourceInUseException,
+    ServiceUnavailable,
     ValidationException,
 )
 from stator_core.formats import log_format
@@ -251,7 +252,7 @@ class WantedTables:
                 answer.result()
             else:
                 self._unanswered[name] = step, answer
-        except (ResourceInUseException, LimitExceededException) as error:
+        except (ResourceInUseException, LimitExceededException, ServiceUnavailable) as error:
             # What stands against it now passes by itself.
             self._rest(name, Progress(settled=False, waiting=str(error)), REFUSED_SECONDS)
         except DynamoDBError as error:

@@ -15,7 +15,7 @@ from typing import Protocol
 
 import orjson
 
-from stator_core.errors import ResourceNotFoundException
+from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
 from stator_core.formats import item_format
 from stator_core.tables import table
 from stator_core.tables.status import not_found
@@ -74,6 +74,8 @@ class Catalog:
         self.tables: dict[str, Table] = {}
         self.deleted: dict[int, Table] = {}  # by identifier
         self.keys_away: set[str] = set()  # by name; `encryption/table_keys.py` keeps it
+        self.changes = 0  # how often it was written since it was read
+        self.doubt: str | None = None  # why it may be an old copy; the supervisor keeps it
         self._serving: dict[str, Table] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
         for _, descriptor in read_descriptors(store):
@@ -87,9 +89,16 @@ class Catalog:
         stored_next = store.get_from("meta", IDENTIFIERS_KEY)
         self._next = FIRST_IDENTIFIER if stored_next is None else int.from_bytes(stored_next, "big")
         for descriptor in (*self.tables.values(), *self.deleted.values()):
-            # Beyond what is stored under IDENTIFIERS_KEY: keys of two tables must never mix.
-            used = descriptor.identifier, *(index.identifier for index in descriptor.indexes)
-            self._next = max(self._next, *(identifier + 1 for identifier in used))
+            self._pass_identifiers(descriptor)
+
+    def _pass_identifiers(self, descriptor: Table) -> None:
+        """Beyond what is stored under IDENTIFIERS_KEY: keys of two tables must never mix."""
+        used = descriptor.identifier, *(index.identifier for index in descriptor.indexes)
+        self._next = max(self._next, *(identifier + 1 for identifier in used))
+
+    @property
+    def next_identifier(self) -> int:
+        return self._next
 
     def serving(self, name: str) -> Table:
         """The table that item requests of this name or ARN reach.
@@ -108,6 +117,11 @@ class Catalog:
 
     def check_informed(self) -> None:
         """A catalog knows all its tables, unlike a gateway's view."""
+
+    def check_current(self) -> None:
+        """Raises ServiceUnavailable while no client may change it, for it may be an old copy."""
+        if self.doubt is not None:
+            raise ServiceUnavailable(f"Tables cannot be changed at this moment: {self.doubt}")
 
     def check_key(self, descriptor: Table) -> None:
         """Raises ValidationException while the key of a table is away."""
@@ -138,6 +152,7 @@ class Catalog:
 
         Synced in place: table operations are rare, and the order of states is the loop's own.
         """
+        self._pass_identifiers(descriptor)
         operations: list[Operation] = [
             _stored(TABLE_PREFIX + descriptor.name.encode(), descriptor),
             ("meta", IDENTIFIERS_KEY, self._next.to_bytes(8, "big")),
@@ -164,6 +179,7 @@ class Catalog:
         if is_named:
             operations.append(("meta", TABLE_PREFIX + descriptor.name.encode(), None))
         self._store.write(operations, sync=True)
+        self.changes += 1
         self.deleted[descriptor.identifier] = descriptor
         if is_named:
             del self.tables[descriptor.name]
@@ -173,6 +189,7 @@ class Catalog:
     def remove_deleted(self, descriptor: Table) -> None:
         """Nothing of it is left anywhere. Raises StorageFailed."""
         self._store.write([("meta", _deleted_key(descriptor), None)], sync=True)
+        self.changes += 1
         del self.deleted[descriptor.identifier]
 
     @staticmethod
@@ -198,6 +215,7 @@ class Catalog:
             beside, stored = self.feeds.described(descriptor, gone=gone)
             self._store.write([*operations, *beside], sync=True)
             stored()
+        self.changes += 1
 
     def _remember(self, descriptor: Table) -> None:
         self.tables[descriptor.name] = descriptor
