@@ -34,7 +34,7 @@ SEEDED := tests/simulation tests/core tests/fuzz
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance guides faults \
+.PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance conformance-zones guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
 	bench-quick bench-cluster bench-transactions bench-backups bench-regions bench-capacity bench-kubernetes bench-cluster-quick etcd format profile proto crds peers clean
 
@@ -102,6 +102,10 @@ format: setup ## lay the source out as `check` wants it
 
 conformance: setup ## boto3 against a running server: URL=http://host:port, or one started for the test
 	$(PYTEST) tests/conformance $(if $(URL),--url $(URL),$(PARALLEL))
+
+# These mostly wait for tables and replicas, so they have more workers.
+conformance-zones: setup ## the same against three zones
+	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) -n $$(($(WORKERS) + 1)) --dist loadfile -m "not long" tests/conformance --zones 3
 
 guides: setup ## the commands and snippets of DynamoDB guides, through the AWS CLI and boto3
 	$(PYTEST) $(PARALLEL) tests/guides

@@ -1,7 +1,8 @@
 """Fixtures for every folder: servers, clients, tables of one's own, and hypothesis' settings.
 
 `--url` points the tests that ask for `url`, `client`, `resource` or `connection` at any server that
-speaks DynamoDB; without it each test worker starts one `stator local` in a temporary folder.
+speaks DynamoDB; without it each test worker starts one `stator local` in a temporary folder,
+with as many zones as `--zones` says.
 """
 
 from __future__ import annotations
@@ -46,6 +47,7 @@ CreateTable = Callable[..., str]
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--url", help="test the server at this address instead of one of our own")
+    parser.addoption("--zones", choices=("1", "3"), default="1", help="of the server of our own")
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -59,13 +61,20 @@ def pytest_collection_finish() -> None:
 
 
 @pytest.fixture(scope="session")
-def url(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+def server_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tmp_path_factory.mktemp("stator")
+
+
+@pytest.fixture(scope="session")
+def url(request: pytest.FixtureRequest, server_folder: Path) -> Iterator[str]:
     """The address of the server under test."""
     given = request.config.getoption("--url")
     if given:
         yield given
         return
-    server = blackbox.Stator(tmp_path_factory.mktemp("stator")).start()
+    # With a delay, so that tests can meet a table that is CREATING or DELETING.
+    options = "--zones", request.config.getoption("--zones"), "--table-delay-seconds", "0.02"
+    server = blackbox.Stator(server_folder, *options).start()
     yield server.url
     server.stop()
 

@@ -4,6 +4,7 @@
 make than most tests run. The tables are deleted when the module is done.
 
 On the tests' own server the clients here sign as a user with a policy, so each request is judged.
+With `--zones 3` their reads wait until every replica and index has the writes before them.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import json
 import os
 from collections.abc import Callable, Iterator
 from contextlib import closing
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -21,11 +23,21 @@ from support import blackbox
 from support.access_policies import watched_key
 from support.control_plane import ControlPlane
 from support.item_table import ItemTable
+from support.replicas_in_step import ReplicasInStep
 
 MakeTable = Callable[..., ItemTable]
+InStep = Callable[[Any], None]
 Clock = Callable[[float], float]
 
 numbers = itertools.count()
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """`--zones 3` leaves out the tests that start servers of their own, whatever it says."""
+    if config.getoption("--zones") == "3":
+        own = [item for item in items if "url" not in getattr(item, "fixturenames", ())]
+        config.hook.pytest_deselected(items=own)
+        items[:] = [item for item in items if "url" in getattr(item, "fixturenames", ())]
 
 
 @pytest.fixture(scope="session")
@@ -35,20 +47,33 @@ def user_key(request: pytest.FixtureRequest, url: str) -> tuple[str, ...]:
 
 
 @pytest.fixture(scope="session")
-def client(url: str, user_key: tuple[str, ...]) -> Iterator[Any]:
+def in_step(request: pytest.FixtureRequest, url: str, server_folder: Path) -> Iterator[InStep]:
+    """Makes a client's reads wait, where the server of our own has three zones."""
+    if request.config.getoption("--url") or request.config.getoption("--zones") == "1":
+        yield lambda _: None
+        return
+    with closing(ReplicasInStep(server_folder / "data")) as replicas:
+        yield replicas.before_reads_of
+
+
+@pytest.fixture(scope="session")
+def client(url: str, user_key: tuple[str, ...], in_step: InStep) -> Iterator[Any]:
     with closing(blackbox.boto3_client(url, *user_key)) as made:
+        in_step(made)
         yield made
 
 
 @pytest.fixture(scope="session")
-def streams(url: str, user_key: tuple[str, ...]) -> Iterator[Any]:
+def streams(url: str, user_key: tuple[str, ...], in_step: InStep) -> Iterator[Any]:
     with closing(blackbox.boto3_streams(url, *user_key)) as made:
+        in_step(made)
         yield made
 
 
 @pytest.fixture(scope="session")
-def connection(url: str, user_key: Any) -> Iterator[blackbox.Connection]:
+def connection(url: str, user_key: Any, in_step: InStep) -> Iterator[blackbox.Connection]:
     with closing(blackbox.Connection(url, user_key or None)) as made:
+        in_step(made)
         yield made
 
 
@@ -84,6 +109,7 @@ def make_table(client: Any, connection: blackbox.Connection) -> Iterator[MakeTab
 
     yield make
     for name in created:
+        blackbox.wait_until_active(client, name)
         client.delete_table(TableName=name)
 
 

@@ -422,6 +422,7 @@ def test_a_deleted_index_is_gone_with_its_attributes_and_the_items_stay(make_tab
     answer = table.call("UpdateTable", **delete)
     assert answer["TableDescription"]["GlobalSecondaryIndexes"][0]["IndexStatus"] == "DELETING"
     gone = invalid("The table does not have the specified index: by-kind")
+    blackbox.wait_for(lambda: table.send("Query", **query("by-kind")).error, "a refusal")
     assert table.refusal("Query", **query("by-kind")) == gone
     blackbox.wait_for(
         lambda: True if index_status(table, "by-kind") is None else None, "index deleted"

@@ -94,6 +94,20 @@ def test_an_iterator_lives_for_fifteen_minutes(table, clock):
     )
 
 
+@pytest.mark.parametrize("kind", ["AT_SEQUENCE_NUMBER", "AFTER_SEQUENCE_NUMBER"])
+def test_a_new_stream_is_read_from_its_starting_sequence_number_for_a_day(table, clock, kind):
+    table.put("first")
+    table.await_keys("first")
+    (shard,) = table.shards()
+    number = shard["SequenceNumberRange"]["StartingSequenceNumber"]
+    start = table.iterator(shard, kind, SequenceNumber=number)
+    (record,) = table.streams.get_records(ShardIterator=start)["Records"]
+    assert int(number) < int(record["dynamodb"]["SequenceNumber"])
+    clock(25 * HOUR)
+    late = refused(lambda: table.iterator(shard, kind, SequenceNumber=number))
+    assert late.startswith("TrimmedDataAccessException")
+
+
 def test_a_shard_ends_after_four_hours_and_names_its_child(table, clock):
     """19.5, 19.6, 19.8"""
     table.put("a")

@@ -47,6 +47,7 @@ from stator_core.values.item import Item, item_size
 
 SEQUENCE_NUMBER_BASE: Final = 10**20
 STAMPS: Final = 2**64
+CLOCK_SKEW_SECONDS: Final = 60  # between the process that labels a stream and those that stamp
 EVENT_VERSION: Final = "1.1"
 EVENT_SOURCE: Final = "aws:dynamodb"
 SERVICE_IDENTITY: Final = {"PrincipalId": "dynamodb.amazonaws.com", "Type": "Service"}
@@ -96,6 +97,14 @@ class Stream:
             if each.shard_id == shard_id:
                 return each
         raise ResourceNotFoundException(NO_SHARD)
+
+    def first_stamp(self, shard: Shard) -> int:
+        """That of a shard's StartingSequenceNumber.
+
+        In a cluster the shards that a table is created with begin at stamp 0, which would look
+        trimmed. They are shown to begin just before the stream did.
+        """
+        return shard.start or stamp_at(int((self.created - CLOCK_SKEW_SECONDS) * 1000))
 
     def children(self, shard_id: str) -> tuple[Shard, ...]:
         """The shards that follow this one."""

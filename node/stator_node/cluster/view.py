@@ -93,6 +93,7 @@ class ClusterView:
         self._by_table: dict[int, dict[tuple[str, int], HeardReplica]] = {}
         self._changed: set[int] = set()  # identifiers of tables of which there is news
         self._believed: set[str] = set()  # the nodes that were heard a moment ago
+        self._combined_at: dict[str, float] = {}  # since when `tables` has what a node holds
         self._feeds: dict[int, dict[int, FeedView]] = {}
         self._described: dict[int, tuple[bool, Table]] = {}  # and whether a leader says so
 
@@ -116,6 +117,7 @@ class ClusterView:
         if node is not None:
             for partition_id in tuple(node.replicas):
                 self._drop(node, partition_id)
+            self._combined_at.pop(node_id, None)
             self.links.disconnect(node_id)
 
     def members(self, without: Collection[str] = ()) -> dict[str, dict[str, Any]]:
@@ -141,9 +143,8 @@ class ClusterView:
             found = self.tables.get(name.rpartition("/")[2])
             if found is not None and found.arn != name:
                 found = None
-        if found is None:
-            self.check_informed()
         if found is None or not found.is_served:
+            self.check_informed()
             raise ResourceNotFoundException("Requested resource not found")
         return found
 
@@ -255,11 +256,24 @@ class ClusterView:
     def check_informed(self) -> None:
         """Raise ServiceUnavailable while there may be a partition that nobody has told of.
 
-        Each partition has a replica in every zone, so one zone whose pods were all heard will do.
+        A partition has a replica in every zone, but one zone may have missed its creation. So two
+        zones must have been heard whole, or one while the others stay silent.
         """
-        unheard = {node.zone for node in self.nodes.values() if node.heard_at is None}
-        if all(node.zone in unheard for node in self.nodes.values()):
+        if not self._is_informed():
             raise ServiceUnavailable(NOT_INFORMED)
+
+    def _is_informed(self) -> bool:
+        heard = [node for node in self.nodes.values() if node.node_id in self._combined_at]
+        zones = {key: each["zone"] for node in heard for key, each in node.members.items()}
+        zones |= {node.node_id: node.zone for node in self.nodes.values()}
+        unheard = {zone for node_id, zone in zones.items() if node_id not in self._combined_at}
+        whole = [node for node in heard if node.zone not in unheard]
+        if len({node.zone for node in whole}) > 1:
+            return True
+        # A pod with a new volume holds nothing, and does not know whom else to ask.
+        since = [self._combined_at[node.node_id] for node in whole if node.members or node.replicas]
+        is_late = bool(since) and self._clock.monotonic() - min(since) > FIRST_NEWS_SECONDS
+        return is_late or (bool(since) and not unheard)
 
     async def first_news(self, waits: Callable[[], bool]) -> None:
         """Poll until the pods that were found have been heard, or nearly all, or while `waits`."""
@@ -270,7 +284,7 @@ class ClusterView:
             if self.fresh():
                 heard_since = now if heard_since is None else heard_since
                 late = now - heard_since > FIRST_NEWS_SECONDS
-                if late or len(self.fresh()) == len(self.nodes):
+                if late or (len(self.fresh()) == len(self.nodes) and self._is_informed()):
                     return
             await asyncio.sleep(LOOK_SECONDS)
 
@@ -283,9 +297,11 @@ class ClusterView:
     async def poll(self, *, eagerly: bool = False) -> None:
         """Ask every pod once, and put together what they say; `eagerly`: with each answer."""
 
+        is_informed = self._is_informed()
+
         async def ask(node: NodeView) -> None:
-            await self._ask(node)
-            if eagerly:
+            await self._ask(node, with_members=not is_informed)
+            if eagerly or not is_informed:
                 self._combine()
 
         await asyncio.gather(*map(ask, tuple(self.nodes.values())))
@@ -300,9 +316,10 @@ class ClusterView:
             if node.heard_at is not None and now - node.heard_at <= REPORT_AGE_SECONDS_MAX
         ]
 
-    async def _ask(self, node: NodeView) -> None:
-        book = node.book
-        asked = b"" if book is None else orjson.dumps({"book": book})
+    async def _ask(self, node: NodeView, *, with_members: bool) -> None:
+        """`with_members`: one that is waited for may have been given up since the first report."""
+        book, more = node.book, {"members": True} if with_members else {}
+        asked = b"" if book is None else orjson.dumps({"book": book, **more})
         answer = await wait(
             self.links.request(node.node_id, 0, OperationCode.REPORT, 0, asked, REPORT_SECONDS_MAX)
         )
@@ -361,6 +378,8 @@ class ClusterView:
                     each.descriptor.table_identifier for each in node.replicas.values()
                 }
         self._believed = fresh
+        for node_id in fresh - self._combined_at.keys():
+            self._combined_at[node_id] = self._clock.monotonic()
         if not self._changed:
             return
         for identifier in self._changed:

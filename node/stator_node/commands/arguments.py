@@ -110,8 +110,11 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
         )
     parsed.enforce_capacity |= parsed.strict
     # By identity: a number from the command line is another object, even if it is equal.
-    if parsed.strict and parsed.table_delay_seconds is EASY.table_delay_seconds:
-        parsed.table_delay_seconds = STRICT.table_delay_seconds
+    if parsed.table_delay_seconds is EASY.table_delay_seconds:
+        if parsed.strict:
+            parsed.table_delay_seconds = STRICT.table_delay_seconds
+        elif parsed.zones == 1:
+            parsed.table_delay_seconds = 0.0
     if parsed.kms_socket and not (parsed.encryption_key or parsed.archive_keys):
         parser.error(
             "--kms-socket needs --archive-keys, a file outside the folder: move FOLDER/archive-keys"

@@ -111,6 +111,8 @@ async def _serve_store(
     oversight = Oversight(store, catalog, tables, None, lasting, caller, settings.prices)
     region.connect(oversight.resources, backups)
     others = backups.operations() | region.operations() | oversight.operations()
+    if not settings.table_delay_seconds:
+        others |= tables.answered_when_done(tables.operations() | others)
     router: Executor = Router(catalog, replica, tables, StreamOperations(streams, lasting), others)
     oversight.watches(meters)
     ruled = guarded(settings, router, catalog, lasting)

@@ -15,6 +15,7 @@ import logging
 import os
 import random
 from collections.abc import Callable
+from pathlib import Path
 
 from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
@@ -82,6 +83,7 @@ def run(settings: LocalSettings) -> int:
 
 async def _serve(settings: LocalSettings) -> int:
     clock = SystemClock()
+    _check_not_of_one_process(settings.folder)
     try:
         access = LocalAccess(settings)
         folder = DataFolder(settings.folder / "control", create=True, now=clock.now())
@@ -103,6 +105,21 @@ async def _serve(settings: LocalSettings) -> int:
     finally:
         store.close()
         folder.close()
+
+
+def _check_not_of_one_process(folder: Path) -> None:
+    """An empty cluster beside the tables of one process would look as if they were lost.
+
+    A folder that has a cluster as well keeps opening. Raises CannotStart.
+    """
+    if not any(os.path.exists(folder / name) for name in ("FORMAT", "rocksdb")):
+        return
+    if not any(os.path.exists(each) for each in (folder / "control", folder_of(folder, 1))):
+        raise CannotStart(
+            f"{folder} holds the data of one process, which three zones cannot read; start without "
+            "--zones 3, or choose another folder (--folder, or FOLDER= for make)"
+        )
+    logger.warning("%s also holds tables of one process: they are served without --zones 3", folder)
 
 
 class ClusterRecord:

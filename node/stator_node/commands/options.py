@@ -267,7 +267,8 @@ def add_table_delay_seconds(parser: argparse.ArgumentParser) -> None:
         "--table-delay-seconds",
         type=float,
         default=EASY.table_delay_seconds,
-        help="how long a table stays CREATING, UPDATING or DELETING at least (0.02)",
+        help="how long a table stays CREATING, UPDATING or DELETING at least (0.02; 0 in one "
+        "process, which then answers when the change is done)",
     )
 
 

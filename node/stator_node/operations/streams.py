@@ -108,7 +108,7 @@ class StreamOperations:
 
         if request.type == "LATEST":
             return self._source.last_stamp(shard, lambda last: answer(latest_position(shard, last)))
-        return answer(request.position(shard, self._horizon()))
+        return answer(request.position(found, shard, self._horizon()))
 
     def _get_records(self, body: dict[str, Any], _caller: Caller) -> Answer:
         request = get_records.parse(body)

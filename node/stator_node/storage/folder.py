@@ -112,6 +112,11 @@ class DataFolder:
             )
         if not create:
             raise FolderRefused(f"{self.path} is not a Stator data folder: no FORMAT file")
+        if (self.path / "control" / "FORMAT").exists():
+            raise FolderRefused(
+                f"{self.path} holds the data of a cluster; start with --zones 3, or choose a new "
+                "or an empty folder"
+            )
         for found in sorted(self.path.iterdir()):
             if found.name not in OWN_NAMES and not found.name.startswith("."):
                 raise FolderRefused(

@@ -109,8 +109,8 @@ class NodeRequests:
         """What the asker has not heard yet, for supervisors, gateways and status pages."""
         known = known_book(request.body)
         news = self._pod() | self._reports.since(known)
-        if known is None:
-            news["members"] = self._members.known  # for a supervisor whose record is lost
+        if known is None or orjson.loads(request.body).get("members"):
+            news["members"] = self._members.known  # for who starts, and must know whom to ask
         request.answer(Status.RESULT, orjson.dumps(news))
 
     def report(self) -> dict[str, Any]:

@@ -135,11 +135,12 @@ class SupervisorRequests:
 
     async def _status(self, _: Members) -> Members:
         states = self._supervisor.membership.states()
+        reasons = *self._supervisor.awaited_nodes(), *self._supervisor.reasons
         return {
             "cluster_id": self._cluster_id,
             "nodes": cluster_status.nodes_of(self._view, states, self._clock.monotonic()),
             "partitions": cluster_status.partitions_of(self._view, self._clock.now()),
-            "reasons": [f"{each.subject}: {each.text}" for each in self._supervisor.reasons],
+            "reasons": [f"{each.subject}: {each.text}" for each in reasons],
         }
 
     async def _backups(self, members: Members) -> Members:

@@ -26,6 +26,7 @@ from stator_core.placement.types import (
     MarkTableActive,
     MarkTableDeleted,
     MergePartitions,
+    NodeState,
     Observation,
     Reason,
     RemoveNode,
@@ -178,6 +179,20 @@ class Supervisor:
     def next_partition_id(self) -> int:
         """An id that no partition has or had."""
         return self._record.next_partition_id
+
+    def awaited_nodes(self) -> list[Reason]:
+        """For how long each silent node is still waited for. It counts down, so no plan has it."""
+        now, limits = self._clock.now(), self._configuration
+        text = (
+            "is silent, and waited for {:.0f} s more before its replicas are made anew elsewhere;"
+            " `stator cluster remove {}` gives it up now"
+        )
+        return [
+            Reason(f"node {node.node_id}", text.format(left, node.node_id))
+            for node in self.membership.observed(now, limits.settled_seconds)
+            if node.state is NodeState.DEAD and not node.replace_now
+            if (left := node.since + limits.dead_node_seconds - now) > 0
+        ]
 
     def served_names(self) -> list[str]:
         """The tables and global indexes that are to be whole, as their partitions name them."""

@@ -16,7 +16,7 @@ import asyncio
 import itertools
 import logging
 import uuid
-from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Protocol
@@ -41,7 +41,7 @@ from stator_core.tables.description import TableStatistics
 from stator_core.tables.table import Index, Table
 from stator_node.doors import Caller, Clock, StorageFailed
 from stator_node.operations.streams import StreamOperation
-from stator_node.pending import Pending
+from stator_node.pending import Pending, Tasks, as_pending, wait
 from stator_node.tables import no_regions
 from stator_node.tables.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.tables.old_counts import OldCounts
@@ -65,6 +65,7 @@ CHANGES = (
     "PutResourcePolicy",
     "DeleteResourcePolicy",
 )
+WITH_WORK = ("CreateTable", "UpdateTable", "DeleteTable")  # the others are done when they answer
 OPERATIONS = (*CHANGES, *READS, *no_regions.OPERATIONS)
 
 
@@ -162,6 +163,30 @@ class TableLife:
             **self._reading.operations(),
             "DescribeTable": self._describe,
         }
+
+    def answered_when_done(
+        self, operations: Mapping[str, StreamOperation]
+    ) -> dict[str, StreamOperation]:
+        """`WITH_WORK` of these, each holding its answer back until the table has no work left.
+
+        For clients that do not wait for ACTIVE. The answer still tells the passing state. Work that
+        takes long, such as a large backfill, goes on after `SETTLING_SECONDS_AFTER`.
+        """
+        waiting = Tasks()
+
+        async def held_back(answer: Pending[bytes]) -> bytes:
+            content = await wait(answer)
+            name = orjson.loads(content)["TableDescription"]["TableName"]
+            if (work := self._tasks.get(name)) is not None:
+                await asyncio.wait([work], timeout=SETTLING_SECONDS_AFTER)
+            return content
+
+        def held(operation: StreamOperation) -> StreamOperation:
+            return lambda body, caller: waiting.start(
+                held_back(as_pending(operation(body, caller)))
+            )
+
+        return {name: held(operations[name]) for name in WITH_WORK}
 
     def new_table(self, body: dict[str, Any], caller: Caller) -> Table:
         """The table of a CreateTable, for `save`. Raises DynamoDBError."""

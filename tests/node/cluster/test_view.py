@@ -80,7 +80,7 @@ def test_tables_partitions_and_leaders_follow_from_reports_alone(seen: Seen) -> 
 )
 def test_a_table_of_another_name_or_account_is_not_found(seen: Seen, name: str) -> None:
     table = music()
-    view = seen.hear(n1=[replica(table, partition(table), leads=True)])
+    view = seen.hear(n1=[replica(table, partition(table), leads=True)], n2=[])
 
     with pytest.raises(ResourceNotFoundException):
         view.serving(name)
@@ -100,10 +100,56 @@ def test_a_table_is_not_denied_before_those_that_would_know_it_were_heard(seen: 
     with pytest.raises(ServiceUnavailable):
         seen.hear(n1=[]).serving("Music")
 
-    view = seen.hear(n2=[])
+    # One zone may have been away when the table was made.
+    with pytest.raises(ServiceUnavailable):
+        seen.hear(n2=[]).serving("Music")
+
+    view = seen.hear(n3=[])
     assert view.all_tables() == {}
     with pytest.raises(ResourceNotFoundException):
         view.serving("Music")
+
+
+def test_what_was_heard_is_known_while_the_poll_waits_for_a_late_pod() -> None:
+    async def main() -> None:
+        table = music()
+        held = [replica(table, partition(table), leads=True)]
+        view = ClusterView(ToldLinks(reports({"n1": held, "n2": held})), LoopClock(), "z1")
+        for number, node_id in enumerate(NODES, 1):
+            view.join(node_id, f"z{number}", Address("127.0.0.1", number))
+        request = view.links.request
+        view.links.request = lambda node, *rest: Pending() if node == "n3" else request(node, *rest)
+        polling = asyncio.create_task(view.poll())
+        await asyncio.sleep(0.5)
+        assert not polling.done()
+        assert view.serving("Music") == table
+        assert view.all_tables() == {"Music": table}
+        polling.cancel()
+
+    run(main())
+
+
+def test_pods_that_were_not_met_yet_are_waited_for(seen: Seen) -> None:
+    view = seen.view
+    view.leave("n2")
+    view.leave("n3")
+
+    def is_informed(**zones: str) -> bool:
+        members = {node_id: {"zone": zone} for node_id, zone in zones.items()}
+        seen.links.answer = lambda _: result({"partitions": [], "members": members})
+        run(view.poll())
+        try:
+            view.check_informed()
+        except ServiceUnavailable:
+            return False
+        return True
+
+    assert not is_informed()  # A new volume.
+    assert not is_informed(n1="z1", n2="z2", n3="z3")
+    seen.clock.advance(FIRST_NEWS_SECONDS + 1)
+    assert not is_informed()
+    assert not is_informed(n1="z1", n2="z2", n3="z3", n4="z1")
+    assert is_informed(n1="z1", n2="z2", n3="z3")  # The other zones stay silent.
 
 
 def test_the_first_news_is_of_everybody_but_who_is_silent() -> None:
@@ -138,7 +184,7 @@ def test_who_waits_for_news_can_stop_waiting(seen: Seen) -> None:
 @pytest.mark.parametrize("status,found", [("CREATING", False), ("UPDATING", True)])
 def test_a_table_serves_once_it_was_active(seen: Seen, status: str, found: bool) -> None:
     table = replace(music(), status=status)
-    view = seen.hear(n1=[replica(table, partition(table), leads=True)])
+    view = seen.hear(n1=[replica(table, partition(table), leads=True)], n2=[])
 
     if found:
         assert view.serving("Music") == table

@@ -30,7 +30,7 @@ def ttl(enabled):
 
 @pytest.mark.parametrize(
     "words, seconds",
-    [("", 0.02), ("--strict", 1), ("--strict --table-delay-seconds 0.02", 0.02)],
+    [("", 0), ("--zones 3", 0.02), ("--strict", 1), ("--strict --table-delay-seconds 0.02", 0.02)],
 )
 def test_the_delay_is_a_second_unless_it_is_given(words, seconds):
     assert cli.parse(["local", *words.split()]).table_delay_seconds == seconds

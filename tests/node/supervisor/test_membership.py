@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 from socket import gethostname
 
 from stator_core.placement.types import Configuration, NodeState
 from stator_core.placement.view import ClusterView as PlannedView
 from stator_node.cluster.view import ClusterView
 from stator_node.supervisor.membership import DEAD_SECONDS
+from stator_node.supervisor.requests import SupervisorRequests
 from stator_node.supervisor.supervisor import Supervisor
 from stator_node.transport.links import Address
 from support import virtual_hosts
@@ -101,5 +103,24 @@ def test_a_pod_that_ends_is_given_no_leaders_and_keeps_none() -> None:
             await cluster.until(
                 lambda: cluster.has_leader() and cluster.leader().node_id != pod.node_id
             )
+
+    virtual_hosts.run(run())
+
+
+def test_the_status_says_for_how_long_a_silent_node_is_still_awaited(monkeypatch) -> None:
+    monkeypatch.setattr("support.small_cluster.CONFIGURATION", Configuration())
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            requests = SupervisorRequests("c", cluster.view, cluster.supervisor, cluster.clock, {})
+            await cluster.create_table()
+            assert (await requests._status({}))["reasons"] == []
+            await cluster.pods[2].kill()
+            await cluster.until(cluster.supervisor.awaited_nodes)
+            await asyncio.sleep(10)
+            said = (await requests._status({}))["reasons"][0]
+            assert said.startswith("node n2: is silent, and waited for 590 s more")
+            cluster.supervisor.membership.give_up("n2")
+            assert cluster.supervisor.awaited_nodes() == []
 
     virtual_hosts.run(run())

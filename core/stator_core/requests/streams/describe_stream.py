@@ -60,15 +60,15 @@ class DescribeStream:
             "CreationRequestDateTime": stream.created,
             "TableName": table.name,
             "KeySchema": key_schema_members(table.key_schema),
-            "Shards": [_shown(shard) for shard in found[: self.limit]],
+            "Shards": [_shown(stream, shard) for shard in found[: self.limit]],
         }
         if len(found) > self.limit:
             description["LastEvaluatedShardId"] = found[self.limit - 1].shard_id
         return {"StreamDescription": description}
 
 
-def _shown(shard: Shard) -> dict[str, Any]:
-    numbers = {"StartingSequenceNumber": sequence_number(shard.start)}
+def _shown(stream: Stream, shard: Shard) -> dict[str, Any]:
+    numbers = {"StartingSequenceNumber": sequence_number(stream.first_stamp(shard))}
     if shard.end is not None:
         numbers["EndingSequenceNumber"] = sequence_number(shard.end - 1)
     shown: dict[str, Any] = {"ShardId": shard.shard_id, "SequenceNumberRange": numbers}

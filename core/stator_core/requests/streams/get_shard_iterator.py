@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from stator_core.clock import stamp_at
 from stator_core.errors import TrimmedDataAccessException, ValidationException
-from stator_core.followers.stream import TRIMMED, stamp_of_sequence_number
+from stator_core.followers.stream import TRIMMED, Stream, stamp_of_sequence_number
 from stator_core.followers.stream_shards import Shard
 from stator_core.limits import SEQUENCE_NUMBER_CHARACTERS_MAX, SEQUENCE_NUMBER_CHARACTERS_MIN
 from stator_core.requests.members.constraints import Violations, length_at_least, length_at_most
@@ -83,7 +83,7 @@ class GetShardIterator:
         elif self.timestamp is not None:
             raise ValidationException(TIMESTAMP_UNWANTED)
 
-    def position(self, shard: Shard, horizon: int) -> Position:
+    def position(self, stream: Stream, shard: Shard, horizon: int) -> Position:
         """Where to begin. Records before `horizon` (a stamp) are gone. Not for LATEST.
 
         Raises ValidationException or TrimmedDataAccessException.
@@ -100,7 +100,11 @@ class GetShardIterator:
             return Position(wanted if shard.end is None else min(wanted, shard.end), skips=False)
         assert self.sequence_number is not None
         stamp = stamp_of_sequence_number(self.sequence_number)
-        if stamp is None or stamp < shard.start or (shard.end is not None and stamp >= shard.end):
+        first = stream.first_stamp(shard)
+        if stamp == first != shard.start and first >= horizon:
+            return Position(oldest, skips=True)
+        least = max(shard.start, min(first, horizon))
+        if stamp is None or stamp < least or (shard.end is not None and stamp >= shard.end):
             raise ValidationException(NUMBER_UNKNOWN)
         if stamp < horizon:
             raise TrimmedDataAccessException(TRIMMED)

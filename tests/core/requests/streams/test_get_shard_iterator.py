@@ -12,7 +12,8 @@ from stator_core.followers.stream import horizon_at, sequence_number
 from stator_core.requests.streams.get_shard_iterator import Position, latest_position, parse
 from support.small_stream import NOW, STREAM_ARN, music_stream
 
-CLOSED, OPEN = music_stream(rolls=1).shards
+STREAM = music_stream(rolls=1)
+CLOSED, OPEN = STREAM.shards
 HORIZON = horizon_at(NOW)
 INVALID = "One or more parameter values were invalid: "
 BEGIN = "1 validation error detected: Value "
@@ -31,7 +32,7 @@ def body(kind: str, **members: Any) -> dict[str, Any]:
 def position(kind: str, horizon: int = HORIZON, **members: Any) -> Position:
     request = parse(body(kind, **members))
     request.check_members(NOW / 1000)
-    return request.position(CLOSED, horizon)
+    return request.position(STREAM, CLOSED, horizon)
 
 
 def test_the_horizon_is_the_oldest_record_that_is_left() -> None:

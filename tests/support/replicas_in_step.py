@@ -1,0 +1,70 @@
+"""Waits until eventual reads and global indexes of `stator local --zones 3` show every write.
+
+So a test that writes and then reads asserts the same on three zones as in one process. The storage
+processes are asked for their reports; the server runs as it does for anybody.
+"""
+
+from __future__ import annotations
+
+import threading
+from pathlib import Path
+
+from cluster.frames import FramePeer
+from stator_node.cluster.operation_codes import OperationCode
+from stator_node.commands import cluster_file
+from support.blackbox import Connection, wait_for
+
+READS = ("GetItem", "BatchGetItem", "Query", "Scan", "ExecuteStatement", "BatchExecuteStatement")
+READS += ("GetRecords",)
+
+
+class ReplicasInStep:
+    def __init__(self, data: Path) -> None:
+        cluster = cluster_file.read(data / "control")
+        self._peers = [FramePeer(cluster, place) for place in cluster.nodes.values()]
+        self._lock = threading.Lock()
+        self._books = dict.fromkeys(self._peers)
+        self._replicas = {peer: {} for peer in self._peers}
+
+    def close(self) -> None:
+        for peer in self._peers:
+            peer.__exit__()
+
+    def before_reads_of(self, client) -> None:
+        """`client`: boto3's, or a `Connection`."""
+        if not isinstance(client, Connection):
+            client.meta.events.register("before-call", lambda model, **_: self._before(model.name))
+            return
+        call = client.call
+
+        def waiting_call(operation, body, **headers):
+            self._before(operation)
+            return call(operation, body, **headers)
+
+        client.call = waiting_call
+
+    def _before(self, operation: str) -> None:
+        if operation in READS:
+            with self._lock:
+                # Twice: an index may have got entries just after its replicas were looked at.
+                wait_for(lambda: (self._look() and self._look()) or None, "replicas in step")
+
+    def _look(self) -> bool:
+        for peer in self._peers:
+            peer.send(OperationCode.REPORT, self._books[peer])
+        for peer in self._peers:
+            self._take(peer, peer.answer().body)
+        held = [each for replicas in self._replicas.values() for each in replicas.items()]
+        last = {partition_id: said["last"] for partition_id, said in held if said["leads"]}
+        return all(
+            said["applied"] >= last.get(partition_id, 0)
+            and not any(lag["records"] for lag in said.get("index_lags", {}).values())
+            for partition_id, said in held
+        )
+
+    def _take(self, peer: FramePeer, report) -> None:
+        self._books[peer] = {"book": report["book"]}
+        replicas = self._replicas[peer]
+        replicas.update((said["descriptor"]["partition_id"], said) for said in report["partitions"])
+        for gone in replicas.keys() - set(report.get("held", replicas)):
+            del replicas[gone]
