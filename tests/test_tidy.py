@@ -112,6 +112,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/partitions/snapshots.py": "on running pods: test_host",
     "node/stator_node/partitions/scrubbing.py": "on running pods: test_scrub",
     "node/stator_node/storage_node/usage_requests.py": "wiring; usage/test_sharing",
+    "node/stator_node/cluster/counters.py": "supervisor/test_record_check",
+    "node/stator_node/storage_node/counter_requests.py": "likewise",
     "node/stator_node/storage_node/steering.py": "asked over the wire: test_node_requests",
     "node/stator_node/storage_node/member_requests.py": "likewise: test_node_requests",
     "node/stator_node/storage_node/replica_requests.py": "likewise: test_node_requests",

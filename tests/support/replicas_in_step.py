@@ -7,6 +7,7 @@ processes are asked for their reports; the server runs as it does for anybody.
 from __future__ import annotations
 
 import threading
+import time
 from pathlib import Path
 
 from cluster.frames import FramePeer
@@ -16,13 +17,18 @@ from support.blackbox import Connection, wait_for
 
 READS = ("GetItem", "BatchGetItem", "Query", "Scan", "ExecuteStatement", "BatchExecuteStatement")
 READS += ("GetRecords",)
+IDLE_SECONDS_MAX = 3.0  # a node drops a connection that is silent for ten
 
 
 class ReplicasInStep:
     def __init__(self, data: Path) -> None:
-        cluster = cluster_file.read(data / "control")
-        self._peers = [FramePeer(cluster, place) for place in cluster.nodes.values()]
+        self._cluster = cluster_file.read(data / "control")
         self._lock = threading.Lock()
+        self._connect()
+
+    def _connect(self) -> None:
+        self._peers = [FramePeer(self._cluster, place) for place in self._cluster.nodes.values()]
+        self._used_at = time.monotonic()
         self._books = dict.fromkeys(self._peers)
         self._replicas = {peer: {} for peer in self._peers}
 
@@ -50,6 +56,10 @@ class ReplicasInStep:
                 wait_for(lambda: (self._look() and self._look()) or None, "replicas in step")
 
     def _look(self) -> bool:
+        if time.monotonic() - self._used_at > IDLE_SECONDS_MAX:
+            self.close()
+            self._connect()
+        self._used_at = time.monotonic()
         for peer in self._peers:
             peer.send(OperationCode.REPORT, self._books[peer])
         for peer in self._peers:

@@ -92,14 +92,13 @@ async def _serve_store(
     """Put the parts together, serve, take them apart."""
     loop = asyncio.get_running_loop()
     lasting = MovableClock(clock) if settings.test_clock else clock
-    objects = open_store(settings.store)
+    objects, scratch = open_store(settings.store), settings.folder / SCRATCH
     catalog, commit, streams, keeper = _begin(settings, store, objects, loop, lasting)
     counter = TableCounter(store, clock)
     meters = Meters(clock, enforces=settings.enforce_capacity)
     replica = Replica(commit, loop, lasting, commit.stamps, counter.writes, meters=meters)
     tables = table_life(settings, catalog, LocalTableWork(catalog, replica, counter), lasting)
     sink = LocalSink(replica, lambda: shutil.disk_usage(settings.folder).free)
-    scratch = settings.folder / SCRATCH
     scan: StreamOperation = lambda body, caller: router.execute("Scan", body, caller)
     backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scan, scratch)
     region = Region(settings.regions, is_strict=settings.strict)
@@ -111,8 +110,7 @@ async def _serve_store(
     oversight = Oversight(store, catalog, tables, None, lasting, caller, settings.prices)
     region.connect(oversight.resources, backups)
     others = backups.operations() | region.operations() | oversight.operations()
-    if not settings.table_delay_seconds:
-        others |= tables.answered_when_done(tables.operations() | others)
+    others |= tables.answered_when_done(others)
     router: Executor = Router(catalog, replica, tables, StreamOperations(streams, lasting), others)
     oversight.watches(meters)
     ruled = guarded(settings, router, catalog, lasting)
@@ -155,9 +153,7 @@ async def _serve_store(
         task.cancel()
     await tables.stop()
     oversight.close()
-    await replica.commit.drain()
-    commit.close()
-    _flush(store)
+    await _flush(commit, store)
     return 0
 
 
@@ -170,7 +166,9 @@ def _expiries(
     return expiries
 
 
-def _flush(store: DiskStore) -> None:
+async def _flush(commit: GroupCommit, store: DiskStore) -> None:
+    await commit.drain()
+    commit.close()
     try:
         store.flush()
     except StorageFailed as error:

@@ -135,10 +135,7 @@ async def _steer_on(
     objects, describe = open_store(settings.store), supervisor.descriptions.describe
     archive = objects.archive if objects else None
     keeper = cluster_keeper(store, catalog, view, describe, archive, clock)
-    work = ClusterTableWork(catalog, view, supervisor, other_gateways=True)
-    tables = TableLife(
-        catalog, work, clock, delay_seconds=settings.table_delay_seconds, account=settings.account
-    )
+    tables = _table_life(settings, catalog, view, supervisor)
     errands, scratch = Errands(view, clock, random.random), _scratch(settings)
     sink, scan = ClusterSink(errands), partial(ClusterRouter(view, errands, {}).execute, "Scan")
     backups = BackupService(store, catalog, tables, sink, keeper, objects, clock, scan, scratch)
@@ -193,6 +190,14 @@ async def _steer_on(
     await tables.stop()
     oversight.close()
     return 1 if supervisor.check.outdated else 0
+
+
+def _table_life(
+    settings: SupervisorSettings, catalog: Catalog, view: ClusterView, supervisor: Supervisor
+) -> TableLife:
+    work = ClusterTableWork(catalog, view, supervisor, other_gateways=True)
+    delay = settings.table_delay_seconds
+    return TableLife(catalog, work, SystemClock(), delay_seconds=delay, account=settings.account)
 
 
 def _region(

@@ -165,14 +165,17 @@ class TableLife:
         }
 
     def answered_when_done(
-        self, operations: Mapping[str, StreamOperation]
+        self, others: Mapping[str, StreamOperation]
     ) -> dict[str, StreamOperation]:
-        """`WITH_WORK` of these, each holding its answer back until the table has no work left.
+        """Without a delay: `WITH_WORK`, holding their answers back until the table has no work.
 
         For clients that do not wait for ACTIVE. The answer still tells the passing state. Work that
         takes long, such as a large backfill, goes on after `SETTLING_SECONDS_AFTER`.
+        `others` take the place of this class's own operations, as those of global tables do.
         """
-        waiting = Tasks()
+        if self._delay_seconds:
+            return {}
+        operations, waiting = {**self.operations(), **others}, Tasks()
 
         async def held_back(answer: Pending[bytes]) -> bytes:
             content = await wait(answer)
