@@ -13,6 +13,7 @@ MONITORING: Final = "monitoring"  # CloudWatch
 SCALING: Final = "application-autoscaling"
 IAM: Final = "iam"
 STS: Final = "sts"
+KMS: Final = "kms"
 
 
 def named(service: str, *operations: str) -> tuple[str, ...]:

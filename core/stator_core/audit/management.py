@@ -32,6 +32,7 @@ StreamSpecification TableArn TableClass TableCreationParameters TableName TagKey
 TargetTableName TimeRangeLowerBound TimeRangeUpperBound TimeToLiveSpecification
 UseLatestRestorableTime WarmThroughput
 """
+_OF_KMS: Final = "KeyId "
 _OF_STATOR: Final = "AcceptLoss Action DryRun Minutes SourceTableId WindowSeconds"
 _OF_ACCESS: Final = """
 AccessKeyId ActionNames AssumeRolePolicyDocument ClientID ClientIDList Description DurationSeconds
@@ -60,7 +61,7 @@ ReplicaSettings RevisionId Role ScalableTargetARN SourceIdentity SubjectFromWebI
 TableAutoScalingDescription TableDescription TableName TimeToLiveSpecification User
 """
 ASKED: Final = frozenset(
-    (_OF_TABLES + _OF_STATOR + _OF_ACCESS + _OF_MONITORING + _OF_SCALING).split()
+    (_OF_TABLES + _OF_KMS + _OF_STATOR + _OF_ACCESS + _OF_MONITORING + _OF_SCALING).split()
 )
 _ANSWERED: Final = frozenset(_OF_ANSWERS.split())
 _WITH_SECRETS: Final = ("AccessKey", "Credentials")

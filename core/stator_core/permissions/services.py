@@ -1,4 +1,4 @@
-"""What the operations of CloudWatch and auto scaling need.
+"""What the operations of CloudWatch, auto scaling and KMS need.
 
 A gateway does not know alarms and scalable targets, so their ARNs and tags are looked up.
 AWS: Service Authorization Reference, for each of the two services.
@@ -28,7 +28,9 @@ from stator_core.policies.context import (
     TAG_KEYS,
 )
 from stator_core.scaling import members as scaling
-from stator_core.services import MONITORING, SCALING
+from stator_core.services import KMS, MONITORING, SCALING
+from stator_core.tables import encryption
+from stator_core.tables.arn import kms_key_arn
 
 _LIKE_DELETION: Final = ("EnableInsightRules", "DisableInsightRules")  # in their members
 
@@ -73,6 +75,14 @@ def _scaling(operation: str, body: Body, ground: Ground) -> list[Need]:
     return [*needs, ground.on_table("UpdateTable", key.table), *shared]
 
 
+def _describe_key(body: Body, ground: Ground) -> list[Need]:
+    """An alias, an identifier and an ARN of any Region all reach the key of that name here."""
+    place = ground.arn("*")
+    name = encryption.name_of_key(place, encryption.asked_key(body))
+    managed = kms_key_arn(place, None)
+    return [Need(f"{KMS}:DescribeKey", f"{managed.rpartition('/')[0]}/{name}" if name else managed)]
+
+
 def _names(known: Body, member: str) -> list[str]:
     return [known[member]] if member in known else list(known.get(f"{member}s", ()))
 
@@ -99,4 +109,5 @@ READERS: Final[dict[str, Reader]] = {
         for name in (*monitoring.OPERATIONS, *_LIKE_DELETION)
     },
     **{f"{SCALING}:{name}": partial(_scaling, name) for name in scaling.MEMBERS},
+    f"{KMS}:DescribeKey": _describe_key,
 }

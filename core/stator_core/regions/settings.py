@@ -10,6 +10,7 @@ from typing import Any
 
 from stator_core.regions.agreement import Agreement
 from stator_core.tables.description import key_schema_members
+from stator_core.tables.encryption import MANAGED_ALIAS
 from stator_core.tables.table import Index, KeySchema, OnDemandThroughput, Table
 
 Settings = dict[str, Any]
@@ -114,6 +115,8 @@ def shown_differences(theirs: Settings, own: Settings) -> dict[str, Any]:
     shown = units("")
     if "key:" in differing:
         shown["KMSMasterKeyId"] = differing["key:"]
+    elif "key:" in own and "key:" not in theirs:
+        shown["KMSMasterKeyId"] = MANAGED_ALIAS
     if "class:" in differing:
         shown["ReplicaTableClassSummary"] = {"TableClass": differing["class:"]}
     if names := index_names(theirs):

@@ -19,6 +19,7 @@ class Rules:
     count_seconds: float = 0.0  # between two updates of ItemCount and the sizes
     recovery_lag_seconds: float = 0.0  # of the latest restorable time
     has_quotas: bool = False  # those of `quotas.py` and `paces.py`
+    names_replica_keys: bool = False  # A customer's key is set for each replica, by ReplicaUpdates.
 
     def restorable(self, window: Window | None, now: float) -> Window | None:
         """What clients may restore of a window: never less than its first moment."""
@@ -35,4 +36,5 @@ STRICT: Final = Rules(
     count_seconds=6 * 3_600.0,
     recovery_lag_seconds=300.0,
     has_quotas=True,
+    names_replica_keys=True,
 )

@@ -23,6 +23,7 @@ from stator_node.cluster.view import ClusterView
 from stator_node.cost.costs import WATCHED, Costs
 from stator_node.doors import Caller, Clock, ItemStore
 from stator_node.encryption import standing
+from stator_node.encryption.describing import describe_key
 from stator_node.insights import tallies
 from stator_node.insights.hot_keys import HotKeys
 from stator_node.insights.rules import RULES, InsightRules
@@ -39,6 +40,7 @@ from stator_node.throttling.meters import Meters
 from stator_node.usage import carrying
 from stator_node.usage.history import History
 from stator_node.usage.news import ROUND_SECONDS, SAMPLES, Sinks, Sources
+from stator_node.usage.operation_names import DESCRIBE_KEY
 from stator_node.usage.records import Records
 from stator_node.usage.sharing import Sharing
 from stator_node.usage.warming import Warming
@@ -82,6 +84,7 @@ class Oversight:
         self._add_monitoring(store, catalog, life)
         self._add_insights(store, catalog, life)
         self._add_costs(catalog, life, prices)
+        self._operations[DESCRIBE_KEY] = partial(describe_key, life)
         self.key_facts: Callable[[], dict[str, Any]] = dict  # for the operator
         if (steward := getattr(store, "steward", None)) is not None:
             self._add_keys(steward, store, life)

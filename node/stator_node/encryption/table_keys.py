@@ -34,6 +34,8 @@ NODES_MIN: Final = 2  # A table has three replicas, and goes on without one.
 
 
 class TableKeys(Keys):
+    encrypts = True
+
     def __init__(
         self,
         source: KeySource,
@@ -51,6 +53,15 @@ class TableKeys(Keys):
         self._started = clock.monotonic() + STARTING_SECONDS
         self._own = own
         self._nodes = nodes
+
+    def state(self, name: str) -> str | None:
+        try:
+            self._source.check(name)
+        except KeyUnknown:
+            return None
+        except KeyAway:
+            return "Disabled"
+        return "Disabled" if name in self._catalog.keys_away else "Enabled"
 
     def selected(self, table: Table) -> Table:
         name = encryption.wanted_name(table)

@@ -6,6 +6,7 @@ invited Region makes the table, or joins with the one that it has.
 
 from __future__ import annotations
 
+import logging
 import uuid
 from typing import NamedTuple
 
@@ -13,9 +14,13 @@ from stator_core.errors import ValidationException
 from stator_core.regions import membership, settings, strong
 from stator_core.regions.agreement import Agreement, Member, State
 from stator_core.requests.tables.replica_updates import exists_already
+from stator_core.tables import encryption
+from stator_core.tables.arn import table_arn
 from stator_core.tables.table import Table, TimeToLive
 from stator_core.wishes import replica_steps
 from stator_node.regions.parts import UNREADABLE, Members, Parts, Trouble, bad_answer, new_key
+
+logger = logging.getLogger(__name__)
 
 
 class Look(NamedTuple):
@@ -84,6 +89,28 @@ def invite(parts: Parts, agreement: Agreement, region: str, there: Look | None) 
     return member
 
 
+def _inherit_key(parts: Parts, name: str, agreement: Agreement) -> None:
+    """A replica that names no key takes the one of the same name as its source's, if it is here."""
+    source = agreement.member(agreement.me.source)
+    if "key:" in settings.wanted_of(agreement, agreement.own):
+        return
+    theirs = settings.wanted_of(agreement, source.key).get("key:")
+    key_name = encryption.name_of_key(table_arn(source.region, parts.life.account, name), theirs)
+    if not key_name:
+        return
+    if parts.life.keys.state(key_name) is None:
+        logger.warning(
+            "table %s has the key %s in %s, but its replica here gets the default key: make that "
+            "key here too, and set it by ReplicaUpdates",
+            name,
+            key_name,
+            source.region,
+        )
+        return
+    here = theirs.split(":", 5)[-1].removeprefix("key/")  # An ARN would name the other Region.
+    settings.override(agreement, agreement.own, {"key:": here}, parts.clock.now())
+
+
 def accept(parts: Parts, name: str, agreement: Agreement, likeness: Members) -> None:
     """Raises DynamoDBError, which ends the invitation unless it is a server's error."""
     parts.replicating.check_able()
@@ -96,6 +123,8 @@ def accept(parts: Parts, name: str, agreement: Agreement, likeness: Members) -> 
         if table is not None:
             raise exists_already(name)
         is_witness = strong.is_witness(agreement)
+        if not is_witness:
+            _inherit_key(parts, name, agreement)
         creation = replica_steps.witness_creation if is_witness else replica_steps.creation
         table = parts.life.new_table(creation(name, agreement), parts.caller)
         table = table.changed(table_id=me.table_id)

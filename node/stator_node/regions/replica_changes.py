@@ -6,6 +6,7 @@ Only a replica's own Region decides that it leaves. Another one asks it to, with
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -20,15 +21,19 @@ from stator_core.requests.tables.replica_updates import (
     ReplicaUpdate,
     check_at_rest,
     exists_already,
+    key_by_specification,
     protected,
 )
 from stator_core.tables.description import description
+from stator_core.tables.encryption import wanted_name
 from stator_core.tables.status import not_found, replicas_in_use
 from stator_node.doors import Caller, ScalingCaller
 from stator_node.regions import joining
 from stator_node.regions.parts import Members, Parts, bad_answer, new_key
 from stator_node.regions.strong_changes import StrongChanges
 from stator_node.tables.life import Change
+
+logger = logging.getLogger(__name__)
 
 
 class ReplicaChanges:
@@ -53,6 +58,8 @@ class ReplicaChanges:
         if table.is_witness:
             raise not_found(name)
         asked.check(table, parts.region, parts.endpoints)
+        if parts.life.rules.names_replica_keys:
+            asked.check_keys_named(table)
         with self.holding(name):
             if asked.consistency == "STRONG":
                 await self._strong.create(name, asked)
@@ -146,6 +153,10 @@ class ReplicaChanges:
             agreement.move(agreement.own, State.DELETING)
             after = before
         elif caller is not parts.caller:
+            if wanted_name(before) != wanted_name(after):
+                if parts.life.rules.names_replica_keys:
+                    raise key_by_specification()
+                logger.warning("table %s gets another key in this Region alone", before.name)
             both = settings.settings_of(before), settings.settings_of(after)
             settings.note(agreement, *both, now, scaled=isinstance(caller, ScalingCaller))
         parts.wake()

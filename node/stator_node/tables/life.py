@@ -106,6 +106,12 @@ class TableWork(Protocol):
 class Keys:
     """The keys of tables where nothing is encrypted; else `encryption/table_keys.py` has them."""
 
+    encrypts = False
+
+    def state(self, name: str) -> str | None:
+        """KMS's KeyState of the key of this name; None: there is none."""
+        return "Enabled"
+
     def selected(self, table: Table) -> Table:
         """With the key that its SSESpecification names. Raises ValidationException."""
         return table

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stator_core.services import MONITORING, SCALING, named
+from stator_core.services import KMS, MONITORING, SCALING, named
 
 FIGURES: Final = named(MONITORING, "GetMetricData", "GetMetricStatistics", "ListMetrics")
 ALARMS: Final = named(
@@ -32,8 +32,10 @@ AUTO_SCALING: Final = (
     *named(SCALING, "TagResource", "UntagResource", "ListTagsForResource"),
     *("DescribeTableReplicaAutoScaling", "UpdateTableReplicaAutoScaling"),
 )
+DESCRIBE_KEY: Final = f"{KMS}:DescribeKey"
 
 OPERATIONS: Final = (
+    DESCRIBE_KEY,
     *AUTO_SCALING,
     *INSIGHTS,
     *FIGURES,

@@ -1,4 +1,4 @@
-"""The programs of a cluster, grpcurl and an S3 server, fetched once and kept in the cache folder.
+"""The programs of a cluster, some clients and an S3 server, fetched once and kept in the cache.
 
 They come ready-made from conda-forge (by `micromamba`) and from Debian. Neither has cert-manager
 or OpenTelemetry's Collector, which are built with Go.
@@ -21,6 +21,7 @@ from testbed.cache import kept, locked
 
 COMMAND_SECONDS = 1800.0
 KUBERNETES = "1.34.3"
+AWS_PROVIDER, AWS_PROVIDERS = "6.46.0", "plugins/registry.terraform.io/hashicorp/aws"
 # By our name for a program: its package, and its path in that.
 ASSETS = {
     "etcd": ("etcd=3.4.16", "bin/etcd"),
@@ -37,6 +38,11 @@ CONDA_FORGE = ASSETS | {
     "kind": ("kubernetes-kind=0.31.0", "bin/kind"),
     "coredns": ("coredns=1.8.4", "bin/coredns"),
     "weed": ("seaweedfs=4.18", "bin/weed"),
+    "tofu": ("opentofu=1.11.5", "bin/tofu"),
+    "terraform-provider-aws": (
+        f"terraform-provider-aws={AWS_PROVIDER}",
+        f"{AWS_PROVIDERS}/{AWS_PROVIDER}/linux_amd64/terraform-provider-aws_v{AWS_PROVIDER}",
+    ),
     "grpcurl": ("grpcurl=1.9.3", "bin/grpcurl"),
 }
 DEBIAN = {

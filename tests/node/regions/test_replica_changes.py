@@ -1,9 +1,11 @@
 """Replicas come and go by UpdateTable and DeleteTable, with DynamoDB's states and refusals."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
+from stator_core.strict.rules import EASY
 from stator_node.replication.remote import ClusterReplication
 from support.small_cluster import SmallCluster
 from support.table_bodies import new_index
@@ -43,6 +45,40 @@ async def test_a_new_replica_serves_when_it_is_filled(west, east):
     assert there == there | {"GlobalTableVersion": "2019.11.21", "Replicas": [entry], **MODE}
     assert there["StreamSpecification"]["StreamViewType"] == "NEW_AND_OLD_IMAGES"
     assert ":east:" in there["TableArn"]
+
+
+def sse(key):
+    return {"SSESpecification": {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": key}}
+
+
+async def keys_of_replicas(region):
+    return {it["RegionName"]: it.get("KMSMasterKeyId") for it in (await region.shown())["Replicas"]}
+
+
+@in_regions
+async def test_a_replica_that_names_no_key_gets_no_weaker_one_in_silence(west, east, south, caplog):
+    south.node.life.keys.state = lambda _: None
+    await linked(west, east, south, **sse("arn:aws:kms:west:111122223333:key/orders"))
+
+    assert (await east.shown())["SSEDescription"]["KMSMasterKeyArn"].endswith(":key/orders")
+    assert await keys_of_replicas(west) == {"east": "orders", "south": "alias/aws/dynamodb"}
+    assert sum("gets the default key" in each for each in caplog.messages) == 1
+    await west.call("UpdateTable", **sse("other"))
+    assert "another key in this Region alone" in caplog.text
+
+
+@in_regions
+async def test_strict_rules_want_a_customer_s_key_named_for_each_replica(west, east):
+    for each in (west, east):
+        each.node.life.rules = replace(EASY, names_replica_keys=True)
+    await linked(west, **sse("orders"))
+
+    assert "must be specified for each replica" in await refusal(west.change("Create", "east"))
+    await west.change("Create", "east", KMSMasterKeyId="theirs")
+    await together(west, east)
+    assert "through ReplicaUpdates" in await refusal(west.call("UpdateTable", **sse("other")))
+    await west.change("Update", "east", KMSMasterKeyId="other")
+    await until(lambda: east.table.sse["KMSMasterKeyId"] == "other")
 
 
 @in_regions

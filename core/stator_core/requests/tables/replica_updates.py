@@ -19,13 +19,13 @@ from stator_core.requests.members.shapes import BOOLEAN, LONG, STRING, List, Sha
 from stator_core.requests.tables.change_combinations import NO_CHANGE, wanted_changes
 from stator_core.requests.tables.members import INVALID, collect_index_name
 from stator_core.requests.tables.throughput import REMOVE_CAP
+from stator_core.tables import encryption
 from stator_core.tables.replication import NO_TIME_TO_LIVE, STRONG_TABLES, Strong
 from stator_core.tables.status import check_changeable, check_replicas_rest, replicas_in_use
 from stator_core.tables.table import Table
 
 Members = dict[str, Any]
 GUARD = "DisassociationProtectionEnabled"
-KMS_KEY_CHARACTERS_MAX = 2048
 REGION: dict[str, Shape] = {"RegionName": STRING}
 _UNITS: dict[str, Shape] = {
     outer: Structure(outer, {inner: LONG}) for outer, inner in OVERRIDES.values()
@@ -107,6 +107,14 @@ class ReplicaUpdate:
         check_at_rest(table)
         for overrides in self.regions.values():
             check_overrides(settings_of(table), overrides)
+
+    def check_keys_named(self, table: Table) -> None:
+        """DynamoDB's rule for the new replicas of a table with a customer's key."""
+        is_named = all("key:" in overrides for overrides in self.regions.values())
+        if self.kind == "Create" and encryption.wanted_name(table) and not is_named:
+            raise ValidationException(
+                f"{INVALID}KMSMasterKeyId must be specified for each replica."
+            )
 
     def _check_beginning(self, table: Table, own: str) -> None:
         if self.witness == own:
@@ -197,6 +205,14 @@ def check_overrides(present: Settings, overrides: Settings) -> None:
             raise ValidationException(f"Given value {value} for {member} is out of bounds")
 
 
+def key_by_specification() -> ValidationException:
+    return ValidationException(
+        "Invalid operation: Customer Managed CMKs on Global Table Version 2019.11.21 replicas "
+        "cannot be updated through SSESpecification parameter and can only be updated through "
+        "ReplicaUpdates parameter"
+    )
+
+
 def protected(name: str, region: str) -> ValidationException:
     return ValidationException(
         f"Cannot delete table {name} in region {region} because it has deletion protection "
@@ -281,7 +297,7 @@ def _collect(violations: Violations, path: str, kind: str, action: Members) -> S
     if kind not in ("Create", "Update"):
         return {}
     found = {"key:": action.get("KMSMasterKeyId"), "class:": action.get("TableClassOverride")}
-    violations.length(f"{path}.kMSMasterKeyId", found["key:"], 1, KMS_KEY_CHARACTERS_MAX)
+    violations.length(f"{path}.kMSMasterKeyId", found["key:"], 1, encryption.KEY_CHARACTERS_MAX)
     violations.enum(f"{path}.tableClassOverride", found["class:"], TABLE_CLASS)
     indexes, parts = action.get("GlobalSecondaryIndexes"), [(path, "", action)]
     violations.length(f"{path}.globalSecondaryIndexes", indexes, 1)

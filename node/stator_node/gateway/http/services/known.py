@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from stator_core.errors import DynamoDBError
-from stator_core.services import IAM, MONITORING, SCALING, STS, ServiceError
+from stator_core.services import IAM, KMS, MONITORING, SCALING, STS, ServiceError
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +125,12 @@ SERVICES: Final = (
         target="AnyScaleFrontendService",
         json_type=b"application/x-amz-json-1.1",
         message_member="Message",
+    ),
+    Service(
+        KMS,
+        {"InternalServerError": ("KMSInternalException", "KMSInternalException", 500)},
+        target="TrentService",
+        json_type=b"application/x-amz-json-1.1",
     ),
     Service(
         IAM,
