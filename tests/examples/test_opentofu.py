@@ -59,7 +59,8 @@ def tofu(tmp_path, url):
     def run(*words):
         command = [path, *words, "-no-color"]
         done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
-        assert done.returncode == 0, done.stdout + done.stderr
+        print(done.stdout, done.stderr)
+        assert done.returncode == 0
 
     return run
 

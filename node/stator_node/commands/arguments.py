@@ -100,6 +100,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
 
 
 def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
+    options.check_kms_sockets(parser, parsed)
     tls = options.tls_of(parser, parsed)
     if tls is not None and parsed.zones == 1:
         parser.error("--tls-certificate is for the storage processes of --zones 3")
@@ -132,7 +133,8 @@ def add_verify(parser: argparse.ArgumentParser) -> None:
     options.add_encryption_key(parser)
 
 
-def verify_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
+def verify_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
+    options.check_kms_sockets(parser, parsed)
     return VerifySettings(**_members(parsed))
 
 
@@ -167,6 +169,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
 
 
 def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
+    options.check_kms_sockets(parser, parsed)
     return NodeSettings(
         **_server_members(parser, parsed),
         store=options.store_of(parser, parsed),
@@ -238,6 +241,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
 def supervisor_settings(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> SupervisorSettings:
+    options.check_kms_sockets(parser, parsed)
     tls = options.tls_of(parser, parsed)
     if parsed.tables_by_operator and parsed.operator_port is None:
         parser.error("--tables-by-operator needs --operator-port, where the operator asks")

@@ -235,6 +235,11 @@ def add_encryption_key(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def check_kms_sockets(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> None:
+    if parsed.old_kms_socket and not parsed.kms_socket:
+        parser.error("--old-kms-socket needs --kms-socket, the plugin that wraps from now on")
+
+
 def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--enforce-capacity",

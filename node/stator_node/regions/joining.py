@@ -94,7 +94,7 @@ def _inherit_key(parts: Parts, name: str, agreement: Agreement) -> None:
     source = agreement.member(agreement.me.source)
     if "key:" in settings.wanted_of(agreement, agreement.own):
         return
-    theirs = settings.wanted_of(agreement, source.key).get("key:")
+    theirs = settings.wanted_of(agreement, source.key).get("key:", encryption.MANAGED_ALIAS)
     key_name = encryption.name_of_key(table_arn(source.region, parts.life.account, name), theirs)
     if not key_name:
         return

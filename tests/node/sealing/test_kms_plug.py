@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from google.protobuf import descriptor_pb2
 
+from stator_node.commands.cli import parse
 from stator_node.gateway.generated.stator.kms import plugin_pb2 as contract
 from stator_node.sealing.key_source import KeyAway, KeyFailing, KeyUnknown, Wrapped
 from stator_node.sealing.kms_plug import ANSWER_SECONDS, PATIENCE_SECONDS, KmsPlug
@@ -113,6 +114,13 @@ def test_an_older_key_wraps_nothing_and_still_unwraps(kms):
     assert plug.unwrap("", old) == SECRET
     with pytest.raises(KeyFailing, match="went back from kms:two to kms:one"):
         plug.wrap("", SECRET)
+
+
+def test_an_old_socket_alone_is_refused(capsys):
+    with pytest.raises(SystemExit):
+        parse(["local", "--old-kms-socket=old"])
+
+    assert "needs --kms-socket" in capsys.readouterr().err
 
 
 def test_no_refusal_repeats_the_secret(kms):
