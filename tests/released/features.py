@@ -16,12 +16,14 @@ import threading
 import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
-from unittest import mock
+
+from botocore.auth import SIGV4_TIMESTAMP, SigV4Auth
+from botocore.credentials import Credentials
 
 from released import answers, story, surface
 from released.answers import call
 from released.deployments import OneProcess, ThreeZones
-from support.blackbox import Connection, free_port
+from support.blackbox import REGION, Connection, free_port
 from support.linked_regions import regions_flag, wait_for_replicas
 from support.service_clients import client_of
 
@@ -43,7 +45,7 @@ CHANGING = {
     "AlarmConfigurationUpdatedTimestamp",  # Of auto scaling's alarms it is the last start.
     *("StateTransitionedTimestamp", "StateValue", "StateReason", "StateReasonData"),
 }
-_CLIENTS = threading.Lock()  # botocore makes one at a time, and has one clock
+_CLIENTS = threading.Lock()  # botocore makes one at a time
 
 
 class Regions(dict):
@@ -106,12 +108,24 @@ def lasting(value):
     return list(map(lasting, value)) if isinstance(value, list) else value
 
 
+class _DatedSigner(SigV4Auth):
+    """Signs on a deployment's date, which is not the machine's."""
+
+    def __init__(self, calendar, key):
+        super().__init__(Credentials(*key), "dynamodb", REGION)
+        self._calendar = calendar
+
+    def _modify_request_before_signing(self, request):
+        now = time.gmtime(self._calendar.now())
+        request.context["timestamp"] = time.strftime(SIGV4_TIMESTAMP, now)
+        super()._modify_request_before_signing(request)
+
+
 def error_for(deployment, credentials, operation, **request):
-    """The error that a user's or session's request gets, signed on the deployment's date."""
-    now = datetime.datetime.fromtimestamp(deployment.calendar.now(), datetime.UTC)
+    """The error that a user's or session's request gets."""
     key = [credentials.get(each) for each in ("AccessKeyId", "SecretAccessKey", "SessionToken")]
-    dated = mock.patch("botocore.auth.get_current_datetime", return_value=now)
-    with _CLIENTS, dated, contextlib.closing(Connection(deployment.server.url, key)) as connection:
+    with contextlib.closing(Connection(deployment.server.url)) as connection:
+        connection.signer = _DatedSigner(deployment.calendar, key)
         return connection.call(operation, request).error
 
 
