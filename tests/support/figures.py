@@ -1,4 +1,4 @@
-"""Figures as Prometheus' own parser reads them from a page."""
+"""Metrics as Prometheus' own parser reads them from a page."""
 
 from __future__ import annotations
 

@@ -55,8 +55,8 @@ class Restoring:
         return self
 
     async def set_recovery(self, is_on):
-        wanted = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": is_on}}
-        return await self.call("UpdateContinuousBackups", TableName="Music", **wanted)
+        desired = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": is_on}}
+        return await self.call("UpdateContinuousBackups", TableName="Music", **desired)
 
     async def restart(self):
         old = self.process

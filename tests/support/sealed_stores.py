@@ -1,4 +1,4 @@
-"""The twins that a sealed store needs in memory: a shelf, and a source whose keys a test moves."""
+"""The twins that an encrypted store needs in memory: a shelf, and a source whose keys a test moves."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def _masked(name: str, version: str, secret: bytes) -> bytes:
 
 
 class Sealing:
-    """What outlives a sealed store: each call opens one, as a start of its process does."""
+    """What outlives an encrypted store: each call opens one, as a start of its process does."""
 
     def __init__(self, seed: int | str = 0) -> None:
         self.shelf = MemoryShelf()

@@ -80,9 +80,9 @@ class Region(LoopClock):
 
     async def _ask(self, region, _, members):
         sent, other = orjson.dumps(members), await self._reach(region)
-        hear = other.answers or other.tables.hear
+        receive = other.answers or other.tables.hear
         try:
-            answer = orjson.dumps(await hear(self.name, orjson.loads(sent)))
+            answer = orjson.dumps(await receive(self.name, orjson.loads(sent)))
         except DynamoDBError:
             await self._reach(region)
             raise

@@ -1,4 +1,4 @@
-"""How far segments reach without a gap, whatever splits and merges lie between them.
+"""Computes how far segments reach without a gap, across any splits and merges.
 
 Each segment says which hashes it covers for which stamps. So a restore needs no family tree of
 partitions, and a missing segment is a hole that shows.
@@ -43,8 +43,8 @@ class Covers:
     def add(self, cover: Cover) -> None:
         at = self._last.get(cover[:2])
         if at is not None and (last := self.joined[at]).after <= cover.after <= last.until:
-            until, vouched = max(last.until, cover.until), max(last.vouched, cover.vouched)
-            self.joined[at] = last._replace(until=until, vouched=vouched)
+            until, watermark = max(last.until, cover.until), max(last.vouched, cover.vouched)
+            self.joined[at] = last._replace(until=until, vouched=watermark)
         else:
             self._last[cover[:2]] = len(self.joined)
             self.joined.append(cover)
@@ -53,10 +53,10 @@ class Covers:
 def reach(covers: Collection[Cover], since: int) -> Reach:
     """How far the covers lead on from a stamp."""
     borders = sorted({0, HASH_SPACE, *(place for each in covers for place in each[:2])})
-    until, vouched = [since] * (len(borders) - 1), [0] * (len(borders) - 1)
+    until, watermark = [since] * (len(borders) - 1), [0] * (len(borders) - 1)
     for cover in sorted(covers, key=lambda each: each.after):
         for part in range(bisect_left(borders, cover.start), bisect_left(borders, cover.end)):
             if cover.after <= until[part]:
                 until[part] = max(until[part], cover.until)
-                vouched[part] = max(vouched[part], cover.vouched)
-    return Reach(min(until), min(vouched))
+                watermark[part] = max(watermark[part], cover.vouched)
+    return Reach(min(until), min(watermark))

@@ -1,7 +1,7 @@
-"""Lines, moments in them, and the pins that keep a moment. All times are stamps of `clock.py`.
+"""Timelines, moments in them, and retained points. All times are stamps of `clock.py`.
 
-A line is named `OWNER/NAME`. The owner is drawn by the cluster that writes it, so two clusters in
-one bucket never write, or remove, each other's objects.
+A timeline is named `OWNER/NAME`. The owner is drawn by the cluster that writes it, so two clusters
+in one bucket never write, or remove, each other's objects.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Window(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """`table` as it was last. Its window begins at `earliest`; `days` 0: only pins keep it."""
+    """`table` as it was last. Its window begins at `earliest`; `days` 0: only retained points keep it."""
 
     name: str
     table: Table

@@ -1,7 +1,7 @@
-"""Which base and segments a moment needs, and so which of a line nobody needs any more.
+"""Decides which base and segments a moment needs, and so which objects may be deleted.
 
 Restores and removal both ask here, with the numbers in the objects' names. Invariant: removing any
-part of what is unneeded changes no restore that a pin or the window allows.
+part of what is unneeded changes no restore that a retained point or the window allows.
 """
 
 from __future__ import annotations
@@ -26,7 +26,8 @@ def base_for(bases: Iterable[Base], stamp: int) -> Base | None:
 def stretches(bases: Sequence[Base], kept: Iterable[Stretch]) -> list[Stretch]:
     """The stamps that are needed, in order and apart. A base is needed if it began at one.
 
-    `kept`: of each pin and the window, its first moment and the last stamp that it needs.
+    `kept`: of each retained point and the window, its first moment and the last stamp that it
+    needs.
     """
     found: list[Stretch] = []
     # Where there is no base, it is still being taken.

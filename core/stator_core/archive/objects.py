@@ -1,7 +1,7 @@
-"""The names and bytes of an archive's objects, version 1, before they are compressed and sealed.
+"""The names and formats of archive objects, version 1, before compression and encryption.
 
-Golden bytes in tests/core/archive/test_objects.py pin the layout: DO NOT CHANGE IT, make a
-version 2.
+Golden bytes in tests/core/archive/test_objects.py retained point the layout: DO NOT CHANGE IT, make
+a version 2.
 
     lines/LINE                          a `Line`
     pins/OWNER/NAME                     a `Pin`
@@ -58,37 +58,37 @@ def claim_name(owner: str, run: int, count: int) -> str:
     return f"{claims_of(owner)}{run:016x}-{count:016x}"
 
 
-def data_of(line: str) -> str:
-    return f"data/{line}/"
+def data_of(timeline: str) -> str:
+    return f"data/{timeline}/"
 
 
-def segments_of(line: str) -> str:
-    return f"{data_of(line)}changes/"
+def segments_of(timeline: str) -> str:
+    return f"{data_of(timeline)}changes/"
 
 
-def bases_of(line: str) -> str:
-    return f"{data_of(line)}bases/"
+def bases_of(timeline: str) -> str:
+    return f"{data_of(timeline)}bases/"
 
 
-def all_slices_of(line: str) -> str:
-    return f"{data_of(line)}slices/"
+def all_slices_of(timeline: str) -> str:
+    return f"{data_of(timeline)}slices/"
 
 
-def slices_of(line: str, began: int) -> str:
-    return f"{all_slices_of(line)}{began:016x}/"
+def slices_of(timeline: str, began: int) -> str:
+    return f"{all_slices_of(timeline)}{began:016x}/"
 
 
-def segment_name(line: str, partition_id: int, after: int) -> str:
+def segment_name(timeline: str, partition_id: int, after: int) -> str:
     """Two archivers that go on from one stamp choose one name, and only one can create it."""
-    return f"{segments_of(line)}{partition_id:016x}-{after:016x}"
+    return f"{segments_of(timeline)}{partition_id:016x}-{after:016x}"
 
 
-def base_name(line: str, began: int, ended: int) -> str:
-    return f"{bases_of(line)}{began:016x}-{ended:016x}"
+def base_name(timeline: str, began: int, ended: int) -> str:
+    return f"{bases_of(timeline)}{began:016x}-{ended:016x}"
 
 
-def pin_name(pin: Pin) -> str:
-    return f"{PINS}{pin.moment.line.partition('/')[0]}/{pin.name}"
+def pin_name(point: Pin) -> str:
+    return f"{PINS}{point.moment.line.partition('/')[0]}/{point.name}"
 
 
 def numbers_in(names: Iterable[str]) -> list[tuple[int, int]]:
@@ -131,9 +131,13 @@ def read_base(name: str, stored: bytes) -> list[Slice]:
     ]
 
 
-def encode_line(line: Line) -> bytes:
-    head = {"table": table.to_json(line.table), "earliest": line.earliest, "days": line.days}
-    return _encode(LINES + line.name, head)
+def encode_line(timeline: Line) -> bytes:
+    head = {
+        "table": table.to_json(timeline.table),
+        "earliest": timeline.earliest,
+        "days": timeline.days,
+    }
+    return _encode(LINES + timeline.name, head)
 
 
 def read_line(name: str, stored: bytes) -> Line:
@@ -141,10 +145,15 @@ def read_line(name: str, stored: bytes) -> Line:
     return Line(name[len(LINES) :], table.from_json(head["table"]), head["earliest"], head["days"])
 
 
-def encode_pin(pin: Pin) -> bytes:
-    head = {"name": pin.name, "since": pin.since, "note": pin.note, "whole_at": pin.whole_at}
-    more = {"moment": list(pin.moment), "table": table.to_json(pin.table)}
-    return _encode(pin_name(pin), {**head, **more})
+def encode_pin(point: Pin) -> bytes:
+    head = {
+        "name": point.name,
+        "since": point.since,
+        "note": point.note,
+        "whole_at": point.whole_at,
+    }
+    more = {"moment": list(point.moment), "table": table.to_json(point.table)}
+    return _encode(pin_name(point), {**head, **more})
 
 
 def read_pin(name: str, stored: bytes) -> Pin:

@@ -1,4 +1,4 @@
-"""Which hashes a partition's next segments must cover, when its range has changed meanwhile.
+"""Tracks which hashes a partition's next segments must cover after a split or merge.
 
 The changes before a split stay in the parent's feed, so it covers the child's hashes up to then. A
 merge ends a partition whose changes are all archived, so its heir covers from that one's cursor.

@@ -1,4 +1,4 @@
-"""A table's bill for a month, if it goes on as measured, under each way of paying for requests.
+"""Estimates a table's monthly bill from its measured load, under each billing mode.
 
 In: a table, its size, the loads of it and of its global indexes, and prices. Out: dollars. It is
 the bill of this Region's replica, without the free tier, reserved capacity, streams, backups and

@@ -1,4 +1,4 @@
-"""What a table or index has consumed in one direction, as the rates that a bill goes by.
+"""Converts the reads or writes of a table or index into the rates that a bill is based on.
 
 In: units by minute, and the time that was measured. Out: units a second. Invariant: the mean is no
 greater than the peak, nor than what auto scaling would have provisioned.

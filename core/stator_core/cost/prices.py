@@ -1,4 +1,4 @@
-"""A price file: TOML with a Region and the prices of both table classes, in dollars.
+"""Parses a price file: TOML with a Region and the prices of both table classes, in dollars.
 
 In: its bytes, in whatever way an editor has saved them. Out: `Prices`, or the line and the cause of
 the first mistake. Every price must be there: filling gaps from another Region's would mislead.

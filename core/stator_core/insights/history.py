@@ -1,6 +1,6 @@
 """The sketches of all processes, merged by minute, for a day and within a bound of memory.
 
-In: what tallies tell, and when. Out: the sketches of a span of time. A setting is part of the key,
+In: what counters tell, and when. Out: the sketches of a span of time. A setting is part of the key,
 so insights that are switched off and on again begin empty. Invariant: it holds no more than
 `bytes_max`; the oldest minutes go first.
 """

@@ -1,4 +1,4 @@
-"""StatorListHotKeys, and the hottest key's share: the last minutes of insights, for people.
+"""StatorListHotKeys, and the hottest key's share, from the last minutes of insights.
 
 In: a request's body, a table or index with insights, and the history. Out: members of the answer.
 """

@@ -109,8 +109,8 @@ class Report:
                 "MaxContributorValue": most,
                 "UniqueContributors": float(keys),
             }
-            wanted = {name: known[name] for name in self._asked.metrics if name in known}
-            points.append({"Timestamp": at, **wanted})
+            desired = {name: known[name] for name in self._asked.metrics if name in known}
+            points.append({"Timestamp": at, **desired})
         return points
 
 

@@ -1,4 +1,4 @@
-"""The heaviest keys of a stream, in bounded room: Misra and Gries' summary, with weights.
+"""Finds the heaviest keys of a stream in bounded memory: Misra and Gries' summary, with weights.
 
 When it has too many keys, every count is lowered by the same amount, and keys at zero go. Sketches
 are merged by adding them and lowering again (Agarwal and others, "Mergeable Summaries", 2012).

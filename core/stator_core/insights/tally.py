@@ -1,4 +1,4 @@
-"""What one process has seen of the keys of one table or global index, and how that is told.
+"""Counts the keys of one table or global index in one process, and encodes the counts.
 
 In: stored keys, as requests meet them. Out: a sketch for each measure and grain, as JSON that
 `history.py` takes. Keys stay stored bytes until a report names them: decoding all would be slow.

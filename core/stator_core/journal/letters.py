@@ -1,4 +1,4 @@
-"""The bytes that the members of a journal send each other, version 1.
+"""The wire format of messages between the members of a cross-Region log, version 1.
 
     letter  0x81 | head length u16 | head, JSON | notes
     note    type u8 | length u32 | a Raft message, an ask or a reply
@@ -6,7 +6,7 @@
             | key length u16 | key | item, JSON
     reply   life u32 | number u64 | index u64
 
-Integers are big-endian. The first byte tells a letter from a batch, whose road it takes. An ask is
+Integers are big-endian. The first byte tells a message from a batch, whose road it takes. An ask is
 also the data of its log entry, so DO NOT CHANGE IT. The head may get members.
 """
 

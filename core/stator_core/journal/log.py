@@ -1,4 +1,4 @@
-"""A member's log, as records of its table's first partition: so a Region has three copies of it.
+"""Stores a member's log as records of its table's first partition, so a Region has three copies.
 
     "journal/" anchor group             the `Mark`, in JSON
     "journal/" anchor group index u64   an entry's data; the record's timestamp is its term

@@ -1,4 +1,4 @@
-"""One Region's member of a journal: Raft, the asks that wait for it, and what is to be applied.
+"""One Region's member of a cross-Region log: Raft, pending requests, and entries to apply.
 
 The shell takes one `turn` at a time: it makes sure that it still hosts the member, sends `early`,
 gives the `outcomes`, stores `records`, says `stored`, and sends `late`. Beside that it applies what

@@ -1,4 +1,4 @@
-"""What the leader does with an ask. It needs no items, so a witness can lead.
+"""The leader's conflict check of each request. It needs no items, so a witness can lead.
 
 Invariant: between the index that a write is based on and its own, no entry writes its item. So a
 write that is sent twice is taken once, and one that was turned back is never taken in that term.

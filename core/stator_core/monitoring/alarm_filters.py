@@ -1,4 +1,4 @@
-"""Which alarms DescribeAlarms and DescribeAlarmsForMetric ask for, apart from their state."""
+"""The filters of DescribeAlarms and DescribeAlarmsForMetric, except that by state."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A metric alarm: what PutMetricAlarm makes of its members, and which state its points call for.
+"""Metric alarms: validates PutMetricAlarm, and computes an alarm's state from its data points.
 
 An alarm is kept as DescribeAlarms shows it, with its `Tags`, and is replaced rather than changed.
 """

@@ -1,4 +1,4 @@
-"""Computes queries, as a generator that asks for what it needs and pauses between its steps.
+"""Computes metric queries, as a generator that requests its data and pauses between steps.
 
 Whoever runs a `Work` answers each `Read` with minutes and each `Find` with series, and may do other
 things at every yield. Invariant: one `Computing` reads and makes a bounded number of points.

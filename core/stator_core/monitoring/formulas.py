@@ -1,4 +1,4 @@
-"""The text of a metric math expression as steps of a stack machine, operands before operators.
+"""Parses a metric math expression into steps of a stack machine, operands before operators.
 
 Operators are calls too, by their sign. Invariant: nothing that runs a formula needs to recurse.
 """

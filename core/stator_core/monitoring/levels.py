@@ -1,4 +1,4 @@
-"""The metrics that follow from the catalog: what tables were given, and the account's quotas.
+"""The gauges that follow from the catalog: tables' provisioned units, and the account's quotas.
 
 Each is told once in five minutes, as CloudWatch has them, and at once when it changes.
 """

@@ -1,4 +1,4 @@
-"""The MetricDataQueries of a request or an alarm, checked against each other.
+"""Parses the MetricDataQueries of a request or an alarm, and checks them against each other.
 
 An expression is computed in one period: its own Period, or else the least common multiple of the
 periods of what it names. Invariants: every id that is named exists, and no query depends on itself.

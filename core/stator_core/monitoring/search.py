@@ -1,4 +1,4 @@
-"""Which series a request looks for: the filters of ListMetrics, and the terms of SEARCH.
+"""Matches series against the filters of ListMetrics and the terms of SEARCH.
 
 Of a search expression these are understood: a schema `{Namespace,Dimension…}`, then terms that must
 all hold. A term is a value or `Name=value`, where a value is a word (any part, in any case), a

@@ -1,4 +1,4 @@
-"""From the points of minutes to the statistics of periods, and what a request means by a metric."""
+"""Aggregates the points of minutes into statistics of periods, and parses a request's metric."""
 
 from __future__ import annotations
 

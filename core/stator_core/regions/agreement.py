@@ -1,4 +1,4 @@
-"""What the replicas of one table agree on: facts by name, each [VERSION, AUTHOR, VALUE].
+"""The shared state of a table's replicas: facts by name, each [VERSION, AUTHOR, VALUE].
 
     member:KEY     who a replica is; never changes        state:KEY      its `State`, as the version
     form           keys, local indexes and stream view    compared:KEY   see `rounds.py`

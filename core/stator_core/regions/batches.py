@@ -1,4 +1,4 @@
-"""The bytes of writes on their way to another Region, version 1.
+"""The wire format of a batch of writes for another Region, version 1.
 
     version u8 | head length u16 | head, JSON | writes
     write   stamp u64 | region u16 | replaced stamp u64 | replaced region u16 | digest u64

@@ -1,4 +1,4 @@
-"""When a replica offers all that it holds to a peer again, and which tombstones may go.
+"""Repair rounds: when a replica offers all its items to a peer again, and which tombstones may go.
 
 A round's number is its start in epoch milliseconds. A member's fact `compared` is the start of the
 oldest of its last rounds, noted when all are complete: every peer has what it held then.

@@ -73,8 +73,8 @@ def note(
             override(agreement, agreement.own, {name: value}, now)
 
 
-def override(agreement: Agreement, key: str, wanted: Settings, now: float) -> None:
-    for name, value in wanted.items():
+def override(agreement: Agreement, key: str, desired: Settings, now: float) -> None:
+    for name, value in desired.items():
         agreement.put(f"{name}:{key}", None if value == agreement.get(name) else value, now)
 
 
@@ -85,16 +85,16 @@ def wanted_of(agreement: Agreement, key: str) -> Settings:
         kind, *rest = name.split(":")
         if kind in KINDS and rest and rest[1:] in ([], [key]) and agreement.get(name):
             found[f"{kind}:{rest[0]}"] = agreement.get(name)
-    wanted = {name: value for name, value in found.items() if name.split(":")[0] not in UNITS}
-    if "encrypted:" not in wanted:
-        wanted.pop("key:", None)
+    desired = {name: value for name, value in found.items() if name.split(":")[0] not in UNITS}
+    if "encrypted:" not in desired:
+        desired.pop("key:", None)
     for part in ("", *index_names(found)):
         for kind in ("read", "write"):
             if found["mode:"] == "PROVISIONED":
-                wanted[f"{kind}:{part}"] = found.get(f"{kind}:{part}") or found.get(f"{kind}:", 1)
+                desired[f"{kind}:{part}"] = found.get(f"{kind}:{part}") or found.get(f"{kind}:", 1)
             elif (cap := found.get(f"max_{kind}:{part}", 0)) > 0:
-                wanted[f"max_{kind}:{part}"] = cap
-    return wanted
+                desired[f"max_{kind}:{part}"] = cap
+    return desired
 
 
 def index_names(settings: Settings) -> list[str]:

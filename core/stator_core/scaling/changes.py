@@ -1,4 +1,4 @@
-"""The operations that change a target: from the target as it is to the next one, and the answer.
+"""The operations that change a scalable target: each returns the new target and the answer.
 
 In: a body that `members.py` has checked, the target that it names, and its table. All raise
 ValidationException or ObjectNotFoundException, in AWS's words where they are known.

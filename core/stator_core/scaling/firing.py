@@ -1,4 +1,4 @@
-"""Scheduled actions at work: each that is due sets its target's bounds, once.
+"""Fires scheduled actions: each that is due sets its target's bounds, once.
 
 Of the firings that were missed, each action makes up for its newest, in the order of their times.
 A clock that is set back repeats none, unless it had been more than a day ahead.

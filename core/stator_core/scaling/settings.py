@@ -1,4 +1,4 @@
-"""What a person says of a target: bounds, a policy, schedules. Checked alike, whoever brings it.
+"""Validates a target's settings (bounds, policy, schedules), wherever they come from.
 
 The API brings them piece by piece (`changes.py`), a `Table` object all at once (`wishes.py`), and
 other Regions bounds and policy (`replicas.py`).

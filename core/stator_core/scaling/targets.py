@@ -1,4 +1,4 @@
-"""A scalable target: the units of one direction of a table or global index, and what moves them.
+"""A scalable target: the read or write units of a table or global index, its policy and actions.
 
 A target is immutable, and is stored whole as JSON (`to_json`), so a schedule's firing
 and its new bounds are one write. It names its table, and outlives it, as at AWS.

@@ -1,4 +1,4 @@
-"""Which units a target wants now, from its bounds and from the units consumed in whole minutes.
+"""Target tracking: computes the desired units from the bounds and the units consumed by minute.
 
 Up after two minutes above the policy's percentage, to what the later one needs. Down after fifteen
 minutes more than twenty points below it, to what the busiest of them needed. A throttled table

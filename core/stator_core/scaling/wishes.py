@@ -1,7 +1,7 @@
-"""What a `Table` object says of auto scaling, and the targets that follow.
+"""Parses the auto scaling spec of a `Table` object, and derives its targets.
 
-In: `AutoScaling` of a wish: {"Read": WISH, "Write": WISH} for the table, and likewise for each
-global index. A WISH is the object's own members with a capital first letter. Invariant: a wish is
+In: `AutoScaling` of a spec: {"Read": WISH, "Write": WISH} for the table, and likewise for each
+global index. A WISH is the object's own members with a capital first letter. Invariant: a spec is
 applied when it changes, never again, so it does not undo what its schedules or other Regions did.
 """
 
@@ -24,8 +24,8 @@ _BOUNDS = {"MinCapacity": INTEGER, "MaxCapacity": INTEGER}
 _PLAN = Structure(
     "Schedule", {**dict.fromkeys(("Name", "Schedule", "TimeZone"), STRING), **_BOUNDS}
 )
-_WISH = Structure("Scaling", {**_BOUNDS, **TRACKING_MEMBERS, "Schedules": List(_PLAN)})
-_BOTH = Structure(MEMBER, {each.title(): _WISH for each in DIRECTIONS})
+_SPEC = Structure("Scaling", {**_BOUNDS, **TRACKING_MEMBERS, "Schedules": List(_PLAN)})
+_BOTH = Structure(MEMBER, {each.title(): _SPEC for each in DIRECTIONS})
 
 
 def wishes_of(table: str, index: str, members: Members) -> Wishes:
@@ -34,30 +34,30 @@ def wishes_of(table: str, index: str, members: Members) -> Wishes:
     found = {
         Key(table, index, it): members[it.title()] for it in DIRECTIONS if it.title() in members
     }
-    for key, wish in found.items():
-        plans = (each or {} for each in wish.get("Schedules", ()))
-        if not _BOUNDS.keys() <= wish.keys() or any({"Name", "Schedule"} - {*it} for it in plans):
+    for key, spec in found.items():
+        plans = (each or {} for each in spec.get("Schedules", ()))
+        if not _BOUNDS.keys() <= spec.keys() or any({"Name", "Schedule"} - {*it} for it in plans):
             raise ValidationException(f"{MEMBER} of the {key.spoken} lacks a member")
     return found
 
 
-def applied(target: Target | None, key: Key, table: Table, wish: Members, given: Given) -> Target:
-    """Bounds that a schedule has set stay, unless the wish has other bounds or lost a schedule.
+def applied(target: Target | None, key: Key, table: Table, spec: Members, given: Given) -> Target:
+    """Bounds that a schedule has set stay, unless the spec has other bounds or lost a schedule.
 
     Raises ValidationException, LimitExceededException.
     """
     before = target.wished if target else None
-    if target is not None and before == wish:
+    if target is not None and before == spec:
         return target
-    setting, plans = _setting(key, wish), _plans(wish)
+    setting, plans = _setting(key, spec), _plans(spec)
     setting.check(key)
     if target is not None and before is not None and set(_plans(before)) <= set(plans):
-        if all(before[each] == wish[each] for each in _BOUNDS):
+        if all(before[each] == spec[each] for each in _BOUNDS):
             setting = replace(setting, minimum=target.minimum, maximum=target.maximum)
     target = settings.with_setting(target, key, table, setting, given)
     names = {each.name for each in plans}
     kept = tuple(each for each in target.actions if each.plan.name in names)
-    target = replace(target, actions=kept, wished=wish)
+    target = replace(target, actions=kept, wished=spec)
     for plan in plans:
         try:
             target = settings.with_plan(target, plan, given)
@@ -80,21 +80,21 @@ def is_overruled(target: Target) -> bool:
     """Whether another Region has changed what the object said."""
     if target.wished is None:
         return False
-    wanted, present = _setting(target.key, target.wished), settings.setting_of(target)
-    return wanted.tracking != present.tracking if target.actions else wanted != present
+    desired, present = _setting(target.key, target.wished), settings.setting_of(target)
+    return desired.tracking != present.tracking if target.actions else desired != present
 
 
 def _said(target: Target) -> tuple[Setting, list[Plan]]:
     return settings.setting_of(target), [each.plan for each in target.actions]
 
 
-def _setting(key: Key, wish: Members) -> Setting:
-    tracking = tracking_of(key.usual_policy_name, wish) if "TargetValue" in wish else None
-    return Setting(wish["MinCapacity"], wish["MaxCapacity"], tracking)
+def _setting(key: Key, spec: Members) -> Setting:
+    tracking = tracking_of(key.usual_policy_name, spec) if "TargetValue" in spec else None
+    return Setting(spec["MinCapacity"], spec["MaxCapacity"], tracking)
 
 
-def _plans(wish: Members) -> list[Plan]:
+def _plans(spec: Members) -> list[Plan]:
     return [
         Plan(it["Name"], it["Schedule"], it.get("TimeZone"), *(it.get(name) for name in _BOUNDS))
-        for it in wish.get("Schedules", ())
+        for it in spec.get("Schedules", ())
     ]

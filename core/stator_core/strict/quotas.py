@@ -100,16 +100,16 @@ def _check_part(
 def _check_account(
     direction: Direction, before: Table | None, after: Table, tables: list[Table], region: str
 ) -> None:
-    present, wanted = direction.total(before), direction.total(after)
-    if wanted <= present:
+    present, desired = direction.total(before), direction.total(after)
+    if desired <= present:
         return
     reserved = sum(map(direction.total, tables))
-    if reserved - present + wanted <= direction.account_max:
+    if reserved - present + desired <= direction.account_max:
         return
     member = f"{direction.word}CapacityUnits"
     own = f" Current {member} provisioned for the table and indexes: {present}." if before else ""
     raise LimitExceededException(
         f"This request would have caused the {member} limit to be exceeded for the account in "
         f"{region}. Current {member} reserved by the account: {reserved}. Limit: "
-        f"{direction.account_max}.{own} Requested: {wanted}. {GUIDE}"
+        f"{direction.account_max}.{own} Requested: {desired}. {GUIDE}"
     )

@@ -1,6 +1,6 @@
-"""How hard a server is on its clients: `EASY` as a rule, `STRICT` with `stator local --strict`.
+"""The two sets of rules: `EASY` by default, and `STRICT` with `stator local --strict`.
 
-The life of tables holds one of the two. What can be decided at the door is the node's `strict/`.
+The life of tables holds one of the two. What can be decided at the server is the node's `strict/`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What a table or a global index is given each second, and how much of it can be saved.
+"""The units that a table or global index gets each second, and its burst capacity.
 
 AWS: Developer Guide, "Throughput capacity". The quotas are AWS's defaults. Nobody here could be
 asked to raise one, so units that a user has set above them hold as they are set.

@@ -1,4 +1,4 @@
-"""What one step of a transaction costs: every action is admitted before any is charged.
+"""Charges one step of a transaction: every action is admitted before any is charged.
 
 So a transaction does not throttle itself, however large it is. Each item costs twice, and a
 cancelled transaction costs as if it had committed, unless it is cancelled for throttling.

@@ -1,4 +1,4 @@
-"""A bucket of units: they flow in by time, and requests take them out.
+"""A token bucket of capacity units: time refills it, and requests drain it.
 
 A request passes while the level is above zero, and may take it below: one request can cost more
 than the bucket holds. Times are monotonic seconds, so no wall clock matters.

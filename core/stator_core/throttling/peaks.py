@@ -35,7 +35,7 @@ def _with(index: Index, warm: tuple[int, int]) -> Index:
 
 
 def _raised(table: Table, index: Index | None, rates: Rates) -> tuple[int, int] | None:
-    """At most doubled: figures that were held up somewhere arrive as one great minute."""
+    """At most doubled: metrics that were held up somewhere arrive as one great minute."""
     before, name = warm_units(table, index), None if index is None else index.name
 
     def after(is_write: bool) -> int:

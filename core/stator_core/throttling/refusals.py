@@ -1,4 +1,4 @@
-"""How throttling is answered: the exception, its text and its reason.
+"""The errors of throttled requests: the exception, its text and its reason.
 
 AWS: Developer Guide, "Diagnosing throttling"; the texts are as DynamoDB answers. That of the
 account's quota is from the API reference's description of the error.

@@ -1,1 +1,1 @@
-"""What was measured, in CloudWatch's terms: the words that those who count and who read share."""
+"""Samples of usage in CloudWatch's terms: the types that their producers and readers share."""

@@ -1,4 +1,4 @@
-"""Running totals for each table, of which only so many have their own.
+"""Running totals by table, with a limit on how many tables have their own.
 
 Ten thousand tables' histograms would be half a million lines in every scrape. Invariants: nothing
 that is counted is left out; a table in use keeps its place, so its counters do not jump.

@@ -1,4 +1,4 @@
-"""A sample: what one process has seen of one metric of `AWS/DynamoDB` since it last told.
+"""A sample: what one process has seen of one metric of `AWS/DynamoDB` since its last report.
 
 Made by meters and gateways, added up by minute where the catalog is. Invariant: points are added
 in any order and grouping with the same result.

@@ -1,4 +1,4 @@
-"""The samples of all processes, added up since this one began, as families.
+"""Adds up the samples of all processes since this one started, as Prometheus metric families.
 
 CloudWatch's names and dimensions are spelt as Prometheus' exporters of CloudWatch spell them:
 ConsumedReadCapacityUnits by TableName is `aws_dynamodb_consumed_read_capacity_units_total` by
@@ -80,7 +80,7 @@ class Totals:
 
 
 def _without_table(series: Series) -> Series:
-    """An index's figures stay apart from a table's, but its name makes no series."""
+    """An index's metrics stay apart from a table's, but its name makes no series."""
     dimensions = tuple(
         (name, OTHER if name in _OF_ONE_TABLE else each) for name, each in series.dimensions
     )

@@ -1,8 +1,8 @@
-"""Follows one partition's feed at its leader, and writes it to the store in segments.
+"""Reads one partition's feed at its leader, and writes it to the object store in segments.
 
 A segment is named by the cursor, and created only if it is absent. It holds only what is committed,
 so it is right whoever wrote it: who finds the name taken goes on from that segment's end.
-If its changes are not the feed's, the data was put back from a copy, and the line is given up.
+If its changes are not the feed's, the data was put back from a copy, and the timeline is given up.
 Invariants: the cursor passes nothing that the store lacks, and is at most one segment behind.
 """
 
@@ -30,14 +30,14 @@ from stator_node.pending import rest
 logger = logging.getLogger(__name__)
 
 SEGMENT_SECONDS = 2.0
-# Without a keeper nobody says that siblings have moved, so idle partitions cut this often.
+# Without an archive manager nobody says that siblings have moved, so idle partitions checkpoint this often.
 ALONE_SECONDS = 60.0
 LATE_SECONDS = 10.0  # from then on, what waits is counted
 WAITING_SECONDS_MAX = 3 * 86_400.0
 
 
 class Feed(Protocol):
-    """One partition's changes for one line. The others raise NotLeading unless `is_led`."""
+    """One partition's changes for one timeline. The others raise NotLeading unless `is_led`."""
 
     line: str
     partition_id: int
@@ -55,7 +55,7 @@ class Feed(Protocol):
     def now(self) -> int:
         """The stamp of the present."""
 
-    async def cut(self, above: int) -> Cut: ...
+    async def checkpoint(self, above: int) -> Cut: ...
 
     async def advance(self, cursor: int) -> None: ...
 
@@ -71,8 +71,8 @@ class Archiver:
         feed: Feed,
         archive: Objects,
         clock: Clock,
-        troubles: Troubles,
-        room: asyncio.Semaphore,
+        problems: Troubles,
+        slots: asyncio.Semaphore,
     ) -> None:
         self.feed = feed
         self.hurry = asyncio.Event()
@@ -80,14 +80,14 @@ class Archiver:
         self._counted = 0  # the stamp up to which those are counted
         self._archive = archive
         self._clock = clock
-        self._troubles = troubles
-        self._room = room
+        self._problems = problems
+        self._slots = slots
         self._work = f"archiving partition {feed.partition_id} to {feed.line}"
-        self._vouched = self._wanted = self._moved = self._segments = self._size = 0
-        self._vouched_for: tuple[int, int, int] | None = None
-        self._asked_at = self._caught_up_at = self._cut_at = clock.monotonic()
+        self._watermark = self._desired = self._moved = self._segments = self._size = 0
+        self._watermark_for: tuple[int, int, int] | None = None
+        self._asked_at = self._caught_up_at = self._checkpoint_at = clock.monotonic()
         self._is_lost = False
-        self._news_at: float | None = None
+        self._update_at: float | None = None
 
     async def run(self) -> None:
         """For as long as the feed is led here."""
@@ -95,39 +95,39 @@ class Archiver:
         try:
             while self.feed.is_led():
                 due = loop.time() + SEGMENT_SECONDS
-                with self._troubles.noted(self._work):
+                with self._problems.noted(self._work):
                     await self._try()
-                if self._work in self._troubles.present:
+                if self._work in self._problems.present:
                     await asyncio.sleep(SEGMENT_SECONDS)
                 await rest(self.hurry, due - loop.time())
         finally:
-            self._troubles.present.pop(self._work, None)
+            self._problems.present.pop(self._work, None)
 
-    def progress(self, wish: Wish, *, is_too_large: bool) -> Progress:
-        """Hear the keeper, and answer. Raises StorageFailed."""
-        feed, trouble = self.feed, self._troubles.present.get(self._work)
+    def progress(self, request: Wish, *, is_too_large: bool) -> Progress:
+        """Hear the archive manager, and answer. Raises StorageFailed."""
+        feed, problem = self.feed, self._problems.present.get(self._work)
         self._asked_at = self._clock.monotonic()
-        self._wanted = max(self._wanted, *wish)
-        vouched = self._vouched_now()
-        has_rested = self._asked_at - self._cut_at >= SEGMENT_SECONDS
-        if vouched < (self._wanted if has_rested else wish.at_once):
+        self._desired = max(self._desired, *request)
+        watermark = self._watermark_now()
+        has_rested = self._asked_at - self._checkpoint_at >= SEGMENT_SECONDS
+        if watermark < (self._desired if has_rested else request.at_once):
             self.hurry.set()
-        is_idle = not (self._oldest() or feed.commit.open.locks or trouble)
-        latest = feed.now() if is_idle else vouched or feed.cursor()
-        waited = self._asked_at - self._caught_up_at if trouble and self._oldest() else 0
+        is_idle = not (self._oldest() or feed.commit.open.locks or problem)
+        latest = feed.now() if is_idle else watermark or feed.cursor()
+        waited = self._asked_at - self._caught_up_at if problem and self._oldest() else 0
         gives_up = self._is_lost or is_too_large or waited > WAITING_SECONDS_MAX
         written, self._segments, self._size = (self._segments, self._size), 0, 0
         start, end, _ = feed.held()
-        stamps, lag = (vouched, latest, self._moved), self.lag_seconds()
-        return Progress(feed.line, start, end - 1, *stamps, *written, lag, gives_up, trouble)
+        stamps, lag = (watermark, latest, self._moved), self.lag_seconds()
+        return Progress(feed.line, start, end - 1, *stamps, *written, lag, gives_up, problem)
 
     def lag_seconds(self) -> float:
         """The age of the oldest change that the store lacks. Raises StorageFailed."""
         oldest = self._oldest()
         return milliseconds_of(max(0, self.feed.now() - oldest)) / 1000 if oldest else 0.0
 
-    def _vouched_now(self) -> int:
-        return self._vouched if self._vouched_for == self.feed.held() else 0
+    def _watermark_now(self) -> int:
+        return self._watermark if self._watermark_for == self.feed.held() else 0
 
     def _oldest(self) -> int:
         found = self._changes(self.feed.cursor()).take(1)
@@ -150,32 +150,38 @@ class Archiver:
     async def _catch_up(self) -> None:
         feed, began = self.feed, self._clock.monotonic()
         if began - self._asked_at >= ALONE_SECONDS:
-            self._asked_at, self._wanted = began, max(self._wanted, feed.now())
-        # People name whole seconds: one more cut takes in the second of the last change.
-        rounds_off = self._news_at is not None and began - self._news_at >= 1
-        if rounds_off or self._oldest() or self._vouched_now() < max(self._wanted, self._moved, 1):
-            held, self._cut_at = feed.held(), began
-            cut = await feed.cut(self._wanted)
+            self._asked_at, self._desired = began, max(self._desired, feed.now())
+        # People name whole seconds: one more checkpoint takes in the second of the last change.
+        rounds_off = self._update_at is not None and began - self._update_at >= 1
+        if (
+            rounds_off
+            or self._oldest()
+            or self._watermark_now() < max(self._desired, self._moved, 1)
+        ):
+            held, self._checkpoint_at = feed.held(), began
+            checkpoint = await feed.checkpoint(self._desired)
             # What a predecessor stored last may be news to the siblings, too.
-            has_news = bool(self._oldest()) or not self._vouched
-            while feed.cursor() < cut.stamp and (has_news or cut.vouched > self._vouched_now()):
-                async with self._room:
+            has_update = bool(self._oldest()) or not self._watermark
+            while feed.cursor() < checkpoint.stamp and (
+                has_update or checkpoint.vouched > self._watermark_now()
+            ):
+                async with self._slots:
                     await self._count_waiting()
-                    if await self._write_segment(cut) and cut.vouched:
-                        self._vouched, self._vouched_for = cut.vouched, held
-            if has_news or rounds_off:
-                self._moved, self._news_at = cut.stamp, began if has_news else None
+                    if await self._write_segment(checkpoint) and checkpoint.vouched:
+                        self._watermark, self._watermark_for = checkpoint.vouched, held
+            if has_update or rounds_off:
+                self._moved, self._update_at = checkpoint.stamp, began if has_update else None
         self._caught_up_at = began
 
-    async def _write_segment(self, cut: Cut) -> bool:
-        """True: it reaches the cut, and vouches."""
+    async def _write_segment(self, checkpoint: Cut) -> bool:
+        """True: it reaches the checkpoint, and vouches."""
         feed = self.feed
         after, owed = feed.cursor(), feed.spans()
-        changes = self._changes(after, cut.stamp)
+        changes = self._changes(after, checkpoint.stamp)
         records, size, is_all = await copying.portion(changes, change_format.checked_size)
-        until, vouched = cut if is_all else (stamp_of(records[-1][0]), 0)
+        until, watermark = checkpoint if is_all else (stamp_of(records[-1][0]), 0)
         name = objects.segment_name(feed.line, feed.partition_id, after)
-        content = objects.encode_segment(name, spans.covers(owed, after, until, vouched), records)
+        content = objects.encode_segment(name, spans.covers(owed, after, until, watermark), records)
         if after < until and not await self._archive.create(name, content):
             stored = await self._archive.get(name)
             covers, found = objects.read_segment(name, stored)
@@ -189,9 +195,11 @@ class Archiver:
 
     async def _compare(self, name: str, found: list[objects.Entry], after: int, until: int) -> int:
         """The size of a segment that was there already. Raises NotRestorable if it is another's."""
-        _, vouched = await self.feed.cut(until)  # A deposed leader's feed would prove nothing.
+        _, watermark = await self.feed.checkpoint(
+            until
+        )  # A deposed leader's feed would prove nothing.
         if self._changes(after, until).take(len(found) + 1) != found:
-            if not vouched or self.feed.cursor() != after:
+            if not watermark or self.feed.cursor() != after:
                 raise NotLeading
             raise NotRestorable(f"{name} has other changes than the table has had")
         return sum(len(value) for _, value in found)

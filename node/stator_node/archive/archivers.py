@@ -1,4 +1,4 @@
-"""The archivers of one process, and the bound on what their feeds may hold for the store."""
+"""Runs the archivers of one process, and limits the backlog that their feeds may hold."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Archivers:
         self.tasks = Tasks()
         self._clock = clock
         self._free_bytes = free_bytes
-        self._room = asyncio.Semaphore(SEGMENTS_AT_ONCE)
+        self._slots = asyncio.Semaphore(SEGMENTS_AT_ONCE)
         self._running: dict[int, Archiver] = {}
 
     def of(self, partition_id: int) -> Archiver | None:
@@ -34,7 +34,7 @@ class Archivers:
         return found if found is not None and found.feed.is_led() else None
 
     def start(self, feed: Feed) -> Archiver:
-        archiver = Archiver(feed, self.archive, self._clock, self.troubles, self._room)
+        archiver = Archiver(feed, self.archive, self._clock, self.troubles, self._slots)
         self._running[feed.partition_id] = archiver
 
         def ended(_: object) -> None:
@@ -49,9 +49,9 @@ class Archivers:
         waiting = [each.waiting_bytes for each in led]
         too_large = max(waiting) if any(waiting) and sum(waiting) > self._free_bytes() else None
         for each in led:
-            wish = wishes.get(each.feed.line, Wish())
+            request = wishes.get(each.feed.line, Wish())
             with suppress(StorageFailed):  # The archiver meets it too, and says so.
-                told.append(each.progress(wish, is_too_large=each.waiting_bytes == too_large))
+                told.append(each.progress(request, is_too_large=each.waiting_bytes == too_large))
         return told
 
     def families(self) -> Iterator[Family]:

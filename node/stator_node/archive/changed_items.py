@@ -1,4 +1,4 @@
-"""What many changes have made of each item, sorted by key. It may be larger than memory.
+"""Reduces many changes to each item's first and last image, sorted by key, on disk if large.
 
 Changes come in any order, and may come twice. Kept in a scratch database of SQLite's, which nothing
 needs after a crash. Every method raises OSError where its disk refuses.
@@ -28,17 +28,17 @@ INSERT INTO changed VALUES (?, ?, ?, ?, ?) ON CONFLICT (key) DO UPDATE SET
 _BETWEEN = "SELECT key, old, new, last FROM changed WHERE key >= ? AND key < ? ORDER BY key"
 
 
-# Under a veil a key is its table and hash, and its sealed form in hexadecimal. SQLite has that
+# Under a cipher a key is its table and hash, and its encrypted form in hexadecimal. SQLite has that
 # opened only where it compares keys of one hash.
-_BEGIN_VEILED = """
+_BEGIN_ENCRYPTED = """
 PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -16000;
 CREATE TABLE changed (
     anchor BLOB, key TEXT COLLATE opened, first INT, old BLOB, last INT, new BLOB,
     PRIMARY KEY (anchor, key)
 );
 """
-_NOTE_VEILED = _NOTE.replace("(?,", "(?, ?,").replace("(key)", "(anchor, key)")
-_BETWEEN_VEILED = """
+_NOTE_ENCRYPTED = _NOTE.replace("(?,", "(?, ?,").replace("(key)", "(anchor, key)")
+_BETWEEN_ENCRYPTED = """
 SELECT key, old, new, last FROM changed WHERE (anchor, key) >= (?, ?) AND (anchor, key) < (?, ?)
 ORDER BY anchor, key
 """
@@ -47,9 +47,9 @@ ORDER BY anchor, key
 class Veil(Protocol):
     """What keeps the scratch files of an encrypted folder unreadable: `sealing/scratch.py`."""
 
-    def seal(self, plain: bytes) -> bytes: ...
+    def encrypt(self, plain: bytes) -> bytes: ...
 
-    def open(self, sealed: bytes) -> bytes: ...
+    def decrypt(self, encrypted: bytes) -> bytes: ...
 
 
 class Changed(NamedTuple):
@@ -88,33 +88,36 @@ class ChangedItems:
 class VeiledItems(ChangedItems):
     """The same in a file that shows only hashes and stamps."""
 
-    def __init__(self, file: Path, veil: Veil) -> None:
-        self._veil = veil
+    def __init__(self, file: Path, scratch_cipher: Veil) -> None:
+        self._cipher = scratch_cipher
         with _as_os_error():
             self._database = sqlite3.connect(file)
             self._database.create_collation("opened", self._compare)
-            self._database.executescript(_BEGIN_VEILED)
+            self._database.executescript(_BEGIN_ENCRYPTED)
 
     def note(self, changes: Iterable[Change]) -> None:
-        seal = self._veil.seal
+        seal = self._cipher.seal
         rows = (
-            (*self._sealed(c.item_key), c.stamp, seal(c.before), c.stamp, seal(c.after))
+            (*self._encrypted(c.item_key), c.stamp, seal(c.before), c.stamp, seal(c.after))
             for c in changes
         )
         with _as_os_error():
-            self._database.executemany(_NOTE_VEILED, rows)
+            self._database.executemany(_NOTE_ENCRYPTED, rows)
 
     def between(self, start: bytes, end: bytes) -> Iterator[Changed]:
-        bounds, opened = (*self._sealed(start), *self._sealed(end)), self._veil.open
+        bounds, opened = (*self._encrypted(start), *self._encrypted(end)), self._cipher.open
         with _as_os_error():
-            for key, old, new, stamp in self._database.execute(_BETWEEN_VEILED, bounds):
+            for key, old, new, stamp in self._database.execute(_BETWEEN_ENCRYPTED, bounds):
                 yield Changed(opened(bytes.fromhex(key)), opened(old), opened(new), stamp)
 
-    def _sealed(self, key: bytes) -> tuple[bytes, str]:
-        return key[:PREFIX_BYTES], self._veil.seal(key).hex()
+    def _encrypted(self, key: bytes) -> tuple[bytes, str]:
+        return key[:PREFIX_BYTES], self._cipher.encrypt(key).hex()
 
     def _compare(self, one: str, other: str) -> int:
-        left, right = self._veil.open(bytes.fromhex(one)), self._veil.open(bytes.fromhex(other))
+        left, right = (
+            self._cipher.decrypt(bytes.fromhex(one)),
+            self._cipher.open(bytes.fromhex(other)),
+        )
         return (left > right) - (left < right)
 
 

@@ -1,4 +1,4 @@
-"""From a replica to the bytes of objects: cuts, portions of a feed or of items, slices."""
+"""Reads a replica for the archive: checkpoints, portions of a feed, and slices of items."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ TAKEN_ENTRIES = 16
 def cut(commit: Commit, stamps: HybridClock, clock: Clock, above: int) -> Pending[Cut]:
     """Fails as a write does. The barrier also makes the stamp durable, for the next leader."""
     stamps.observe(above)
-    stamp = vouched = stamps.next(int(clock.now() * 1000))
+    stamp = watermark = stamps.next(int(clock.now() * 1000))
     for key in commit.open.locks:
         if (stored := commit.record(LOCK + key)) is not None:
-            vouched = min(vouched, read_lock(LOCK + key, stored).prepared_at - 1)
-    return then(commit.answer_after(commit.collecting, b""), lambda _: Cut(stamp, vouched))
+            watermark = min(watermark, read_lock(LOCK + key, stored).prepared_at - 1)
+    return then(commit.answer_after(commit.collecting, b""), lambda _: Cut(stamp, watermark))
 
 
 async def portion(

@@ -23,8 +23,8 @@ LOOK_SECONDS = 0.02
 
 
 class HostedFeed:
-    def __init__(self, host: PartitionHost, hosted: HostedPartition, line: str) -> None:
-        self.line = line
+    def __init__(self, host: PartitionHost, hosted: HostedPartition, timeline: str) -> None:
+        self.line = timeline
         self.partition_id = hosted.partition_id
         self.commit: Commit = hosted.commit
         self._host = host
@@ -53,17 +53,19 @@ class HostedFeed:
     def now(self) -> int:
         return max(self._host.stamps.last, stamp_at(self._host.now_milliseconds()))
 
-    async def cut(self, above: int) -> Cut:
+    async def checkpoint(self, above: int) -> Cut:
         if self._state().frozen_for is not None:
             # No barrier passes, and none is needed. Its heir will vouch.
             bounds = change_format.feed_bounds(self.partition_id, self.cursor())
             last = self.commit.store.cursor("changes", *bounds, reverse=True).take(1)
             return Cut(change_format.stamp_of(last[0][0]) if last else self.cursor(), 0)
         held = self.held()
-        cut = await wait(copying.cut(self.commit, self._host.stamps, self._host.clock, above))
-        if self.held() != held:  # A merge may have brought locks that the cut has not seen.
+        checkpoint = await wait(
+            copying.cut(self.commit, self._host.stamps, self._host.clock, above)
+        )
+        if self.held() != held:  # A merge may have brought locks that the checkpoint has not seen.
             raise NotLeading
-        return cut
+        return checkpoint
 
     async def advance(self, cursor: int) -> None:
         body = follow_body(Follower(archive_follower(self.line), cursor))

@@ -1,9 +1,9 @@
-"""The `Keeping` of one process and of a cluster: opens and ends lines, and pins their moments.
+"""The archive manager: opens and ends timelines, and retains points in time on them.
 
-A table's descriptor names the line that it feeds. Each round hears the partitions, and tells them
-how far to cut; what touches the store is in `line_work.py`. Invariants: a line is on record before
-a descriptor names it; a line is fed for as long as recovery is on or a pin waits for it, unless
-its feed must be given up.
+A table's descriptor names the timeline that it feeds. Each round hears the partitions, and tells
+them how far to checkpoint; what touches the store is in `line_work.py`. Invariants: a timeline is
+on record before a descriptor names it; a timeline is fed for as long as recovery is on or a
+retained point waits for it, unless its feed must be given up.
 """
 
 from __future__ import annotations
@@ -52,13 +52,13 @@ class Keeper:
         self._record = shared.record
         self._catalog = shared.catalog
         self._partitions = shared.partitions
-        self._pins = shared.pins
+        self._points = shared.pins
         self._probes = probes
         self._tasks = Tasks()
         self._works: dict[str, LineWork] = {}
-        self._held: list[str] = []  # lines that a request is busy with
+        self._held: list[str] = []  # timelines that a request is busy with
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
-        self._told_trouble: Trouble | None = None
+        self._told_problem: Trouble | None = None
 
     # `keeping.Keeping`.
 
@@ -70,20 +70,20 @@ class Keeper:
         present = self._present(table)
         if present is None or present.archive_line is None or not present.recovery_days:
             return None
-        line, days, now = present.archive_line, present.recovery_days, self._shared.now()
-        kept, work = self._record.lines.get(line), self._works.get(line)
+        timeline, days, now = present.archive_line, present.recovery_days, self._shared.now()
+        kept, work = self._record.lines.get(timeline), self._works.get(timeline)
         if kept is None or not kept.began:
-            return Window(line, now, now, days)
+            return Window(timeline, now, now, days)
         latest = max(kept.earliest, work.latest if work else 0)
-        return Window(line, min(max(kept.earliest, now - days * DAY), latest), latest, days)
+        return Window(timeline, min(max(kept.earliest, now - days * DAY), latest), latest, days)
 
     async def set_recovery(self, table: Table, days: int) -> None:
         if days and not self._existing(table).recovery_days:
-            async with self._fed(table) as (fed, line):
+            async with self._fed(table) as (fed, timeline):
                 stamp = await self._moment(fed)
                 if not self._existing(table).recovery_days:
                     now = self._shared.now()
-                    self._record.change_line(line, days=days, earliest=stamp, aged=now)
+                    self._record.change_line(timeline, days=days, earliest=stamp, aged=now)
         present = self._existing(table)
         if present.recovery_days != days:
             self._catalog.save(present.changed(recovery_days=days))
@@ -92,46 +92,46 @@ class Keeper:
     async def pin_now(self, name: str, table: Table, note: dict[str, Any]) -> Pin:
         if name in self.pins:
             return self.pins[name]
-        async with self._fed(table) as (fed, line):
-            return self.pin(name, table, Moment(line, await self._moment(fed)), note)
+        async with self._fed(table) as (fed, timeline):
+            return self.retain(name, table, Moment(timeline, await self._moment(fed)), note)
 
-    def pin(
+    def retain(
         self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0
     ) -> Pin:
         if name not in self.pins:
             self.check_found()
-            self._pins.add(Pin(name, moment, since or moment.stamp, table.unarchived(), note))
+            self._points.add(Pin(name, moment, since or moment.stamp, table.unarchived(), note))
             self._take_on(self.pins[name])
         return self.pins[name]
 
     async def until_whole(self, name: str) -> Pin:
-        return await self._pins.until_whole(name)
+        return await self._points.until_whole(name)
 
     def failure_of(self, name: str) -> str | None:
-        return self._pins.failure_of(name)
+        return self._points.failure_of(name)
 
-    def fail(self, pin: Pin, why: str) -> None:
-        self._pins.fail(pin, why)
-        self._tidy(pin.moment.line)
+    def fail(self, point: Pin, why: str) -> None:
+        self._points.fail(point, why)
+        self._tidy(point.moment.line)
 
     def unpin(self, name: str) -> None:
-        if (pin := self.pins.get(name)) is not None:
-            self._pins.remove(name)
-            self._tidy(pin.moment.line)
+        if (point := self.pins.get(name)) is not None:
+            self._points.remove(name)
+            self._tidy(point.moment.line)
 
     async def before_deletion(self, table: Table) -> None:
-        while (present := self._present(table)) and (line := present.archive_line):
-            if waiting := self._pins.waiting_on(line):
+        while (present := self._present(table)) and (timeline := present.archive_line):
+            if waiting := self._points.waiting_on(timeline):
                 with suppress(NotRestorable):
                     await self.until_whole(waiting[0].name)
-            elif line in self._held:
+            elif timeline in self._held:
                 await asyncio.sleep(HURRIED_SECONDS)
             else:
-                self._end(present, line)
+                self._end(present, timeline)
 
     def status(self) -> dict[str, Any]:
         return {
-            "trouble": next(iter(self._shared.troubles.present.values()), self._told_trouble),
+            "trouble": next(iter(self._shared.troubles.present.values()), self._told_problem),
             "tables": {
                 table.name: {"lag_seconds": round(work.lag_seconds, 3)}
                 for table in self._catalog.tables.values()
@@ -142,7 +142,7 @@ class Keeper:
     def families(self) -> Iterator[Family]:
         yield self._shared.troubles.family()
 
-    # Lines.
+    # Timelines.
 
     def _present(self, table: Table) -> Table | None:
         present = self._catalog.tables.get(table.name)
@@ -155,10 +155,10 @@ class Keeper:
         return present
 
     def _is_lost(self) -> bool:
-        """Whether there was an owner before this record, whose lines and pins are not in it yet."""
+        """Whether there was an owner before this record, whose timelines and retained points are not in it yet."""
         if not self._record.owner:
-            lines = (each.archive_line for each in self._catalog.tables.values())
-            named = next(filter(None, lines), "").partition("/")[0]
+            timelines = (each.archive_line for each in self._catalog.tables.values())
+            named = next(filter(None, timelines), "").partition("/")[0]
             if owner := named or self._partitions.known_owner():
                 self._record.save_owner(owner, is_lost=True)
         return self._record.is_lost
@@ -170,24 +170,24 @@ class Keeper:
 
     @asynccontextmanager
     async def _fed(self, table: Table) -> AsyncIterator[tuple[Table, str]]:
-        """The table with a line that all its partitions feed, for a few seconds."""
+        """The table with a timeline that all its partitions feed, for a few seconds."""
         self.check_found()
-        line = self._existing(table).archive_line
-        if line is None or line not in self._record.lines:
+        timeline = self._existing(table).archive_line
+        if timeline is None or timeline not in self._record.lines:
             self._partitions.check_able()
-            line = self._open(self._existing(table))
+            timeline = self._open(self._existing(table))
         fed = self._existing(table)
-        self._held.append(line)
+        self._held.append(timeline)
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
                 if fed.status == "DELETING":
                     await self._partitions.close(fed)
-                await self._work(line).begin(fed)
-                yield fed, line
+                await self._work(timeline).begin(fed)
+                yield fed, timeline
         except TimeoutError:
             raise ServiceUnavailable(NO_ANSWER) from None
         finally:
-            self._held.remove(line)
+            self._held.remove(timeline)
             self._shared.news.set()
 
     async def _moment(self, table: Table) -> int:
@@ -196,57 +196,57 @@ class Keeper:
         A transaction that was answered may still be a lock here, with a commit time of another
         table's clock. So the locks that are open now must end first.
         """
-        cut = self._partitions.cut
-        asked_at, _ = await cut(table, 0)
-        while (settled := await cut(table, asked_at)).vouched < asked_at:  # noqa: ASYNC110
+        checkpoint = self._partitions.checkpoint
+        asked_at, _ = await checkpoint(table, 0)
+        while (settled := await checkpoint(table, asked_at)).vouched < asked_at:  # noqa: ASYNC110
             await asyncio.sleep(HURRIED_SECONDS)
-        await cut(table, settled.stamp)
+        await checkpoint(table, settled.stamp)
         return settled.stamp
 
     def _open(self, table: Table) -> str:
         if not self._record.owner:
             self._record.save_owner(uuid.uuid4().hex)
-        line = f"{self._record.owner}/{uuid.uuid4().hex}"
-        self._record.save_line(KeptLine(line, table.unarchived(), aged=self._shared.now()))
-        self._catalog.save(table.changed(archive_line=line))
-        return line
+        timeline = f"{self._record.owner}/{uuid.uuid4().hex}"
+        self._record.save_line(KeptLine(timeline, table.unarchived(), aged=self._shared.now()))
+        self._catalog.save(table.changed(archive_line=timeline))
+        return timeline
 
-    def _end(self, table: Table, line: str) -> None:
-        if line in self._record.lines:
-            self._record.change_line(line, days=0)
+    def _end(self, table: Table, timeline: str) -> None:
+        if timeline in self._record.lines:
+            self._record.change_line(timeline, days=0)
         self._catalog.save(table.unarchived())
-        self._tidy(line)
+        self._tidy(timeline)
 
-    def _give_up(self, table: Table, line: str) -> None:
-        """The feed can go. What the store has of the line stays for its days."""
+    def _give_up(self, table: Table, timeline: str) -> None:
+        """The feed can go. What the store has of the timeline stays for its days."""
         logger.error("the archive of table %s begins anew: %s", table.name, GIVEN_UP)
-        for pin in self._pins.waiting_on(line):
-            self._pins.fail(pin, GIVEN_UP)
-        self._record.change_line(line, ended=self._shared.now())
+        for point in self._points.waiting_on(timeline):
+            self._points.fail(point, GIVEN_UP)
+        self._record.change_line(timeline, ended=self._shared.now())
         self._open(table)
-        self._tidy(line)
+        self._tidy(timeline)
 
-    def _work(self, line: str) -> LineWork:
-        if line not in self._works:
-            work = self._works[line] = LineWork(line, self._shared)
-            self._tasks.start(work.keep()).listen(lambda _: self._forget(line))
-        return self._works[line]
+    def _work(self, timeline: str) -> LineWork:
+        if timeline not in self._works:
+            work = self._works[timeline] = LineWork(timeline, self._shared)
+            self._tasks.start(work.keep()).listen(lambda _: self._forget(timeline))
+        return self._works[timeline]
 
-    def _forget(self, line: str) -> None:
-        del self._works[line]
+    def _forget(self, timeline: str) -> None:
+        del self._works[timeline]
 
-    def _tidy(self, line: str) -> None:
-        if (work := self._works.get(line)) is not None:
+    def _tidy(self, timeline: str) -> None:
+        if (work := self._works.get(timeline)) is not None:
             work.is_untidy = True
             work.news.set()
         self._shared.news.set()
 
-    def _take_on(self, pin: Pin) -> None:
-        if pin.moment.line in self._record.lines:
-            self._work(pin.moment.line).news.set()
+    def _take_on(self, point: Pin) -> None:
+        if point.moment.line in self._record.lines:
+            self._work(point.moment.line).news.set()
             self._shared.news.set()
         else:
-            self._tasks.start(self._check_foreign(pin))
+            self._tasks.start(self._check_foreign(point))
 
     # What time brings.
 
@@ -273,82 +273,86 @@ class Keeper:
             self._partitions.stop()
 
     def _take_up(self) -> None:
-        self._tasks.start(self._take_up_lines())
-        for pin in self._pins.waiting.values():
-            self._take_on(pin)
+        self._tasks.start(self._take_up_timelines())
+        for point in self._points.waiting.values():
+            self._take_on(point)
 
-    async def _take_up_lines(self) -> None:
-        while not self._pins.are_found:
+    async def _take_up_timelines(self) -> None:
+        while not self._points.are_found:
             with self._shared.troubles.noted("reading the pins"):
-                await self._pins.sweep(self._shared.now())
+                await self._points.sweep(self._shared.now())
                 break
             await asyncio.sleep(RETRY_SECONDS)
         self._shared.troubles.present.pop("reading the pins", None)
-        for line in self._record.lines:
-            self._work(line)
+        for timeline in self._record.lines:
+            self._work(timeline)
 
     async def _round(self) -> float:
         """Returns the seconds until the next."""
         for table in tuple(self._catalog.tables.values()):
             if table.archive_line is not None and table.archive_line not in self._record.lines:
-                self._open(table)  # The record was lost before the store had the line.
-        lines = (each.archive_line for each in self._catalog.tables.values())
-        works = [self._work(line) for line in lines if line is not None]
+                self._open(table)  # The record was lost before the store had the timeline.
+        timelines = (each.archive_line for each in self._catalog.tables.values())
+        works = [self._work(timeline) for timeline in timelines if timeline is not None]
         wishes = {each.name: each.wish() for each in works}
         told = await self._partitions.progress(self._record.owner, wishes)
-        self._told_trouble = next((each.trouble for each in told if each.trouble), None)
-        by_line = defaultdict(list)
+        self._told_problem = next((each.trouble for each in told if each.trouble), None)
+        by_timeline = defaultdict(list)
         for each in told:
-            by_line[each.line].append(each)
+            by_timeline[each.line].append(each)
         for work in works:
-            self._look_after(work, by_line[work.name])
+            self._look_after(work, by_timeline[work.name])
         self._passes_on = not self._passes_on and any(
-            len(by_line[each.name]) > 1 and each.wish() != wishes[each.name] for each in works
+            len(by_timeline[each.name]) > 1 and each.wish() != wishes[each.name] for each in works
         )
-        if self._told_trouble is None and (self._passes_on or any(w.is_awaited() for w in works)):
+        if self._told_problem is None and (self._passes_on or any(w.is_awaited() for w in works)):
             return HURRIED_SECONDS
         return ROUND_SECONDS if works else IDLE_SECONDS
 
     def _look_after(self, work: LineWork, told: list[Progress]) -> None:
-        table, line = work.table(), work.name
+        table, timeline = work.table(), work.name
         if table is None:
             return
-        self._record.change_line(line, table=table.unarchived(), days=table.recovery_days, ended=0)
+        self._record.change_line(
+            timeline, table=table.unarchived(), days=table.recovery_days, ended=0
+        )
         work.hear(told)
         # The feed of a table that is being deleted grows no more, and its last backup needs it.
-        if line in self._held or table.status == "DELETING":
+        if timeline in self._held or table.status == "DELETING":
             return
-        if not table.recovery_days and not self._pins.waiting_on(line):
-            self._end(table, line)
+        if not table.recovery_days and not self._points.waiting_on(timeline):
+            self._end(table, timeline)
         elif work.kept.is_broken or any(each.gives_up for each in told):
-            self._give_up(table, line)
+            self._give_up(table, timeline)
 
-    async def _check_foreign(self, pin: Pin) -> None:
-        """Another owner's line is only read: nothing here can keep it."""
-        work = f"reading {pin.moment.line}"
-        while self._pins.waiting.get(pin.name) is pin:
+    async def _check_foreign(self, point: Pin) -> None:
+        """Another owner's timeline is only read: nothing here can keep it."""
+        work = f"reading {point.moment.line}"
+        while self._points.waiting.get(point.name) is point:
             with self._shared.troubles.noted(work):
-                await self._pins.make_whole(pin)
+                await self._points.make_whole(point)
             await asyncio.sleep(RETRY_SECONDS)
         self._shared.troubles.present.pop(work, None)
 
     async def _claim(self) -> None:
-        """The first claim is made by whoever first asks whether this keeper is alone."""
-        troubles, work = self._shared.troubles, "claiming the archive"
+        """The first claim is made by whoever first asks whether this archive manager is alone."""
+        problems, work = self._shared.troubles, "claiming the archive"
         while True:
-            await asyncio.sleep(RETRY_SECONDS if work in troubles.present else CLAIM_SECONDS)
-            with troubles.noted(work):
+            await asyncio.sleep(RETRY_SECONDS if work in problems.present else CLAIM_SECONDS)
+            with problems.noted(work):
                 await self._shared.claims.keep_up()
-            with troubles.noted("removing from the archive"):
+            with problems.noted("removing from the archive"):
                 self._shared.claims.check_unshared()
-            for line in self._record.lines if self._pins.are_found else ():
-                self._work(line)  # It may have come with a pin that another keeper has left.
+            for timeline in self._record.lines if self._points.are_found else ():
+                self._work(
+                    timeline
+                )  # It may have come with a retained point that another archive manager has left.
 
     async def _probe(self) -> None:
-        archive, troubles, work = self._shared.archive, self._shared.troubles, "trying the archive"
+        archive, problems, work = self._shared.archive, self._shared.troubles, "trying the archive"
         name = PROBES + uuid.uuid4().hex
         while True:
-            with troubles.noted(work):
+            with problems.noted(work):
                 await archive.put(name, b"")
                 overwrites = await archive.create(name, b"")
                 await archive.get(name)
@@ -356,4 +360,4 @@ class Keeper:
                 await archive.delete([name])
                 if overwrites:
                     raise StoreFailed(OVERWRITES)
-            await asyncio.sleep(RETRY_SECONDS if work in troubles.present else PROBE_SECONDS)
+            await asyncio.sleep(RETRY_SECONDS if work in problems.present else PROBE_SECONDS)

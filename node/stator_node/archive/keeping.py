@@ -1,4 +1,4 @@
-"""What backups, restores and exports ask of the archive: a Protocol. Times are stamps."""
+"""The interface through which backups, restores and exports use the archive. Times are stamps."""
 
 from __future__ import annotations
 
@@ -32,28 +32,29 @@ class Keeping(Protocol):
     async def pin_now(self, name: str, table: Table, note: dict[str, Any]) -> Pin:
         """Keep the table with all that was answered before this call, and nothing begun after it.
 
-        Recovery may be off, and the table DELETING. A name that is pinned already gives that pin.
+        Recovery may be off, and the table DELETING. A name that is retained already gives that
+        retained point.
         """
 
-    def pin(
+    def retain(
         self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0
     ) -> Pin:
         """Keep a moment from the window's beginning up to now; with `since`, all back to that."""
 
     async def until_whole(self, name: str) -> Pin:
-        """Wait until the store alone can give a pin. Raises NotRestorable where it never will."""
+        """Wait until the store alone can give a retained point. Raises NotRestorable where it never will."""
 
     def failure_of(self, name: str) -> str | None:
-        """Why a pin will never be whole."""
+        """Why a retained point will never be whole."""
 
-    def fail(self, pin: Pin, why: str) -> None:
+    def fail(self, point: Pin, why: str) -> None:
         """Stop waiting for it to be whole."""
 
     def unpin(self, name: str) -> None:
         """Safe to do twice."""
 
     async def before_deletion(self, table: Table) -> None:
-        """Wait until no pin needs the table's partitions, and end its line."""
+        """Wait until no retained point needs the table's partitions, and end its timeline."""
 
     def status(self) -> dict[str, Any]:
         """JSON: {"trouble": null or {"reason", "message"}, "tables": {NAME: {"lag_seconds"}}}."""

@@ -1,4 +1,4 @@
-"""All that one line needs in the store besides segments: bases, whole pins, its object, removal.
+"""Maintains one timeline in the store: takes bases, completes retained points, removes old data.
 
 Driven by `keeper.py`, which brings the partitions' progress. Invariants: a window is shortened on
 record and in the store before anything of it is removed; it never begins beyond what the store
@@ -43,7 +43,7 @@ REQUESTS_AT_ONCE = 4
 
 @dataclass
 class Shared:
-    """What all lines of a keeper work with. `news` has it ask the partitions at once."""
+    """What all timelines of an archive manager work with. `news` has it ask the partitions at once."""
 
     record: ArchiveRecord
     catalog: Catalog
@@ -77,12 +77,12 @@ class LineWork:
         self.is_untidy = True
         self._shared = shared
         self._record = shared.record
-        self._vouched = self._moved = 0
+        self._watermark = self._moved = 0
         self._weight = self.kept.weight
         self._base: GrowingBase | None = None
         self._base_due = asyncio.Event()
         self._copied: Line | None = None
-        self._aged_at = self._heard_at = shared.clock.monotonic()
+        self._aged_at = self._received_at = shared.clock.monotonic()
         self._has_read_window = False
         self._emptied_at: float | None = None
 
@@ -91,30 +91,30 @@ class LineWork:
         return self._record.lines[self.name]
 
     def table(self) -> Table | None:
-        """The table, while it feeds this line."""
+        """The table, while it feeds this timeline."""
         table = self._shared.catalog.tables.get(self.kept.table.name)
         return table if table is not None and table.archive_line == self.name else None
 
     def wish(self) -> Wish:
-        pinned = [each.moment.stamp for each in self._shared.pins.waiting_on(self.name)]
-        return Wish(self._moved, max([self.kept.based, self.kept.earliest, *pinned]))
+        retained = [each.moment.stamp for each in self._shared.pins.waiting_on(self.name)]
+        return Wish(self._moved, max([self.kept.based, self.kept.earliest, *retained]))
 
     def is_awaited(self) -> bool:
         """Whether somebody waits for the next word of its partitions."""
-        return self._vouched < self.wish().at_once and self.lag_seconds < 2 * RETRY_SECONDS
+        return self._watermark < self.wish().at_once and self.lag_seconds < 2 * RETRY_SECONDS
 
     def hear(self, told: list[Progress]) -> None:
         """What its partitions say; some may be missing. Raises StorageFailed."""
         kept, now = self.kept, self._shared.clock.monotonic()
-        latest, vouched = reach(
+        latest, watermark = reach(
             [Cover(p.first, p.last + 1, 0, p.latest, p.vouched) for p in told], 0
         )
-        self._vouched = max(self._vouched, vouched)
+        self._watermark = max(self._watermark, watermark)
         if latest:
-            self._heard_at, self._has_read_window = now, False
+            self._received_at, self._has_read_window = now, False
         if kept.whole_from:
             self.latest = max(self.latest, latest)
-        self.lag_seconds = max([now - self._heard_at, *(each.lag_seconds for each in told)])
+        self.lag_seconds = max([now - self._received_at, *(each.lag_seconds for each in told)])
         self._moved = max([self._moved, *(each.moved for each in told)])
         self._weight += sum(each.size + each.segments * SEGMENT_WEIGHT for each in told)
         if any(each.size for each in told):
@@ -128,21 +128,21 @@ class LineWork:
     async def begin(self, table: Table) -> None:
         """Find from where on all partitions feed it. Raises DynamoDBError, StorageFailed."""
         if not self.kept.began:
-            stamp, _ = await self._shared.partitions.cut(table, 0)
+            stamp, _ = await self._shared.partitions.checkpoint(table, 0)
             if not self.kept.began:
                 self._record.change_line(self.name, began=stamp, earliest=stamp)
 
     async def keep(self) -> None:
-        """Until nothing is left of the line."""
-        troubles, work = self._shared.troubles, f"keeping {self.name}"
+        """Until nothing is left of the timeline."""
+        problems, work = self._shared.troubles, f"keeping {self.name}"
         bases = asyncio.create_task(self._take_bases())
         try:
             while self.name in self._record.lines:
                 if self.table() is None:
                     bases.cancel()
-                with troubles.noted(work):
+                with problems.noted(work):
                     await self._step()
-                if work in troubles.present:
+                if work in problems.present:
                     await asyncio.sleep(RETRY_SECONDS)
                 elif self.name in self._record.lines:
                     await rest(self.news, TIDY_SECONDS)
@@ -158,13 +158,16 @@ class LineWork:
         if shared.clock.monotonic() - self._aged_at >= TIDY_SECONDS:
             self._age()
         await self._copy()
-        if self.table() is not None and shared.clock.monotonic() - self._heard_at > SILENT_SECONDS:
+        if (
+            self.table() is not None
+            and shared.clock.monotonic() - self._received_at > SILENT_SECONDS
+        ):
             await self._read_window()
-        for pin in shared.pins.waiting_on(self.name):
+        for point in shared.pins.waiting_on(self.name):
             first = self.kept.whole_from
-            is_stored = first and self._vouched >= max(first, pin.moment.stamp)
+            is_stored = first and self._watermark >= max(first, point.moment.stamp)
             if is_stored or self.table() is None:
-                if not await shared.pins.make_whole(pin):
+                if not await shared.pins.make_whole(point):
                     self._base_due.set()  # Later moments shall not need what is damaged.
                 shared.news.set()
         if self.is_untidy or self._emptied_at is not None:
@@ -179,9 +182,9 @@ class LineWork:
     async def _read_window(self) -> None:
         if self._copied is not None and not self._has_read_window:
             window = await Reader(self._shared.archive).window(self._copied)
-            self._vouched = max(self._vouched, window.latest if window else 0)
-            if self._shared.clock.monotonic() - self._heard_at > SILENT_SECONDS:
-                self.latest, self._has_read_window = self._vouched, True
+            self._watermark = max(self._watermark, window.latest if window else 0)
+            if self._shared.clock.monotonic() - self._received_at > SILENT_SECONDS:
+                self.latest, self._has_read_window = self._watermark, True
 
     def _age(self) -> None:
         """Let the window move on."""
@@ -191,7 +194,7 @@ class LineWork:
             return
         aged = min(self._shared.now(), kept.aged + stamp_at(int(passed * AGING_RATE_MAX * 1000)))
         horizon = 0 if self._record.wary_seconds else aged - kept.days * DAY
-        earliest = max(kept.earliest, min(horizon, self._vouched))
+        earliest = max(kept.earliest, min(horizon, self._watermark))
         days = 0 if 0 < kept.ended < horizon else kept.days
         change = {"aged": aged, "earliest": earliest, "days": days, "weight": self._weight}
         self._record.change_line(self.name, **change)
@@ -200,15 +203,15 @@ class LineWork:
 
     async def _copy(self) -> None:
         kept = self.kept
-        line = Line(self.name, kept.table, kept.earliest, kept.days)
-        if kept.began and line != self._copied:
+        timeline = Line(self.name, kept.table, kept.earliest, kept.days)
+        if kept.began and timeline != self._copied:
             shared, name = self._shared, objects.LINES + self.name
             async with shared.tidying:
                 if self.table() is None and not await shared.claims.is_alone():
-                    await shared.archive.create(name, objects.encode_line(line))
+                    await shared.archive.create(name, objects.encode_line(timeline))
                     return  # Another may still feed it.
-                await shared.archive.put(name, objects.encode_line(line))
-            self._copied = line
+                await shared.archive.put(name, objects.encode_line(timeline))
+            self._copied = timeline
 
     async def _tidy(self) -> None:
         shared = self._shared
@@ -217,9 +220,9 @@ class LineWork:
             return
         kept, is_fed = self.kept, self.table() is not None
         needed = [
-            (pin.since, pin.whole_at or needs.FOREVER)
-            for pin in self._record.pins.values()
-            if pin.moment.line == self.name
+            (point.since, point.whole_at or needs.FOREVER)
+            for point in self._record.pins.values()
+            if point.moment.line == self.name
         ]
         if kept.days or is_fed:
             needed.append((self._copied.earliest if self._copied else 0, needs.FOREVER))
@@ -243,8 +246,8 @@ class LineWork:
                     try:
                         await self._take_base(table)
                     except NotRestorable as error:
-                        for pin in () if self.kept.based else shared.pins.waiting_on(self.name):
-                            shared.pins.fail(pin, str(error))
+                        for point in () if self.kept.based else shared.pins.waiting_on(self.name):
+                            shared.pins.fail(point, str(error))
                         raise
                     self._base_due.clear()
                     shared.news.set()
@@ -259,7 +262,7 @@ class LineWork:
             await self.begin(table)
             began = self.kept.began
             if self.kept.based:
-                began, _ = await shared.partitions.cut(table, self.kept.based)
+                began, _ = await shared.partitions.checkpoint(table, self.kept.based)
             self._base = GrowingBase(began, began)
         base, weight = self._base, self._weight
         first, end = (place_key(table.identifier, each) for each in (0, HASH_SPACE))
@@ -269,9 +272,9 @@ class LineWork:
             base.slices.append(written)
             base.ended = max(base.ended, stamp)
         if self.kept.based and not await shared.claims.is_alone():
-            # Only its own segments prove that the line has not gone on with another's changes.
+            # Only its own segments prove that the timeline has not gone on with another's changes.
             self._moved = max(self._moved, base.ended)
-            while self._vouched < base.ended:  # noqa: ASYNC110  # The partitions do it.
+            while self._watermark < base.ended:  # noqa: ASYNC110  # The partitions do it.
                 await asyncio.sleep(RETRY_SECONDS)
         if self.table() is None:  # Its items may have been going meanwhile.
             return

@@ -1,4 +1,4 @@
-"""Finds names among the millions of a long line, in a store that lists only forward.
+"""Searches the millions of object names of a long timeline, in a store that lists only forward.
 
 Everything raises StoreFailed. Invariant: no more than a page is held for each partition.
 """
@@ -39,16 +39,16 @@ class Names:
 
 
 class Segments:
-    """Of one line, by partition and then by time."""
+    """Of one timeline, by partition and then by time."""
 
-    def __init__(self, store: ReadableObjects, line: str) -> None:
-        self._line = line
-        self._names = Names(store, objects.segments_of(line))
-        self._length = len(objects.segment_name(line, 0, 0))
+    def __init__(self, store: ReadableObjects, timeline: str) -> None:
+        self._timeline = timeline
+        self._names = Names(store, objects.segments_of(timeline))
+        self._length = len(objects.segment_name(timeline, 0, 0))
 
     async def after(self, place: Segment | None) -> tuple[list[Segment], bool]:
         """The next ones, and whether they are known to be the last. Empty only at the end."""
-        name = "" if place is None else objects.segment_name(self._line, *place)
+        name = "" if place is None else objects.segment_name(self._timeline, *place)
         while True:
             names, is_last = await self._names.after(name)
             found = objects.numbers_in(each for each in names if len(each) == self._length)
@@ -75,8 +75,8 @@ class Segments:
 class SegmentsInTime:
     """Those of all partitions that may cover a stamp or a later one, the earliest first."""
 
-    def __init__(self, store: ReadableObjects, line: str) -> None:
-        self._segments = Segments(store, line)
+    def __init__(self, store: ReadableObjects, timeline: str) -> None:
+        self._segments = Segments(store, timeline)
         # Of each partition: its next stamp, its id, the stamps after it, and whether those are all.
         self._heap: list[tuple[int, int, deque[int], bool]] = []
 

@@ -27,8 +27,8 @@ from stator_node.tables.catalog import Catalog
 class Cursors(Protocol):
     """Kept by who trims the feeds: `single/streams.py`."""
 
-    def archived(self, identifier: int, line: str) -> int | None:
-        """None: the table does not feed this line."""
+    def archived(self, identifier: int, timeline: str) -> int | None:
+        """None: the table does not feed this timeline."""
 
     def note_archived(self, identifier: int, cursor: int) -> None: ...
 
@@ -50,7 +50,7 @@ class LocalPartitions:
     async def close(self, table: Table) -> None:
         self.catalog.withdraw(table.name)
 
-    async def cut(self, table: Table, above: int) -> Cut:  # All share one commit.
+    async def checkpoint(self, table: Table, above: int) -> Cut:  # All share one commit.
         return await wait(copying.cut(self.commit, self.commit.stamps, self.clock, above))
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
@@ -59,7 +59,7 @@ class LocalPartitions:
         end = place_key(table.identifier, HASH_SPACE)
         try:
             items = self.commit.store.cursor("items", start, end)
-            stamp, _ = await self.cut(table, began)  # What the cursor sees is durable now.
+            stamp, _ = await self.checkpoint(table, began)  # What the cursor sees is durable now.
             written = await copying.write_slice(self.archivers.archive, folder, items, start, end)
         except (Damaged, StorageDamaged) as error:
             raise NotRestorable(f"{table.name} is damaged, see `stator verify`: {error}") from None
@@ -76,8 +76,8 @@ class LocalPartitions:
 
 
 class LocalFeed:
-    def __init__(self, process: LocalPartitions, table: Table, line: str) -> None:
-        self.line = line
+    def __init__(self, process: LocalPartitions, table: Table, timeline: str) -> None:
+        self.line = timeline
         self.partition_id = table.identifier
         self.commit: Commit = process.commit
         self._process = process
@@ -102,8 +102,8 @@ class LocalFeed:
         process = self._process
         return max(process.commit.stamps.last, stamp_at(int(process.clock.now() * 1000)))
 
-    async def cut(self, above: int) -> Cut:
-        return await self._process.cut(self._table, above)
+    async def checkpoint(self, above: int) -> Cut:
+        return await self._process.checkpoint(self._table, above)
 
     async def advance(self, cursor: int) -> None:
         if self.cursor() < cursor:

@@ -1,7 +1,7 @@
-"""Fills a keeper's record from the store, where it was lost or put back from an older copy.
+"""Rebuilds the archive manager's record from the object store, if it was lost or is outdated.
 
 Everything raises StoreFailed, NotRestorable, StorageFailed. Invariant: nothing is removed until
-every pin of the owner has been read.
+every retained point of the owner has been read.
 """
 
 from __future__ import annotations
@@ -16,50 +16,50 @@ from stator_node.buckets.bucket import NoSuchObject, ObjectDamaged, Objects
 
 async def find_all(record: ArchiveRecord, archive: Objects, now: int) -> None:
     for name, _ in await archive.listed(f"{objects.LINES}{record.owner}/"):
-        await _find_line(record, archive, name, now)
+        await _find_timeline(record, archive, name, now)
     await find_pins(record, archive, now)
     record.save_owner(record.owner)
 
 
 async def find_pins(record: ArchiveRecord, archive: Objects, now: int) -> None:
-    """Those that the record has never heard of, with their lines."""
+    """Those that the record has never heard of, with their timelines."""
     folder = f"{objects.PINS}{record.owner}/"
     for name, _ in await archive.listed(folder):
         if name[len(folder) :] not in record.pins and name not in record.unpinned:
-            with suppress(NoSuchObject):  # Without its line it is a put that came too late.
-                pin = objects.read_pin(name, await archive.get(name))
-                if pin.moment.line not in record.lines:
-                    await _find_line(record, archive, objects.LINES + pin.moment.line, now)
-                if pin.name not in record.pins:
-                    record.save_pin(pin)
+            with suppress(NoSuchObject):  # Without its timeline it is a put that came too late.
+                point = objects.read_pin(name, await archive.get(name))
+                if point.moment.line not in record.lines:
+                    await _find_timeline(record, archive, objects.LINES + point.moment.line, now)
+                if point.name not in record.pins:
+                    record.save_pin(point)
 
 
-async def compare_line(record: ArchiveRecord, archive: Objects, line: str) -> None:
+async def compare_line(record: ArchiveRecord, archive: Objects, timeline: str) -> None:
     """It is broken if the store has lost it, or has removed more of it than the record knows."""
-    name = objects.LINES + line
+    name = objects.LINES + timeline
     try:
         stored = objects.read_line(name, await archive.get(name))
     except (NoSuchObject, ObjectDamaged, NotRestorable):
-        if not await archive.listed(objects.bases_of(line)):
-            record.change_line(line, is_broken=True)
+        if not await archive.listed(objects.bases_of(timeline)):
+            record.change_line(timeline, is_broken=True)
     else:
-        kept = record.lines[line]
+        kept = record.lines[timeline]
         has_ended = stored.earliest == kept.earliest and kept.days and not stored.days
         if stored.earliest > kept.earliest or has_ended:
-            record.change_line(line, earliest=stored.earliest, is_broken=True)
+            record.change_line(timeline, earliest=stored.earliest, is_broken=True)
 
 
-async def _find_line(record: ArchiveRecord, archive: Objects, name: str, now: int) -> None:
-    line = objects.read_line(name, await archive.get(name))
-    listed = await archive.listed(objects.bases_of(line.name))
+async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now: int) -> None:
+    timeline = objects.read_line(name, await archive.get(name))
+    listed = await archive.listed(objects.bases_of(timeline.name))
     ends = [ended for _, ended in objects.numbers_in(each.name for each in listed)]
     found = KeptLine(
-        line.name,
-        line.table,
-        line.days,
-        began=line.earliest,
-        earliest=line.earliest,
-        aged=max([line.earliest, *ends]),
+        timeline.name,
+        timeline.table,
+        timeline.days,
+        began=timeline.earliest,
+        earliest=timeline.earliest,
+        aged=max([timeline.earliest, *ends]),
         ended=now,  # unless a table turns out to feed it
         whole_from=min(ends, default=0),
         based=max(ends, default=0),

@@ -1,4 +1,4 @@
-"""What the keeper asks of a table's partitions, and their answers. Times are stamps."""
+"""The archive manager's interface to a table's partitions, and their answers. Times are stamps."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class Cut(NamedTuple):
 
 
 class Wish(NamedTuple):
-    """Up to where the segments of a line should vouch, even those of idle partitions."""
+    """Up to where the segments of a timeline should vouch, even those of idle partitions."""
 
     soon: int = 0
     at_once: int = 0
@@ -54,8 +54,8 @@ class Partitions(Protocol):
     async def close(self, table: Table) -> None:
         """Have a table in DELETING take no more writes."""
 
-    async def cut(self, table: Table, above: int) -> Cut:
-        """Cut all, once they feed its line: the greatest stamp, and the least that is vouched.
+    async def checkpoint(self, table: Table, above: int) -> Cut:
+        """Checkpoint all, once they feed its timeline: the greatest stamp, and the least that is vouched.
 
         Raises DynamoDBError.
         """
@@ -70,4 +70,4 @@ class Partitions(Protocol):
         """Of those that answer."""
 
     def stop(self) -> None:
-        """The keeper ends."""
+        """The archive manager ends."""

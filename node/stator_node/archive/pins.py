@@ -1,7 +1,7 @@
-"""Pins on their way to being whole, and their copies in the store.
+"""Tracks retained points until the store has all their data, and keeps a copy of each there.
 
-Invariants: a pin is whole only after a reader has found all that it needs; its copy leaves the
-store before anything that it kept.
+Invariants: a retained point is whole only after a reader has found all that it needs; its copy
+leaves the store before anything that it kept.
 """
 
 from __future__ import annotations
@@ -23,61 +23,61 @@ class Pins:
 
     def __init__(self, record: ArchiveRecord, archive: Objects, claims: Claims) -> None:
         self._claims = claims
-        self._sightings = 0  # of another keeper, when the pins were last read
+        self._sightings = 0  # of another archive manager, when the retained points were last read
         self._record = record
         self._archive = archive
-        self.waiting = {name: pin for name, pin in record.pins.items() if not pin.whole_at}
+        self.waiting = {name: point for name, point in record.pins.items() if not point.whole_at}
         self._failed: dict[str, str] = {}
-        self._news = asyncio.Event()
+        self._update = asyncio.Event()
         self._copying = asyncio.Lock()
         self.are_found = not record.owner
 
     def failure_of(self, name: str) -> str | None:
         return self._failed.get(name)
 
-    def waiting_on(self, line: str | None) -> list[Pin]:
-        return [each for each in self.waiting.values() if each.moment.line == line]
+    def waiting_on(self, timeline: str | None) -> list[Pin]:
+        return [each for each in self.waiting.values() if each.moment.line == timeline]
 
-    def add(self, pin: Pin) -> None:
-        self._record.save_pin(pin)
-        self.waiting[pin.name] = pin
+    def add(self, point: Pin) -> None:
+        self._record.save_pin(point)
+        self.waiting[point.name] = point
 
     def remove(self, name: str) -> None:
         self._record.remove_pin(name)
         self._failed.pop(name, None)
         self._settle(name)
 
-    def fail(self, pin: Pin, why: str) -> None:
-        if self.waiting.get(pin.name) is pin:
-            self._failed[pin.name] = why
-            self._settle(pin.name)
+    def fail(self, point: Pin, why: str) -> None:
+        if self.waiting.get(point.name) is point:
+            self._failed[point.name] = why
+            self._settle(point.name)
 
     async def until_whole(self, name: str) -> Pin:
         while name in self.waiting:
-            await self._news.wait()
+            await self._update.wait()
         if name in self._failed or name not in self._record.pins:
             raise NotRestorable(self._failed.get(name, f"{name} is no longer kept"))
         return self._record.pins[name]
 
-    async def make_whole(self, pin: Pin) -> bool:
+    async def make_whole(self, point: Pin) -> bool:
         """Once no partition owes it anything. False: it never will be. Raises StoreFailed."""
         try:
-            whole = replace(pin, whole_at=await Reader(self._archive).whole_at(pin.moment))
+            whole = replace(point, whole_at=await Reader(self._archive).whole_at(point.moment))
         except NotRestorable as error:
             if isinstance(error.__cause__, KeyMissing):  # A new key reaches one pod after another.
                 raise error.__cause__ from None
-            self.fail(pin, str(error))
+            self.fail(point, str(error))
             return False
         async with self._copying:
-            if self.waiting.get(pin.name) is pin and pin.moment.line in self._record.lines:
+            if self.waiting.get(point.name) is point and point.moment.line in self._record.lines:
                 await self._archive.put(objects.pin_name(whole), objects.encode_pin(whole))
-            if self.waiting.get(pin.name) is pin:
+            if self.waiting.get(point.name) is point:
                 self._record.save_pin(whole)
-                self._settle(pin.name)
+                self._settle(point.name)
         return True
 
     async def sweep(self, now: int) -> bool:
-        """True: every copy in the store is of a pin on record, and no other keeper may need more.
+        """True: every copy in the store is of a retained point on record, and no other archive manager may need more.
 
         Raises as `find_pins` does.
         """
@@ -95,5 +95,5 @@ class Pins:
 
     def _settle(self, name: str) -> None:
         self.waiting.pop(name, None)
-        self._news.set()
-        self._news.clear()
+        self._update.set()
+        self._update.clear()

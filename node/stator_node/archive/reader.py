@@ -1,4 +1,4 @@
-"""Any moment of any line, from the object store alone.
+"""Reads a table as of any moment of any timeline, from the object store alone.
 
 A base is taken while writes go on. So an item is what its last change up to the moment made of it;
 else what its first later change found; else what the base has. A transaction's changes all count at
@@ -41,30 +41,33 @@ class Reader:
     """`scratch` is a folder for sorting changes; None: memory."""
 
     def __init__(
-        self, store: ReadableObjects, scratch: Path | None = None, veil: Veil | None = None
+        self,
+        store: ReadableObjects,
+        scratch: Path | None = None,
+        scratch_cipher: Veil | None = None,
     ) -> None:
-        self.veil = veil
+        self.scratch_cipher = scratch_cipher
         self._store = store
         self._scratch = scratch
 
     def of(self, store: ReadableObjects) -> Reader:
         """One like this, of another store."""
-        return Reader(store, self._scratch, self.veil)
+        return Reader(store, self._scratch, self.scratch_cipher)
 
     async def lines(self) -> tuple[list[Line], list[str]]:
-        """The lines of all owners, and why others cannot be read."""
+        """The timelines of all owners, and why others cannot be read."""
         return await self._all(objects.LINES, objects.read_line)
 
     async def pins(self) -> tuple[list[Pin], list[str]]:
-        """The same of pins."""
+        """The same of retained points."""
         return await self._all(objects.PINS, objects.read_pin)
 
-    async def window(self, line: Line) -> Window | None:
-        """How far a line has come in the store. None: no moment of it is whole."""
-        for began, ended in reversed(await self._numbers(objects.bases_of(line.name))):
-            until, vouched = reach(await self._walk(line.name, began, needs.FOREVER), began)
-            if until >= ended and vouched >= max(began, line.earliest):
-                return Window(line.name, line.earliest, vouched, line.days)
+    async def window(self, timeline: Line) -> Window | None:
+        """How far a timeline has come in the store. None: no moment of it is whole."""
+        for began, ended in reversed(await self._numbers(objects.bases_of(timeline.name))):
+            until, watermark = reach(await self._walk(timeline.name, began, needs.FOREVER), began)
+            if until >= ended and watermark >= max(began, timeline.earliest):
+                return Window(timeline.name, timeline.earliest, watermark, timeline.days)
         return None
 
     async def whole_at(self, moment: Moment) -> int:
@@ -132,14 +135,14 @@ class Reader:
 
     async def _walk(
         self,
-        line: str,
+        timeline: str,
         after: int,
         vouched: int,
         until: int = 0,
         take: Callable[[list[Change]], None] | None = None,
     ) -> list[Cover]:
         """Read segments in the order of time, until they reach both stamps or are at their end."""
-        segments, covers = SegmentsInTime(self._store, line), Covers()
+        segments, covers = SegmentsInTime(self._store, timeline), Covers()
         await segments.begin(after)
         while True:
             some = await segments.take(GETS_AT_ONCE, max(vouched, until))
@@ -148,7 +151,7 @@ class Reader:
                 is_enough = reached.until >= until and reached.vouched >= vouched
                 if is_enough or not (some := await segments.take(1, needs.FOREVER)):
                     return covers.joined
-            names = [objects.segment_name(line, *each) for each in some]
+            names = [objects.segment_name(timeline, *each) for each in some]
             contents = await asyncio.gather(*(_get(self._store, name) for name in names))
             for name, content in zip(names, contents, strict=True):
                 covered, records = objects.read_segment(name, content)
@@ -179,7 +182,11 @@ class Reader:
                 self._scratch.mkdir(parents=True, exist_ok=True)
                 folder = stack.enter_context(tempfile.TemporaryDirectory(dir=self._scratch))
                 file = Path(folder, "changes")
-            items = VeiledItems(file, self.veil) if file and self.veil else ChangedItems(file)
+            items = (
+                VeiledItems(file, self.scratch_cipher)
+                if file and self.scratch_cipher
+                else ChangedItems(file)
+            )
             yield stack.enter_context(closing(items))
 
 

@@ -1,4 +1,4 @@
-"""What the keeper must not forget, in the family "meta" beside the catalog. Version 1.
+"""The archive manager's durable state, in the family "meta" beside the catalog. Version 1.
 
     archive/owner        the owner, and whether its lines and pins are still to be found
     archive/claims       the last claim of each recent run, and how long removal still waits
@@ -30,7 +30,7 @@ END = b"archive0"
 
 @dataclass(frozen=True, slots=True)
 class KeptLine:
-    """A line, with what only its keeper needs. Times are stamps; 0: not yet."""
+    """A timeline, with what only its archive manager needs. Times are stamps; 0: not yet."""
 
     name: str
     table: Table
@@ -87,10 +87,10 @@ class ArchiveRecord:
         self._write("claims", {"claims": claims, "wary_seconds": wary_seconds})
         self.claims, self.wary_seconds = claims, wary_seconds
 
-    def save_line(self, line: KeptLine) -> None:
-        if self.lines.get(line.name) != line:
-            self._write(f"lines/{line.name}", _members(line))
-            self.lines[line.name] = line
+    def save_line(self, timeline: KeptLine) -> None:
+        if self.lines.get(timeline.name) != timeline:
+            self._write(f"lines/{timeline.name}", _members(timeline))
+            self.lines[timeline.name] = timeline
 
     def change_line(self, name: str, **changes: Any) -> None:
         self.save_line(replace(self.lines[name], **changes))
@@ -99,10 +99,10 @@ class ArchiveRecord:
         self._write(f"lines/{name}", None)
         del self.lines[name]
 
-    def save_pin(self, pin: Pin) -> None:
-        self._write(f"pins/{pin.name}", _members(pin))
-        self.pins[pin.name] = pin
-        self.unpinned.pop(pin_name(pin), None)
+    def save_pin(self, point: Pin) -> None:
+        self._write(f"pins/{point.name}", _members(point))
+        self.pins[point.name] = point
+        self.unpinned.pop(pin_name(point), None)
 
     def remove_pin(self, name: str) -> None:
         copy = f"{PINS}{self.owner}/{name}"

@@ -32,9 +32,11 @@ NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no archive y
 class RemotePartitions:
     """`describe` tells all partitions what their table looks like."""
 
-    def __init__(self, errands: Errands, describe: Callable[[Table], Awaitable[bool]]) -> None:
-        self._errands = errands
-        self._view = errands.view
+    def __init__(
+        self, partition_calls: Errands, describe: Callable[[Table], Awaitable[bool]]
+    ) -> None:
+        self._partition_calls = partition_calls
+        self._view = partition_calls.view
         self._describe = describe
 
     def known_owner(self) -> str:
@@ -49,11 +51,15 @@ class RemotePartitions:
         while not await self._describe(table):  # noqa: ASYNC110  # Other processes do it.
             await asyncio.sleep(LOOK_SECONDS)
 
-    async def cut(self, table: Table, above: int) -> Cut:
+    async def checkpoint(self, table: Table, above: int) -> Cut:
         for _ in range(int(CUT_SECONDS / LOOK_SECONDS)):
             known = self._view.partitions_of(table.identifier, 0, HASH_SPACE)
-            cuts = await asyncio.gather(*(self._cut(table, p.range.start, above) for p in known))
-            covers = [Cover(c["first"], c["last"] + 1, 0, c["stamp"], c["vouched"]) for c in cuts]
+            checkpoints = await asyncio.gather(
+                *(self._checkpoint(table, p.range.start, above) for p in known)
+            )
+            covers = [
+                Cover(c["first"], c["last"] + 1, 0, c["stamp"], c["vouched"]) for c in checkpoints
+            ]
             if reach(covers, 0).until:  # Else the view has missed a split.
                 return Cut(max(c.until for c in covers), min(c.vouched for c in covers))
             await asyncio.sleep(LOOK_SECONDS)
@@ -61,13 +67,13 @@ class RemotePartitions:
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
         assert table.archive_line is not None
-        cut = await self._cut(table, hash_of(start), began)
+        checkpoint = await self._checkpoint(table, hash_of(start), began)
         folder = objects.slices_of(table.archive_line, began)
-        body = orjson.dumps([folder, start.hex(), cut["applied"], cut["epoch"]])
+        body = orjson.dumps([folder, start.hex(), checkpoint["applied"], checkpoint["epoch"]])
         failure: Exception = ServiceUnavailable(NO_LEADER)
-        for node_id in filter(self._view.links.is_up, cut["nodes"]):
+        for node_id in filter(self._view.links.is_up, checkpoint["nodes"]):
             code = OperationCode.ARCHIVE_SLICE
-            match await self._ask(node_id, cut["partition"], code, body, SLICE_SECONDS):
+            match await self._ask(node_id, checkpoint["partition"], code, body, SLICE_SECONDS):
                 case [name, end, items, size, stamp]:
                     return Slice(name, start, bytes.fromhex(end), items, size), stamp
                 case {"reason": reason, "message": message}:
@@ -87,9 +93,11 @@ class RemotePartitions:
     def stop(self) -> None:
         """The nodes go on by themselves."""
 
-    async def _cut(self, table: Table, place: int, above: int) -> Any:
+    async def _checkpoint(self, table: Table, place: int, above: int) -> Any:
         code, body = OperationCode.ARCHIVE_CUT, orjson.dumps([table.archive_line, place, above])
-        asked = self._errands.send(table.identifier, [place], code, body, seconds=CUT_SECONDS)
+        asked = self._partition_calls.send(
+            table.identifier, [place], code, body, seconds=CUT_SECONDS
+        )
         return orjson.loads(await wait(asked))
 
     async def _ask(

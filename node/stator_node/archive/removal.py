@@ -1,7 +1,7 @@
-"""Removes from the store what nobody needs of a line. It may be interrupted and begun anew.
+"""Deletes a timeline's unneeded objects from the store. Safe to interrupt and run again.
 
 Everything raises StoreFailed. Invariants: a list goes before what it lists; nothing goes while
-`Claims` has signs of a second keeper, whose needs are not known here.
+`Claims` has signs of a second archive manager, whose needs are not known here.
 """
 
 from __future__ import annotations
@@ -37,8 +37,8 @@ class Claims:
     """Shows a copy of the data and its original, which have one owner, to each other.
 
     A claim is on record before it is in the store, so one that the record lacks is another
-    keeper's. That one may be gone, as when a folder was put back: then no more claims follow.
-    Also raises StorageFailed.
+    archive manager's. That one may be gone, as when a folder was put back: then no more claims
+    follow. Also raises StorageFailed.
     """
 
     def __init__(self, record: ArchiveRecord, archive: Objects, clock: Clock) -> None:
@@ -61,7 +61,7 @@ class Claims:
         return not self._record.wary_seconds
 
     async def keep_up(self) -> None:
-        """Every `CLAIM_SECONDS`. A keeper without lines leaves no claim."""
+        """Every `CLAIM_SECONDS`. An archive manager without timelines leaves no claim."""
         async with self._renewing:
             if self._record.lines:
                 await self._renew()
@@ -103,31 +103,35 @@ class Claims:
 
 
 async def remove_unneeded(
-    archive: Objects, line: str, kept: list[tuple[int, int]], taken_from: int
+    archive: Objects, timeline: str, kept: list[tuple[int, int]], taken_from: int
 ) -> None:
     """`kept` as for `needs.stretches`. A base that began at `taken_from` or later may grow."""
-    bases = objects.numbers_in(each.name for each in await archive.listed(objects.bases_of(line)))
+    bases = objects.numbers_in(
+        each.name for each in await archive.listed(objects.bases_of(timeline))
+    )
     needed = needs.stretches(bases, kept)
     staying = {began for began, _ in bases if needs.touched(needed, began, began)}
-    await archive.delete([objects.base_name(line, *b) for b in bases if b[0] not in staying])
-    await _remove_slices(archive, line, staying, taken_from)
-    await _remove_segments(archive, line, needed)
+    await archive.delete([objects.base_name(timeline, *b) for b in bases if b[0] not in staying])
+    await _remove_slices(archive, timeline, staying, taken_from)
+    await _remove_segments(archive, timeline, needed)
 
 
-async def remove_line(archive: Objects, line: str) -> None:
-    """The line's own object goes last: by it, a keeper whose record is lost finds the rest."""
-    for folder in (objects.bases_of(line), objects.data_of(line)):
+async def remove_line(archive: Objects, timeline: str) -> None:
+    """The timeline's own object goes last: by it, an archive manager whose record is lost finds the rest."""
+    for folder in (objects.bases_of(timeline), objects.data_of(timeline)):
         names, after = Names(archive, folder), ""
         while found := (await names.after(after)).names:
             await archive.delete(found)
             after = found[-1]
-    await archive.delete([objects.LINES + line])
+    await archive.delete([objects.LINES + timeline])
 
 
-async def _remove_slices(archive: Objects, line: str, staying: set[int], taken_from: int) -> None:
-    folders = {objects.slices_of(line, began) for began in staying}
-    first, growing = objects.slices_of(line, 0), objects.slices_of(line, taken_from)
-    names, after = Names(archive, objects.all_slices_of(line)), ""
+async def _remove_slices(
+    archive: Objects, timeline: str, staying: set[int], taken_from: int
+) -> None:
+    folders = {objects.slices_of(timeline, began) for began in staying}
+    first, growing = objects.slices_of(timeline, 0), objects.slices_of(timeline, taken_from)
+    names, after = Names(archive, objects.all_slices_of(timeline)), ""
     while after < growing and (found := (await names.after(after)).names):
         slices = [name for name in found if first <= name < growing]
         await archive.delete([name for name in slices if name[: len(first)] not in folders])
@@ -136,13 +140,13 @@ async def _remove_slices(archive: Objects, line: str, staying: set[int], taken_f
             after = max(after, folder + "z")  # past the rest of that base
 
 
-async def _remove_segments(archive: Objects, line: str, needed: list[needs.Stretch]) -> None:
+async def _remove_segments(archive: Objects, timeline: str, needed: list[needs.Stretch]) -> None:
     """Leaps over what is needed. The last of a page is judged again, when its end is known."""
-    segments, place = Segments(archive, line), None
+    segments, place = Segments(archive, timeline), None
     undecided: list[needs.Segment] = []
     while found := (await segments.after(place))[0]:
         old = needs.unneeded(undecided + found, needed)
-        await archive.delete([objects.segment_name(line, *each) for each in old])
+        await archive.delete([objects.segment_name(timeline, *each) for each in old])
         partition, begins = found[-1]
         stretch = needs.touched(needed, begins, begins)
         place = partition, min(stretch[1], needs.LAST_STAMP) if stretch else begins

@@ -1,4 +1,4 @@
-"""Why work on the archive fails, for status, log and metrics. All of that work is tried again."""
+"""Records why archive work fails, for status, log and metrics. All of that work is retried."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class Troubles:
 
 
 class NoArchive:
-    """The `Objects` of a process that has none. Its tables may still have lines from before."""
+    """The `Objects` of a process that has none. Its tables may still have timelines from before."""
 
     async def _refuse(self, *_: object, **_named: object) -> NoReturn:
         raise StoreFailed("no archive is set up: name one, or switch point-in-time recovery off")

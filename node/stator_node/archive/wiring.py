@@ -1,4 +1,4 @@
-"""Puts a keeper together. Both raise ValueError or Damaged where its record cannot be trusted."""
+"""Builds an archive manager. Raises ValueError or Damaged if its record cannot be trusted."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ def local_keeper(
     record, archivers = ArchiveRecord(commit.store), Archivers(archive, clock, free_bytes)
     partitions = LocalPartitions(catalog, commit, cursors, archivers, clock)
     claims = Claims(record, archive, clock)
-    pins = Pins(record, archive, claims)
-    shared = Shared(record, catalog, partitions, archive, pins, claims, clock)
+    points = Pins(record, archive, claims)
+    shared = Shared(record, catalog, partitions, archive, points, claims, clock)
     return Keeper(shared, probes=False)
 
 
@@ -53,6 +53,6 @@ def cluster_keeper(
     record, objects = ArchiveRecord(store), archive or NoArchive()
     partitions = RemotePartitions(Errands(view, clock, lambda: 0.5), describe)
     claims = Claims(record, objects, clock)
-    pins = Pins(record, objects, claims)
-    shared = Shared(record, catalog, partitions, objects, pins, claims, clock)
+    points = Pins(record, objects, claims)
+    shared = Shared(record, catalog, partitions, objects, points, claims, clock)
     return Keeper(shared, probes=probes and archive is not None)

@@ -1,4 +1,4 @@
-"""Whether a restored table equals its source as it was, though the source is being written.
+"""Compares a restored table with its source as it was, while the source takes writes.
 
 Both are scanned side by side in the order of their keys, and what differs is set aside. If the
 source's item was written since the restored moment, it counts as its first change found it. So no
@@ -46,11 +46,11 @@ class Tally:
 class Comparison:
     """`aside` is an empty file. Its OSError is passed on."""
 
-    def __init__(self, table: Table, aside: IO[bytes], veil: Veil | None = None) -> None:
-        self._veil = veil
+    def __init__(self, table: Table, aside: IO[bytes], scratch_cipher: Veil | None = None) -> None:
+        self._cipher = scratch_cipher
         self._table = table
         self._aside = aside
-        self._tally = Tally()
+        self._counts = Tally()
         self._steps = 0
 
     async def scan(self, source: Items, restored: Items) -> None:
@@ -62,18 +62,20 @@ class Comparison:
             if theirs[0] == key:
                 of_restored, theirs = theirs[1], await self._next(restored)
             if of_source == of_restored:
-                self._tally.add(of_source, of_restored)
+                self._counts.add(of_source, of_restored)
             else:
                 line = f"{key.hex()} {of_source} {of_restored}".encode()
-                self._aside.write((hexlify(self._veil.seal(line)) if self._veil else line) + b"\n")
+                self._aside.write(
+                    (hexlify(self._cipher.encrypt(line)) if self._cipher else line) + b"\n"
+                )
             await self._step()
 
     async def judge(self, changes: Iterator[Changed]) -> Tally:
         """`changes`: the source's, from the restored moment to after the scan."""
         self._aside.seek(0)
-        tally, change = replace(self._tally), next(changes, None)
+        counts, change = replace(self._counts), next(changes, None)
         for line in self._aside:
-            plain = self._veil.open(unhexlify(line.strip())) if self._veil else line
+            plain = self._cipher.decrypt(unhexlify(line.strip())) if self._cipher else line
             name, *digests = plain.decode().split()
             key, (of_source, of_restored) = bytes.fromhex(name), map(int, digests)
             while change is not None and change.key < key:
@@ -81,10 +83,10 @@ class Comparison:
                 await self._step()
             if change is not None and change.key == key:
                 of_source = _digest(orjson.loads(change.old)) if change.old else ABSENT
-                tally.written_since += 1
-            tally.add(of_source, of_restored)
+                counts.written_since += 1
+            counts.add(of_source, of_restored)
             await self._step()
-        return tally
+        return counts
 
     async def _next(self, items: Items) -> tuple[bytes, int]:
         item = await anext(items, None)

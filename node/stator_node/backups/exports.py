@@ -1,7 +1,7 @@
-"""Exports: a pinned moment of the archive, written to a client's bucket. The table is not read.
+"""Exports a retained point of the archive to a client's bucket. The table is not read.
 
-Invariant: the pin is made before the job and goes after its outcome is saved. An export that was
-interrupted writes the same files again.
+Invariant: the retained point is made before the job and goes after its outcome is saved. An export
+that was interrupted writes the same files again.
 """
 
 from __future__ import annotations
@@ -44,10 +44,10 @@ CHANGES_IN_A_TURN: Final = 50
 
 
 class Exports:
-    def __init__(self, parts: Parts) -> None:
-        self._parts = parts
+    def __init__(self, context: Parts) -> None:
+        self._context = context
         self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
-        parts.jobs.dock(KIND, self._work)
+        context.jobs.dock(KIND, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -59,26 +59,26 @@ class Exports:
 
     async def clear_pins(self) -> None:
         """Those that a crash has left without a job."""
-        needed = {_pin_name(job.name) for job in self._parts.jobs.running()}
-        for name in self._parts.keeper.pins.keys() - needed:
-            if name.startswith(_pin_name("")):
-                self._parts.keeper.unpin(name)
+        needed = {_point_name(job.name) for job in self._context.jobs.running()}
+        for name in self._context.keeper.pins.keys() - needed:
+            if name.startswith(_point_name("")):
+                self._context.keeper.unpin(name)
 
     async def _start(self, body: Members, caller: Caller) -> Members:
-        parts, asked = self._parts, export_table.parse(body)
-        table = parts.catalog.visible(table_name_in(asked["TableArn"], caller.account))
-        now, others = round(parts.clock.now(), 3), parts.jobs.of(KIND)
+        context, asked = self._context, export_table.parse(body)
+        table = context.catalog.visible(table_name_in(asked["TableArn"], caller.account))
+        now, others = round(context.clock.now(), 3), context.jobs.of(KIND)
         job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
         if job is None:
             if table is None or table.shown_status in ("CREATING", "DELETING"):
                 raise TableNotFoundException(f"Table not found: {asked['TableArn']}")
             shown = export_table.description(asked, table, now)
-            moment, since = export_table.needed(shown, table, parts.keeper.window(table))
+            moment, since = export_table.needed(shown, table, context.keeper.window(table))
             transfers.check_room(others, EXPORTS_MAX)
             arn = dated_arn(table.arn, KIND, now, uuid.uuid4().hex)
             facts = {"asked": asked, "shown": shown, **requester.facts_of(body)}
-            parts.keeper.pin(_pin_name(arn), table, moment, {"kind": KIND}, since)
-            job = parts.jobs.start(KIND, arn, facts)
+            context.keeper.retain(_point_name(arn), table, moment, {"kind": KIND}, since)
+            job = context.jobs.start(KIND, arn, facts)
         elif job.facts["asked"] != asked:
             raise ExportConflictException(
                 "Export conflict: Duplicate request detected with conflicting parameters"
@@ -90,18 +90,18 @@ class Exports:
 
     async def _cancel(self, body: Members, caller: Caller) -> Members:
         job = self._named(body, caller)
-        transfers.cancel(self._parts.jobs, job, is_too_late="outcome" in job.facts)
+        transfers.cancel(self._context.jobs, job, is_too_late="outcome" in job.facts)
         return {"ExportDescription": described(job)}
 
     def _named(self, body: Members, caller: Caller) -> Job:
         arn = lookups.described_arn(body, KIND, caller.account)
-        if (job := self._parts.jobs.get(KIND, arn)) is None:
+        if (job := self._context.jobs.get(KIND, arn)) is None:
             raise ExportNotFoundException(f"Export not found: Export not found: {arn}")
         return job
 
     async def _list(self, body: Members, caller: Caller) -> Members:
-        exports = map(described, self._parts.jobs.of(KIND))
-        return lookups.list_exports(body, exports, self._parts.catalog.tables, caller.account)
+        exports = map(described, self._context.jobs.of(KIND))
+        return lookups.list_exports(body, exports, self._context.catalog.tables, caller.account)
 
     async def _work(self, job: Job) -> None:
         if "outcome" not in job.facts and job.failure is None:
@@ -111,11 +111,11 @@ class Exports:
                 job.facts["outcome"] = failed.outcome
             except NotRestorable as error:
                 job.facts["outcome"] = TransferFailed("NotRestorable", str(error)).outcome
-        self._parts.jobs.save(job)
-        self._parts.keeper.unpin(_pin_name(job.name))
+        self._context.jobs.save(job)
+        self._context.keeper.unpin(_point_name(job.name))
 
     async def _write(self, job: Job) -> Members:
-        parts, shown, who = self._parts, described(job), transfers.requester_of(job)
+        context, shown, who = self._context, described(job), transfers.requester_of(job)
         if "S3SseKmsKeyId" in shown:
             raise TransferFailed(
                 "KmsNotFoundException",
@@ -125,20 +125,22 @@ class Exports:
         async def put(name: str, content: bytes) -> str:
             transfers.check_allowed(who.refusal("PutObject", shown["S3Bucket"], name))
             with transfers.asking_a_clients_bucket():
-                return await parts.store.bucket(shown["S3Bucket"]).upload(name, content)
+                return await context.store.bucket(shown["S3Bucket"]).upload(name, content)
 
         files = ExportFiles(shown)
         await put(files.started, b"")
-        source = _Source(parts.reader, await parts.until_whole(job, _pin_name(job.name)), shown)
+        source = _Source(
+            context.reader, await context.until_whole(job, _point_name(job.name)), shown
+        )
         lines = source.changes() if PERIOD in shown else source.items()
         async with in_turn(job, self._turn), aclosing(lines):
             async for file in files.data(lines):
                 files.uploaded(await patiently(job, partial(put, *file)))
                 if files.items > job.facts.get("items", 0):  # So it is known to get on.
                     job.facts["items"] = files.items
-                    parts.jobs.save(job)
+                    context.jobs.save(job)
         billed = max(source.size, INCREMENTAL_BILLED_BYTES_MIN if PERIOD in shown else 0)
-        ended = round(parts.clock.now(), 3)
+        ended = round(context.clock.now(), 3)
         for file in files.manifests(ended, billed):
             await patiently(job, partial(put, *file))
         counts = {"ItemCount": files.items, "BilledSizeBytes": billed}
@@ -148,15 +150,15 @@ class Exports:
 class _Source:
     """The lines of one export. `size` is that of the items read so far."""
 
-    def __init__(self, reader: Reader, pin: Pin, shown: Members) -> None:
+    def __init__(self, reader: Reader, point: Pin, shown: Members) -> None:
         self._reader = reader
-        self._pin = pin
+        self._point = point
         self._shown = shown
-        self._selection = Selection(shown, pin.table)
+        self._selection = Selection(shown, point.table)
         self.size = 0
 
     async def items(self) -> AsyncGenerator[bytes]:
-        async with self._reader.state(self._pin.moment) as state:
+        async with self._reader.state(self._point.moment) as state:
             async for batch in state.items():
                 for key, stored in batch:
                     if (item := self._selected(key, stored)) is not None:
@@ -164,13 +166,13 @@ class _Source:
 
     async def changes(self) -> AsyncGenerator[bytes]:
         has_old = self._shown[PERIOD]["ExportViewType"] == "NEW_AND_OLD_IMAGES"
-        async with self._reader.changes(self._pin.since, self._pin.moment) as changed:
+        async with self._reader.changes(self._point.since, self._point.moment) as changed:
             for number, (key, before, after, stamp) in enumerate(changed):
                 old, new = self._selected(key, before), self._selected(key, after)
                 if old != new:
                     yield change_line(
                         self._shown["ExportFormat"],
-                        stored_key_attributes(self._pin.table, None, key),
+                        stored_key_attributes(self._point.table, None, key),
                         milliseconds_of(stamp) * 1000,
                         old if has_old else None,
                         new,
@@ -186,5 +188,5 @@ class _Source:
         return self._selection.of(key, item)
 
 
-def _pin_name(arn: str) -> str:
+def _point_name(arn: str) -> str:
     return f"{KIND}-{arn.rpartition('/')[2]}"

@@ -1,4 +1,4 @@
-"""A new table that stays CREATING, out of clients' reach, while a job gives it its items.
+"""Creates a table for a restore or import, and keeps it CREATING while the job loads its items.
 
 The job is started first, with a new UUID as `facts["table_id"]`. Then: `begin`, `divide`, `write`,
 and `finish` or `abandon`; after a restart, `table_of`. Invariants: the table is ACTIVE only when
@@ -38,42 +38,42 @@ PARTITIONS_MAX = 64
 def partitions_for(items: int, size: int) -> int:
     """A power of two, so that the writers' parts of the hashes end where partitions do."""
     busy = min(WRITERS, max(items // WRITER_ITEMS, size // WRITER_BYTES))
-    wanted = min(PARTITIONS_MAX, max(1, busy, -(-size // PARTITION_BYTES)))
-    return 1 << (wanted - 1).bit_length()
+    desired = min(PARTITIONS_MAX, max(1, busy, -(-size // PARTITION_BYTES)))
+    return 1 << (desired - 1).bit_length()
 
 
 class Filling:
     """What changes the catalog raises StorageFailed, and may be done again."""
 
-    def __init__(self, catalog: Catalog, life: TableLife, sink: ItemSink) -> None:
+    def __init__(self, catalog: Catalog, lifecycle: TableLife, sink: ItemSink) -> None:
         self._catalog = catalog
-        self._life = life
+        self._lifecycle = lifecycle
         self._sink = sink
 
     def check(self, body: dict[str, Any], caller: Caller) -> Table:
         """The table that CreateTable's `body` would give. Raises what CreateTable raises."""
-        return self._life.prepare("CreateTable", body, caller).after
+        return self._lifecycle.prepare("CreateTable", body, caller).after
 
     def begin(
         self, job: Job, body: dict[str, Any], caller: Caller, summary: dict[str, Any] | None = None
     ) -> Table:
         """Make it, without partitions. `summary` is its RestoreSummary."""
-        table = self._life.new_table(body, caller)
+        table = self._lifecycle.new_table(body, caller)
         table = table.changed(table_id=job.facts["table_id"], fill=Fill(summary, partitions=0))
-        self._life.save(table)
+        self._lifecycle.save(table)
         return table
 
     def table_of(self, job: Job) -> Table | None:
         """In whatever state it is: see `Table.is_being_filled`."""
-        wanted = job.facts["table_id"]
-        return next((t for t in self._catalog.tables.values() if t.table_id == wanted), None)
+        desired = job.facts["table_id"]
+        return next((t for t in self._catalog.tables.values() if t.table_id == desired), None)
 
     def divide(self, job: Job, *, size: int, items: int = 0) -> None:
         """Have a cluster make partitions for about so much. Only the first call counts."""
         table = self.table_of(job)
         if table is not None and table.fill is not None and not table.fill.partitions:
             fill = replace(table.fill, partitions=partitions_for(items, size))
-            self._life.save(table.changed(fill=fill))
+            self._lifecycle.save(table.changed(fill=fill))
 
     async def write(self, job: Job, table: Table, entries: Sequence[Entry]) -> None:
         """Store some 200 items or 1 MB: each a stored key, of any table, and canonical JSON.
@@ -87,7 +87,7 @@ class Filling:
         while (table := self.table_of(job)) is not None and table.fill is not None:
             is_indexed = partial(self._sink.is_indexed, table)
             if table.is_being_filled and await patiently(job, is_indexed):
-                self._life.save(table.changed(fill=replace(table.fill, is_done=True)))
+                self._lifecycle.save(table.changed(fill=replace(table.fill, is_done=True)))
             await asyncio.sleep(LOOK_SECONDS)
 
     async def abandon(self, job: Job) -> None:
@@ -102,9 +102,9 @@ class Filling:
 
     async def clear_orphans(self, jobs: Jobs) -> None:
         """Take away the tables that nobody fills any more."""
-        wanted = {job.facts.get("table_id") for job in jobs.running()}
+        desired = {job.facts.get("table_id") for job in jobs.running()}
         for table in list(self._catalog.tables.values()):
-            if table.is_being_filled and table.table_id not in wanted:
+            if table.is_being_filled and table.table_id not in desired:
                 # A rebuilt record may be a stale replica's word. A leader that serves refuses this.
                 with contextlib.suppress(DynamoDBError):
                     if not table.partitions_on_creation or await self._sink.is_indexed(table):
@@ -112,4 +112,4 @@ class Filling:
                         self.delete(table)
 
     def delete(self, table: Table) -> None:
-        self._life.save(table.changed(status="DELETING", fill=None))
+        self._lifecycle.save(table.changed(status="DELETING", fill=None))

@@ -1,4 +1,4 @@
-"""One go at an import: its objects in order, good rows to the table and wrong ones to the log.
+"""Runs one attempt of an import: valid rows go to the table, invalid ones to the error log.
 
 Invariant: progress is saved only after the rows that it counts are written. The next go reads the
 current object from its start and passes over those rows, so each row counts once.
@@ -54,12 +54,12 @@ class Progress:
 class ImportRun:
     """Raises TransferFailed, StoreFailed and StorageFailed."""
 
-    def __init__(self, parts: Parts, job: Job, table: Table) -> None:
-        self._parts = parts
+    def __init__(self, context: Parts, job: Job, table: Table) -> None:
+        self._context = context
         self._job = job
         self._table = table
         self._source = job.facts["shown"]["S3BucketSource"]
-        self._bucket = parts.store.bucket(self._source["S3Bucket"])
+        self._bucket = context.store.bucket(self._source["S3Bucket"])
         self._requester = requester_of(job)
         self._progress = Progress.of(job)
         self._batch: dict[bytes, bytes] = {}
@@ -68,7 +68,7 @@ class ImportRun:
 
     async def run(self) -> None:
         done, remaining = self._progress, await self._remaining()
-        self._parts.filling.divide(self._job, size=sum(each.size for each in remaining))
+        self._context.filling.divide(self._job, size=sum(each.size for each in remaining))
         for name, size in remaining:
             if name != done.name:
                 done.bytes_before += done.size
@@ -135,7 +135,7 @@ class ImportRun:
 
     async def _write(self) -> None:
         if self._batch:
-            await self._parts.filling.write(self._job, self._table, list(self._batch.items()))
+            await self._context.filling.write(self._job, self._table, list(self._batch.items()))
         else:
             await asyncio.sleep(0)
         self._batch, self._batch_rows, self._batch_bytes = {}, 0, 0
@@ -155,4 +155,4 @@ class ImportRun:
                 logger.warning("import %s: %s cannot be written: %s", job.name, name, error)
             self._events = []
         job.facts["progress"], job.waits_for = asdict(self._progress), None
-        self._parts.jobs.save(job)
+        self._context.jobs.save(job)

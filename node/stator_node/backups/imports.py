@@ -37,10 +37,10 @@ WRONG_ROWS: Final = {
 
 
 class Imports:
-    def __init__(self, parts: Parts) -> None:
-        self._parts = parts
+    def __init__(self, context: Parts) -> None:
+        self._context = context
         self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
-        parts.jobs.dock(KIND, self._work)
+        context.jobs.dock(KIND, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -51,19 +51,19 @@ class Imports:
         }
 
     async def _start(self, body: Members, caller: Caller) -> Members:
-        parts, asked = self._parts, import_table.parse(body)
-        name, now = asked[TABLE]["TableName"], round(parts.clock.now(), 3)
-        others = parts.jobs.of(KIND)
+        context, asked = self._context, import_table.parse(body)
+        name, now = asked[TABLE]["TableName"], round(context.clock.now(), 3)
+        others = context.jobs.of(KIND)
         job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
         if job is None:
-            if name in parts.catalog.tables:
+            if name in context.catalog.tables:
                 raise ResourceInUseException(f"Table already exists: {name}")
             transfers.check_room(others, IMPORTS_MAX)
-            table_arn, table_id = parts.filling.check(asked[TABLE], caller).arn, str(uuid.uuid4())
+            table_arn, table_id = context.filling.check(asked[TABLE], caller).arn, str(uuid.uuid4())
             shown = import_table.description(asked, table_arn, table_id, now)
             arn = dated_arn(table_arn, KIND, now, uuid.uuid4().hex)
             facts = {"shown": shown, "table_id": table_id, **requester.facts_of(body)}
-            job = parts.jobs.start(KIND, arn, facts)
+            job = context.jobs.start(KIND, arn, facts)
             self._begin(job)
         elif _compared(job.facts["shown"]) != _compared(asked):
             raise ImportConflictException(
@@ -76,19 +76,19 @@ class Imports:
 
     async def _cancel(self, body: Members, caller: Caller) -> Members:
         job = self._named(body, caller)
-        table = self._parts.filling.table_of(job)
+        table = self._context.filling.table_of(job)
         is_filled = "outcome" in job.facts and not (table and table.is_being_filled)
-        transfers.cancel(self._parts.jobs, job, is_too_late=is_filled)
+        transfers.cancel(self._context.jobs, job, is_too_late=is_filled)
         return {"ImportTableDescription": _described(job)}
 
     def _named(self, body: Members, caller: Caller) -> Job:
         arn = lookups.described_arn(body, KIND, caller.account)
-        if (job := self._parts.jobs.get(KIND, arn)) is None:
+        if (job := self._context.jobs.get(KIND, arn)) is None:
             raise ImportNotFoundException(f"Import not found: Import with arn: {arn} doesn't exist")
         return job
 
     async def _list(self, body: Members, caller: Caller) -> Members:
-        imports = map(transfers.described, self._parts.jobs.of(KIND))
+        imports = map(transfers.described, self._context.jobs.of(KIND))
         return lookups.list_imports(body, imports, caller.account)
 
     def _begin(self, job: Job) -> Table:
@@ -96,22 +96,22 @@ class Imports:
         caller = Caller("", account, region)
         job.facts.pop("progress", None)
         try:
-            return self._parts.filling.begin(job, job.facts["shown"][TABLE], caller)
+            return self._context.filling.begin(job, job.facts["shown"][TABLE], caller)
         except ResourceInUseException as error:  # Taken since a crash just after the job's start.
             raise TransferFailed("TableAlreadyExists", str(error)) from None
 
     async def _work(self, job: Job) -> None:
-        filling = self._parts.filling
+        filling = self._context.filling
         if "outcome" not in job.facts and job.failure is None:
             try:
                 table = filling.table_of(job) or self._begin(job)
                 async with in_turn(job, self._turn):
                     with transfers.asking_a_clients_bucket():
-                        await ImportRun(self._parts, job, table).run()
+                        await ImportRun(self._context, job, table).run()
                 job.facts["outcome"] = WRONG_ROWS if Progress.of(job).errors else {}
             except TransferFailed as failed:
                 job.facts["outcome"] = failed.outcome
-        self._parts.jobs.save(job)
+        self._context.jobs.save(job)
         is_kept = job.failure is None and job.facts["outcome"] in ({}, WRONG_ROWS)
         await (filling.finish if is_kept else filling.abandon)(job)
 

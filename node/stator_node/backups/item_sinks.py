@@ -1,4 +1,4 @@
-"""Where the items of a table go that clients cannot reach yet: one replica, or a cluster's leaders.
+"""Writes the items of a restore or import to the new table: locally, or at a cluster's leaders.
 
     FILL         a JSON list of items
     IS_INDEXED   a hash, in hexadecimal. Answer: where its partition ends, if the global indexes
@@ -54,14 +54,19 @@ class LocalSink:
 
 
 class ClusterSink:
-    def __init__(self, errands: Errands) -> None:
-        self._errands = errands
+    def __init__(self, partition_calls: Errands) -> None:
+        self._partition_calls = partition_calls
 
     async def write(self, table: Table, entries: Sequence[Entry]) -> None:
         identifier = table.identifier.to_bytes(IDENTIFIER_BYTES, "big")
         own = [(identifier + key[IDENTIFIER_BYTES:], item) for key, item in entries]
         for _, answer in await send_parts(
-            self._errands, OperationCode.FILL, own, itemgetter(0), _listed, TOTAL_SECONDS_MAX
+            self._partition_calls,
+            OperationCode.FILL,
+            own,
+            itemgetter(0),
+            _listed,
+            TOTAL_SECONDS_MAX,
         ):
             if isinstance(answer, DynamoDBError):
                 raise answer
@@ -70,7 +75,9 @@ class ClusterSink:
         # From the left: the changes from before a split stay in the feed of its left half.
         place, code = 0, OperationCode.IS_INDEXED
         while place < HASH_SPACE:
-            end = await wait(self._errands.send(table.identifier, (place,), code, b"%x" % place))
+            end = await wait(
+                self._partition_calls.send(table.identifier, (place,), code, b"%x" % place)
+            )
             if not end:
                 return False
             place = int(end, 16)

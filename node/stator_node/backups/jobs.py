@@ -1,4 +1,4 @@
-"""Work that outlives its request and its process: restores, exports, imports, rehearsals.
+"""Durable background jobs that survive a restart: restores, exports, imports, rehearsals.
 
     job/KIND/NAME   a `Job` as JSON, version 1, in the item format, beside the catalog
 

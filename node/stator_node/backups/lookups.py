@@ -1,4 +1,4 @@
-"""Readings of the store that may outlast a request: the next one like it gets the result."""
+"""Slow reads of the object store that outlast their request: a retry gets the result."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The answers of a cluster without an archive: nothing is kept, and nothing can be.
+"""Answers the backup operations in a cluster that has no archive.
 
 Tools describe a table's recovery, and switch it off, without being asked to. That must work.
 """

@@ -1,4 +1,4 @@
-"""Restores from another Region: that Region finds the source, and hands over its archive's objects.
+"""Restores from another Region, which finds the source and serves its archive's objects.
 
 So neither needs the other's object store or keys. Each message is {"archive": {"call", …}}:
 
@@ -8,7 +8,8 @@ So neither needs the other's object store or keys. Each message is {"archive": {
     listed   "pin", "prefix"                     and `page`: as `bucket.Objects`
     release  "pin"
 
-Invariants: only objects of the pinned table are handed over; a pin that is not used for a day goes.
+Invariants: only objects of the retained table are handed over; a retained point that is not used
+for a day goes.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from stator_node.buckets.bucket import Listed, NoSuchObject, ObjectDamaged, Page
 from stator_node.doors import AskRegion
 
 MESSAGE: Final = "archive"
-NOTE: Final = "for-region"  # of a pin
+NOTE: Final = "for-region"  # of a retained point
 PART_BYTES: Final = 1 << 20
 OBJECTS_KEPT: Final = 8  # in memory, between the parts of each
 UNUSED_SECONDS: Final = 86_400
@@ -54,17 +55,17 @@ class RemoteSources:
         of, moment = tables.from_json(told["table"]), Moment(*told["moment"])
         return Source(of, moment, told["seconds"], told["backup_arn"], remote_arn=arn)
 
-    async def objects(self, arn: str, pin: str, moment: Moment) -> RemoteObjects:
+    async def objects(self, arn: str, point: str, moment: Moment) -> RemoteObjects:
         """Once that Region has all of the source. Raises NotRestorable, StoreFailed."""
         while True:
-            kept = await self.read(arn, call="keep", pin=pin, moment=list(moment))
+            kept = await self.read(arn, call="keep", pin=point, moment=list(moment))
             if kept["is_whole"]:
                 return RemoteObjects(self, arn, kept["pin"])
             await asyncio.sleep(WHOLE_SECONDS)
 
-    async def release(self, arn: str, pin: str) -> None:
+    async def release(self, arn: str, point: str) -> None:
         with suppress(DynamoDBError):
-            await self._call(region_of(arn), call="release", pin=pin)
+            await self._call(region_of(arn), call="release", pin=point)
 
     async def read(self, arn: str, **asked: Any) -> Members:
         """Raises NotRestorable, StoreFailed."""
@@ -90,10 +91,10 @@ class RemoteSources:
 
 
 class RemoteObjects:
-    """The `bucket.ReadableObjects` of one pin in another Region."""
+    """The `bucket.ReadableObjects` of one retained point in another Region."""
 
-    def __init__(self, sources: RemoteSources, arn: str, pin: str) -> None:
-        self._read = partial(sources.read, arn, pin=pin)
+    def __init__(self, sources: RemoteSources, arn: str, point: str) -> None:
+        self._read = partial(sources.read, arn, pin=point)
 
     async def get(self, name: str) -> bytes:
         content = bytearray()
@@ -113,10 +114,10 @@ class RemoteObjects:
 class SharedArchive:
     """The side that has the source."""
 
-    def __init__(self, parts: Parts) -> None:
-        self._parts = parts
-        self._sources = Sources(parts)
-        self._used: dict[str, float] = {}  # by pin
+    def __init__(self, context: Parts) -> None:
+        self._context = context
+        self._sources = Sources(context)
+        self._used: dict[str, float] = {}  # by retained point
         self._objects: dict[str, bytes] = {}
 
     async def hear(self, sender: str, asked: Members) -> Members:
@@ -124,18 +125,18 @@ class SharedArchive:
         if asked["call"] == "find":
             return {MESSAGE: await self._find(asked["arn"], asked["seconds"])}
         try:
-            return {MESSAGE: await self._of_pin(sender, asked)}
+            return {MESSAGE: await self._of_point(sender, asked)}
         except (NotRestorable, NoSuchObject, ObjectDamaged) as error:
             return {MESSAGE: {"lost": str(error)}}
 
     async def unpin_unused(self) -> None:
-        keeper, now = self._parts.keeper, self._parts.clock.monotonic()
-        pins = [name for name, pin in keeper.pins.items() if NOTE in pin.note]
-        self._used = {name: self._used.get(name, now) for name in pins}
+        archive_manager, now = self._context.keeper, self._context.clock.monotonic()
+        points = [name for name, point in archive_manager.pins.items() if NOTE in point.note]
+        self._used = {name: self._used.get(name, now) for name in points}
         self._objects.clear()
-        for name in pins:
+        for name in points:
             if now - self._used[name] > UNUSED_SECONDS:
-                keeper.unpin(name)
+                archive_manager.unpin(name)
 
     async def _find(self, arn: str, seconds: float | None) -> Members:
         if "/backup/" in arn:
@@ -149,46 +150,50 @@ class SharedArchive:
             "backup_arn": source.backup_arn,
         }
 
-    async def _of_pin(self, sender: str, asked: Members) -> Members:
-        keeper, archive, name = self._parts.keeper, self._parts.store.archive, asked["pin"]
+    async def _of_point(self, sender: str, asked: Members) -> Members:
+        archive_manager, archive, name = (
+            self._context.keeper,
+            self._context.store.archive,
+            asked["pin"],
+        )
         if asked["call"] == "keep":
             name = self._keep(sender, asked)
         elif asked["call"] == "release":
-            if name in keeper.pins and keeper.pins[name].note.get(NOTE) == sender:
-                keeper.unpin(name)
+            if name in archive_manager.pins and archive_manager.pins[name].note.get(NOTE) == sender:
+                archive_manager.unpin(name)
             return {}
-        keeper.check_found()
-        if (pin := keeper.pins.get(name)) is None or keeper.failure_of(name):
-            raise NotRestorable(keeper.failure_of(name) or "the source is no longer kept")
-        self._used[name] = self._parts.clock.monotonic()
+        archive_manager.check_found()
+        if (point := archive_manager.pins.get(name)) is None or archive_manager.failure_of(name):
+            raise NotRestorable(archive_manager.failure_of(name) or "the source is no longer kept")
+        self._used[name] = self._context.clock.monotonic()
         if asked["call"] == "keep":
-            return {"pin": name, "is_whole": bool(pin.whole_at)}
-        wanted = asked["name" if asked["call"] == "get" else "prefix"]
-        if not wanted.startswith(objects.data_of(pin.moment.line)) or ".." in wanted:
-            raise NotRestorable(f"{wanted} is no object of the source")
+            return {"pin": name, "is_whole": bool(point.whole_at)}
+        desired = asked["name" if asked["call"] == "get" else "prefix"]
+        if not desired.startswith(objects.data_of(point.moment.line)) or ".." in desired:
+            raise NotRestorable(f"{desired} is no object of the source")
         if asked["call"] == "listed":
-            return {"all": [tuple(each) for each in await archive.listed(wanted)]}
+            return {"all": [tuple(each) for each in await archive.listed(desired)]}
         if asked["call"] == "page":
-            return {"page": tuple(await archive.page(wanted, asked["after"]))}
-        return await self._part(wanted, asked["offset"])
+            return {"page": tuple(await archive.page(desired, asked["after"]))}
+        return await self._part(desired, asked["offset"])
 
     async def _part(self, name: str, offset: int) -> Members:
-        content = self._objects.pop(name, b"") or await self._parts.store.archive.get(name)
+        content = self._objects.pop(name, b"") or await self._context.store.archive.get(name)
         if offset + PART_BYTES < len(content) and len(self._objects) < OBJECTS_KEPT:
             self._objects[name] = content
         part = base64.b64encode(content[offset : offset + PART_BYTES]).decode()
         return {"part": part, "size": len(content)}
 
     def _keep(self, sender: str, asked: Members) -> str:
-        """The name of the pin. A backup has its own."""
-        keeper, arn, name = self._parts.keeper, asked["arn"], asked["pin"]
+        """The name of the retained point. A backup has its own."""
+        archive_manager, arn, name = self._context.keeper, asked["arn"], asked["pin"]
         if "/backup/" in arn:
             return backup.pin_name(arn)
-        if name not in keeper.pins:
-            table = self._parts.catalog.tables.get(table_name_of(arn))
+        if name not in archive_manager.pins:
+            table = self._context.catalog.tables.get(table_name_of(arn))
             moment = Moment(*asked["moment"])
-            window = table and keeper.window(table)
+            window = table and archive_manager.window(table)
             if not (table and window and window.line == moment.line):
                 raise NotRestorable("the source table was deleted, or its recovery switched off")
-            keeper.pin(name, table, moment, {NOTE: sender})
+            archive_manager.retain(name, table, moment, {NOTE: sender})
         return str(name)

@@ -34,11 +34,11 @@ OTHER_REQUEST = "This ClientToken was used for another request"
 
 
 class OwnOperations:
-    def __init__(self, parts: Parts, backups: TableBackups, restores: Restores) -> None:
-        self._parts = parts
+    def __init__(self, context: Parts, backups: TableBackups, restores: Restores) -> None:
+        self._context = context
         self._backups = backups
         self._restores = restores
-        self._sources = Sources(parts)
+        self._sources = Sources(context)
         self._lookups = Lookups()
         self._making: set[str] = set()  # tokens of backups
 
@@ -52,8 +52,8 @@ class OwnOperations:
         }
 
     async def _describe(self, _body: Members, _caller: Caller) -> Members:
-        keeper, jobs = self._parts.keeper, self._parts.jobs.of(KIND)
-        status = keeper.status()
+        archive_manager, jobs = self._context.keeper, self._context.jobs.of(KIND)
+        status = archive_manager.status()
         tables = [
             {
                 "TableName": name,
@@ -61,8 +61,8 @@ class OwnOperations:
                 **recovery.shown(window),
                 "LagSeconds": status["tables"].get(name, {}).get("lag_seconds", 0.0),
             }
-            for name, table in sorted(self._parts.catalog.tables.items())
-            if (window := keeper.window(table)) is not None
+            for name, table in sorted(self._context.catalog.tables.items())
+            if (window := archive_manager.window(table)) is not None
         ]
         ended = [job for job in jobs if job.ended is not None][-ENDED_SHOWN_MAX:]
         shown = [*ended, *(job for job in jobs if job.ended is None)]
@@ -70,17 +70,17 @@ class OwnOperations:
         answer["FailedBackups"] = [
             {"BackupArn": each.arn, "Message": why}
             for each in self._backups.all()
-            if (why := keeper.failure_of(each.pin.name))
+            if (why := archive_manager.failure_of(each.pin.name))
         ]
-        if trouble := status["trouble"]:
-            answer["Trouble"] = {"Reason": trouble["reason"], "Message": trouble["message"]}
-        answer["Jobs"] = [*map(_running, self._parts.jobs.running())] + [
+        if problem := status["trouble"]:
+            answer["Trouble"] = {"Reason": problem["reason"], "Message": problem["message"]}
+        answer["Jobs"] = [*map(_running, self._context.jobs.running())] + [
             {
                 "Kind": "backup",
                 "Id": each.arn,
                 "TableName": each.pin.table.name,
                 "StartTime": each["BackupCreationDateTime"],
-                "Message": self._parts.archive_obstacle()
+                "Message": self._context.archive_obstacle()
                 + (HOLDS_DELETION if each.is_system else ""),
             }
             for each in self._backups.waiting()
@@ -94,8 +94,8 @@ class OwnOperations:
 
     async def _listed(self, name: str | None) -> Members:
         windows, unreadable = await self._sources.windows(name)
-        pins, more = await self._parts.reader.pins()
-        pins.sort(key=lambda pin: pin.moment.stamp)
+        points, more = await self._context.reader.pins()
+        points.sort(key=lambda point: point.moment.stamp)
         return {
             "Tables": [
                 _owner(window.line)
@@ -104,7 +104,9 @@ class OwnOperations:
             ],
             "Backups": [
                 _owner(each.pin.moment.line) | each.summary()
-                for each in backup.among(pin for pin in pins if name in (None, pin.table.name))
+                for each in backup.among(
+                    point for point in points if name in (None, point.table.name)
+                )
             ],
             "Unreadable": unreadable + more,
         }
@@ -122,12 +124,12 @@ class OwnOperations:
                 self._making.remove(token)
         if (made.pin.table.name, made["BackupName"]) != names:
             raise IdempotentParameterMismatchException(OTHER_REQUEST)
-        if why := self._parts.keeper.failure_of(made.pin.name):
+        if why := self._context.keeper.failure_of(made.pin.name):
             raise ValidationException(f"The backup {made.arn} cannot be completed: {why}")
         return {"BackupDetails": made.details()}
 
     async def _restore(self, body: Members, caller: Caller) -> Members:
-        token, jobs = token_of(body), self._parts.jobs
+        token, jobs = token_of(body), self._context.jobs
         if (job := jobs.get(KIND, token)) is None:
             source = await self._source(body, caller)
             if body.get("DryRun"):
@@ -150,9 +152,9 @@ class OwnOperations:
     async def _source(self, body: Members, caller: Caller) -> Source:
         if "BackupArn" not in body:
             name, seconds = restore.parse_to_point(body, caller.account, caller.region)
-            wanted = name, body.get("SourceTableId"), seconds
+            desired = name, body.get("SourceTableId"), seconds
             remote = await self._restores.in_another_region(body, caller)
-            return remote or await self._lookups.result(self._sources.table_anywhere, *wanted)
+            return remote or await self._lookups.result(self._sources.table_anywhere, *desired)
         if any(body.get(name, False) is not False for name in restore.POINT):
             raise invalid("Give either BackupArn, or a source table and a time")
         arn = restore.parse_from_backup(body)
@@ -183,5 +185,5 @@ def _running(job: Job) -> Members:
     return shown | ({"Message": message} if message else {})
 
 
-def _owner(line: str) -> Members:
-    return {"Owner": line.partition("/")[0]}
+def _owner(timeline: str) -> Members:
+    return {"Owner": timeline.partition("/")[0]}

@@ -1,4 +1,4 @@
-"""What the operations of this room work with. Made by `service.py` where there is an archive."""
+"""The dependencies of the backup operations. `service.py` builds them if there is an archive."""
 
 from __future__ import annotations
 
@@ -40,13 +40,13 @@ class Parts:
         return self.life.rules.restorable(self.keeper.window(table), self.clock.now())
 
     def archive_obstacle(self) -> str:
-        """Why a pin is not whole yet."""
-        trouble = self.keeper.status()["trouble"]
-        return FOR_ARCHIVE if trouble is None else f"{FOR_ARCHIVE}: {trouble['message']}"
+        """Why a retained point is not whole yet."""
+        problem = self.keeper.status()["trouble"]
+        return FOR_ARCHIVE if problem is None else f"{FOR_ARCHIVE}: {problem['message']}"
 
-    async def until_whole(self, job: Job, pin_name: str) -> Pin:
+    async def until_whole(self, job: Job, point_name: str) -> Pin:
         """The job says meanwhile why it waits. Raises NotRestorable."""
-        whole, obstacle = asyncio.create_task(self.keeper.until_whole(pin_name)), job.waits_for
+        whole, obstacle = asyncio.create_task(self.keeper.until_whole(point_name)), job.waits_for
         try:
             while not whole.done():
                 job.waits_for = obstacle or self.archive_obstacle()

@@ -46,30 +46,30 @@ PAGE_ITEMS = 1_000
 
 
 class Rehearsals:
-    def __init__(self, parts: Parts, restores: Restores, scan: StreamOperation) -> None:
-        self._parts = parts
-        self._keeper = parts.keeper
+    def __init__(self, context: Parts, restores: Restores, scan: StreamOperation) -> None:
+        self._context = context
+        self._archive_manager = context.keeper
         self._restores = restores
         self._scan = scan
         self._turn = asyncio.Lock()
         self._table_id: str | None = None  # of the scratch table that is in use
-        parts.jobs.dock(KIND, self._work)
+        context.jobs.dock(KIND, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {"StatorRehearse": self._answer, "StatorCancelRehearsal": self._cancel}
 
     async def clear_away(self) -> None:
-        """Scratch tables and pins that are not in use, also where their job's record is lost."""
-        for name, pin in list(self._keeper.pins.items()):
-            if KIND in pin.note and pin.note[KIND] != self._table_id:
-                self._keeper.unpin(name)
-        for table in list(self._parts.catalog.tables.values()):
+        """Scratch tables and retained points that are not in use, also where their job's record is lost."""
+        for name, point in list(self._archive_manager.pins.items()):
+            if KIND in point.note and point.note[KIND] != self._table_id:
+                self._archive_manager.unpin(name)
+        for table in list(self._context.catalog.tables.values()):
             if table.name == SCRATCH + table.table_id and table.table_id != self._table_id:
                 if table.is_being_filled or table.status == "ACTIVE":
-                    self._parts.filling.delete(table)
+                    self._context.filling.delete(table)
 
     async def _answer(self, body: Members, caller: Caller) -> Members:
-        token, name, jobs = token_of(body), read_table_name(body), self._parts.jobs
+        token, name, jobs = token_of(body), read_table_name(body), self._context.jobs
         if (job := jobs.get(KIND, token)) is None:
             self._source(name)
             restore.check_target(None, sum(each.kind == KIND for each in jobs.running()))
@@ -81,7 +81,7 @@ class Rehearsals:
 
     async def _cancel(self, body: Members, _: Caller) -> Members:
         check(body, SHAPE)
-        name, jobs = read_table_name(body), self._parts.jobs
+        name, jobs = read_table_name(body), self._context.jobs
         its = [job for job in jobs.running() if job.kind == KIND and job.facts["source"] == name]
         if not its:
             raise TableNotFoundException(f"No rehearsal of the table {name} is running")
@@ -94,14 +94,14 @@ class Rehearsals:
         return {
             "Status": "IN_PROGRESS" if job.ended is None else "FAILED" if job.failure else "PASSED",
             "Message": job.failure or job.waits_for or job.facts["said"],
-            "Seconds": round(max(0.0, (job.ended or self._parts.clock.now()) - job.started), 3),
+            "Seconds": round(max(0.0, (job.ended or self._context.clock.now()) - job.started), 3),
             **job.facts["found"],
         }
 
     def _source(self, name: str) -> Table:
         """Raises DynamoDBError, also where recovery is off."""
-        table = source_table(self._parts.catalog.tables, name)
-        recovery.moment_in(self._keeper.window(table), None, name)
+        table = source_table(self._context.catalog.tables, name)
+        recovery.moment_in(self._archive_manager.window(table), None, name)
         return table
 
     async def _work(self, job: Job) -> None:
@@ -118,12 +118,12 @@ class Rehearsals:
                 logger.error("the rehearsal of %s has failed: %s", job.facts["source"], error)
             finally:
                 self._table_id = None
-            self._parts.jobs.save(job)
+            self._context.jobs.save(job)
             await self._until_cleared(job)
 
     async def _until_cleared(self, job: Job) -> None:
         await self.clear_away()
-        while self._parts.filling.table_of(job) is not None:
+        while self._context.filling.table_of(job) is not None:
             await asyncio.sleep(LOOK_SECONDS)
             await self.clear_away()
 
@@ -134,7 +134,9 @@ class Rehearsals:
             while not work.done():
                 waited = waited + 1 if job.waits_for not in (None, FOR_TURN) else 0
                 if waited > WAITING_SECONDS_MAX:
-                    why = (self._keeper.status()["trouble"] or {}).get("message", job.waits_for)
+                    why = (self._archive_manager.status()["trouble"] or {}).get(
+                        "message", job.waits_for
+                    )
                     raise NotRestorable(f"no progress for {WAITING_SECONDS_MAX} seconds: {why}")
                 await asyncio.wait([work], timeout=1.0)
         finally:
@@ -142,35 +144,37 @@ class Rehearsals:
         work.result()
 
     async def _rehearse(self, job: Job) -> None:
-        facts, parts, now = job.facts, self._parts, asyncio.get_running_loop().time
+        facts, context, now = job.facts, self._context, asyncio.get_running_loop().time
         source = self._source(facts["source"])
         moment = await self._archived_now(job, source, "begin")
         facts |= {"said": "restoring", "moment": list(moment), "pin": None, "shares": []}
-        parts.jobs.save(job)
+        context.jobs.save(job)
         began, target = now(), {"TargetTableName": SCRATCH + facts["table_id"]}
-        scratch = parts.filling.begin(job, overrides.definition(source, target), _caller(job))
+        scratch = context.filling.begin(job, overrides.definition(source, target), _caller(job))
         await patiently(job, partial(self._restores.fill, job, scratch))
-        await parts.filling.finish(job)
+        await context.filling.finish(job)
         seconds, facts["said"] = now() - began, "comparing"
-        tally = await self._compare(job, source, scratch, moment)
+        counts = await self._compare(job, source, scratch, moment)
         facts["found"] = {
             "RestoreSeconds": round(seconds, 3),
-            "Items": tally.items,
-            "ItemsWrittenSince": tally.written_since,
-            "SourceDigest": f"{tally.source:032x}",
-            "RestoredDigest": f"{tally.restored:032x}",
+            "Items": counts.items,
+            "ItemsWrittenSince": counts.written_since,
+            "SourceDigest": f"{counts.source:032x}",
+            "RestoredDigest": f"{counts.restored:032x}",
         }
-        if tally.differing:
-            raise NotRestorable(f"items that differ between table and archive: {tally.differing:,}")
+        if counts.differing:
+            raise NotRestorable(
+                f"items that differ between table and archive: {counts.differing:,}"
+            )
         facts["said"] = (
-            f"{tally.items:,} items were restored in {seconds:.1f} s and equal the table's "
-            f"({tally.written_since:,} were written meanwhile, and compared as they had been)."
+            f"{counts.items:,} items were restored in {seconds:.1f} s and equal the table's "
+            f"({counts.written_since:,} were written meanwhile, and compared as they had been)."
         )
 
     async def _compare(self, job: Job, source: Table, scratch: Table, moment: Moment) -> Tally:
-        reader = self._parts.reader
+        reader = self._context.reader
         with reader.scratch_file() as aside:
-            comparison = Comparison(source, aside, reader.veil)
+            comparison = Comparison(source, aside, reader.scratch_cipher)
             await comparison.scan(self._items(job, source), self._items(job, scratch))
             end = await self._archived_now(job, source, "end")
             if end.line != moment.line:
@@ -184,8 +188,8 @@ class Rehearsals:
 
     async def _archived_now(self, job: Job, table: Table, which: str) -> Moment:
         name, note = f"{KIND}-{self._table_id}-{which}", {KIND: self._table_id}
-        await patiently(job, partial(self._keeper.pin_now, name, table, note))
-        return (await self._parts.until_whole(job, name)).moment
+        await patiently(job, partial(self._archive_manager.pin_now, name, table, note))
+        return (await self._context.until_whole(job, name)).moment
 
     async def _items(self, job: Job, table: Table) -> Items:
         body = {"TableName": table.name, "ConsistentRead": True, "Limit": PAGE_ITEMS}

@@ -1,7 +1,7 @@
 """Restores: a job reads a moment from the archive, share by share, into a new table.
 
 A share that is done is on record, so a restart repeats only those that were under way. Invariants:
-a source of this cluster is pinned while it is read; a restore that fails leaves no table.
+a source of this cluster is retained while it is read; a restore that fails leaves no table.
 """
 
 from __future__ import annotations
@@ -44,14 +44,14 @@ FINAL = (NotRestorable, ItemCollectionSizeLimitExceededException, ResourceInUseE
 
 
 class Restores:
-    def __init__(self, parts: Parts, backups: TableBackups) -> None:
-        self._parts = parts
-        self._filling = parts.filling
+    def __init__(self, context: Parts, backups: TableBackups) -> None:
+        self._context = context
+        self._filling = context.filling
         self._backups = backups
-        self._sources = Sources(parts)
+        self._sources = Sources(context)
         self.remote: RemoteSources | None = None  # where there are Regions
         self._turns = asyncio.Semaphore(RESTORES_AT_ONCE)
-        parts.jobs.dock(KIND, self._work)
+        context.jobs.dock(KIND, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -62,8 +62,8 @@ class Restores:
     def check(self, source: Source, body: Members, caller: Caller) -> Members:
         """The CreateTable for a request's target and overrides. Raises DynamoDBError."""
         definition = overrides.definition(source.table, body)
-        running = sum(job.kind == KIND for job in self._parts.jobs.running())
-        restore.check_target(self._parts.catalog.tables.get(body["TargetTableName"]), running)
+        running = sum(job.kind == KIND for job in self._context.jobs.running())
+        restore.check_target(self._context.catalog.tables.get(body["TargetTableName"]), running)
         self._filling.check(definition, caller)
         return definition
 
@@ -79,40 +79,40 @@ class Restores:
             "summary": restore.summary(source.table, source.backup_arn, source.seconds),
             "told": told(source, body),
             "moment": list(source.moment),
-            "pin": self._pin(source, f"{KIND}-{table_id}"),
+            "pin": self._retain(source, f"{KIND}-{table_id}"),
             "remote_arn": source.remote_arn,
             "shown_seconds": shown_seconds,
             "items_at_most": 0,
             "shares": [],  # of each: items, bytes, whether it is done
             "is_filled": False,
         }
-        job = self._parts.jobs.start(KIND, token, facts)
+        job = self._context.jobs.start(KIND, token, facts)
         logger.info("table %s is restored from %s", body["TargetTableName"], source.table.name)
         return job, self._begin(job)
 
     def cancel(self, table_name: str) -> Job:
         """Raises DynamoDBError, StorageFailed."""
-        table = self._parts.catalog.visible(table_name)
-        for job in self._parts.jobs.of(KIND):
+        table = self._context.catalog.visible(table_name)
+        for job in self._context.jobs.of(KIND):
             if table and table.is_being_filled and job.facts["table_id"] == table.table_id:
-                self._parts.jobs.cancel(job)
+                self._context.jobs.cancel(job)
                 return job
         raise TableNotFoundException(f"No restore is filling the table {table_name}")
 
     async def unpin_ended(self) -> None:
-        needed = {job.facts["pin"] for job in self._parts.jobs.running() if job.kind == KIND}
-        for name, pin in list(self._parts.keeper.pins.items()):
-            if KIND in pin.note and name not in needed:
-                self._parts.keeper.unpin(name)
+        needed = {job.facts["pin"] for job in self._context.jobs.running() if job.kind == KIND}
+        for name, point in list(self._context.keeper.pins.items()):
+            if KIND in point.note and name not in needed:
+                self._context.keeper.unpin(name)
 
     async def in_another_region(self, body: Members, caller: Caller) -> Source | None:
         """None: the request names no source that another Region has. Raises DynamoDBError."""
         if self.remote is None:
             return None
-        own, find = self.remote.region, self._parts.catalog.tables.get
+        own, find = self.remote.region, self._context.catalog.tables.get
         if "BackupArn" in body:
             arn = restore.parse_from_backup(body)
-            is_here = region_of(arn) == own or backup.pin_name(arn) in self._parts.keeper.pins
+            is_here = region_of(arn) == own or backup.pin_name(arn) in self._context.keeper.pins
             return None if is_here else await self.remote.find(arn)
         _, seconds = restore.parse_to_point(body, caller.account, caller.region)
         if "SourceTableArn" not in body or not is_foreign(find, own, body["SourceTableArn"]):
@@ -145,18 +145,18 @@ class Restores:
         _, table = self.start(source, body, caller, str(uuid.uuid4()), SHOWN_SECONDS)
         return {"TableDescription": description(table)}
 
-    def _pin(self, source: Source, name: str) -> str | None:
-        """The pin that keeps a source. None: it is another cluster's."""
-        keeper = self._parts.keeper
+    def _retain(self, source: Source, name: str) -> str | None:
+        """The retained point that keeps a source. None: it is another cluster's."""
+        archive_manager = self._context.keeper
         if source.remote_arn is not None:
             return None
         if source.backup_arn is not None:
             name = backup.pin_name(source.backup_arn)
-            return name if name in keeper.pins else None
-        own = self._parts.catalog.tables.get(source.table.name)
+            return name if name in archive_manager.pins else None
+        own = self._context.catalog.tables.get(source.table.name)
         if own is None or own.table_id != source.table.table_id:
             return None
-        return keeper.pin(name, own, source.moment, {KIND: True}).name
+        return archive_manager.retain(name, own, source.moment, {KIND: True}).name
 
     def _begin(self, job: Job) -> Table:
         caller = Caller("", *job.facts["caller"])
@@ -172,9 +172,9 @@ class Restores:
             except FINAL as error:
                 name, job.failure = facts["definition"]["TableName"], str(error)
                 logger.error("the restore of table %s has failed: %s", name, error)
-        self._parts.jobs.save(job)
+        self._context.jobs.save(job)
         if self.remote is not None and (arn := facts.get("remote_arn")):
-            await self.remote.release(arn, _remote_pin(job))
+            await self.remote.release(arn, _remote_point(job))
         await asyncio.sleep(shown_until - loop.time())
         await (self._filling.finish if job.failure is None else self._filling.abandon)(job)
 
@@ -197,15 +197,15 @@ class Restores:
 
     async def _reader_of(self, job: Job) -> Reader:
         """Once the archive has all of the source."""
-        facts, reader = job.facts, self._parts.reader
+        facts, reader = job.facts, self._context.reader
         if arn := facts.get("remote_arn"):
             if self.remote is None:
                 raise NotRestorable(f"{arn} is in another Region, and this server knows none")
             moment, job.waits_for = Moment(*facts["moment"]), job.waits_for or FOR_ARCHIVE
-            reader = reader.of(await self.remote.objects(arn, _remote_pin(job), moment))
+            reader = reader.of(await self.remote.objects(arn, _remote_point(job), moment))
             job.waits_for = None
         elif facts["pin"] is not None:
-            await self._parts.until_whole(job, facts["pin"])
+            await self._context.until_whole(job, facts["pin"])
         return reader
 
     async def _copy_some(self, job: Job, table: Table, state: State, writer: int) -> None:
@@ -223,10 +223,10 @@ class Restores:
                 items, size = items + len(batch), size + sum(len(item) for _, item in batch)
                 shares[number] = items, size, False
             shares[number] = items, size, True
-        self._parts.jobs.save(job)
+        self._context.jobs.save(job)
 
 
-def _remote_pin(job: Job) -> str:
+def _remote_point(job: Job) -> str:
     return f"region-{job.facts['table_id']}"
 
 

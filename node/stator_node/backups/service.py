@@ -1,4 +1,4 @@
-"""All operations of this room by name, and the work that goes on between them.
+"""The backup operations by name, and their background work.
 
 Runs where the catalog is: gateways send these operations to the supervisor.
 """
@@ -73,53 +73,55 @@ class BackupService:
         self,
         records: ItemStore,
         catalog: Catalog,
-        life: TableLife,
+        lifecycle: TableLife,
         sink: ItemSink,
-        keeper: Keeping | None,
+        archive_manager: Keeping | None,
         store: Store | None,
         clock: Clock,
         scan: StreamOperation,
         scratch: Path | None = None,
     ) -> None:
         """Before `life.resume`. `records` holds the catalog. `store` None: there is no archive."""
-        self._life = life
+        self._lifecycle = lifecycle
         self._scan = scan
         self._requests = Tasks()
-        self.jobs = Jobs(records, clock, life.storage_failed)
-        filling = Filling(catalog, life, sink)
+        self.jobs = Jobs(records, clock, lifecycle.storage_failed)
+        filling = Filling(catalog, lifecycle, sink)
         self._restoring: tuple[Parts, Restores] | None = None
         self._chores: list[Callable[[], Awaitable[None]]] = []
         self._operations: dict[str, Operation] = {
             name: partial(no_archive.answer, catalog, name) for name in OPERATIONS
         }
-        if keeper is not None and store is not None:
+        if archive_manager is not None and store is not None:
             if scratch is not None:
                 shutil.rmtree(scratch, ignore_errors=True)  # what a killed process has left
-            reader = Reader(store.archive, scratch, getattr(records, "veil", None))
-            self._dock(Parts(catalog, life, keeper, store, reader, self.jobs, filling, clock))
+            reader = Reader(store.archive, scratch, getattr(records, "scratch_cipher", None))
+            self._register(
+                Parts(catalog, lifecycle, archive_manager, store, reader, self.jobs, filling, clock)
+            )
 
-    def _dock(self, parts: Parts) -> None:
-        backups = TableBackups(parts)
-        restores = Restores(parts, backups)
-        self._restoring = parts, restores
-        parts.life.before_deletion = backups.before_deletion
+    def _register(self, context: Parts) -> None:
+        backups = TableBackups(context)
+        restores = Restores(context, backups)
+        self._restoring = context, restores
+        context.life.before_deletion = backups.before_deletion
         self._operations |= backups.operations() | restores.operations()
-        self._operations |= OwnOperations(parts, backups, restores).operations()
-        exports = Exports(parts)
-        self._operations |= exports.operations() | Imports(parts).operations()
-        self._chores += (parts.jobs.end_overdue, backups.end_overdue)
+        self._operations |= OwnOperations(context, backups, restores).operations()
+        exports = Exports(context)
+        self._operations |= exports.operations() | Imports(context).operations()
+        self._chores += (context.jobs.end_overdue, backups.end_overdue)
         self._chores += (backups.expire, restores.unpin_ended, exports.clear_pins)
-        rehearsals = Rehearsals(parts, restores, self._scan)
+        rehearsals = Rehearsals(context, restores, self._scan)
         self._operations |= rehearsals.operations()
         self._chores.append(rehearsals.clear_away)
-        self._chores.append(partial(parts.filling.clear_orphans, parts.jobs))
+        self._chores.append(partial(context.filling.clear_orphans, context.jobs))
 
     def join_regions(self, region: str, ask: AskRegion) -> Listener | None:
         """Restore from other Regions. Returns what answers theirs, if there is an archive."""
         if self._restoring is None:
             return None
-        parts, restores = self._restoring
-        restores.remote, shared = RemoteSources(region, ask), SharedArchive(parts)
+        context, restores = self._restoring
+        restores.remote, shared = RemoteSources(region, ask), SharedArchive(context)
         self._chores.append(shared.unpin_unused)
 
         async def hear(sender: str, asked: Members) -> Members:
@@ -145,7 +147,7 @@ class BackupService:
                     for chore in self._chores:
                         await chore()
                 except StorageFailed as error:
-                    self._life.storage_failed(error)
+                    self._lifecycle.storage_failed(error)
                 except Exception:
                     logger.exception("clearing up after jobs has met a bug")
                 await asyncio.sleep(ROUND_SECONDS)
@@ -162,7 +164,7 @@ class BackupService:
         except DynamoDBError:
             raise
         except StorageFailed as error:
-            self._life.storage_failed(error)
+            self._lifecycle.storage_failed(error)
             raise for_client(error, ()) from None
         except StoreFailed as error:
             raise ServiceUnavailable(f"The archive cannot be read: {error}") from None

@@ -1,4 +1,4 @@
-"""What a restore reads: a backup or a moment of this cluster, or whatever the store has.
+"""Finds the source of a restore: a backup or point in time, of this cluster or in the store.
 
 Invariants: where several tables may be meant, none is guessed; a source from the store has been
 read with this process' keys before anything is made, and one of this cluster as far as the store
@@ -47,9 +47,9 @@ def in_window(table: Table, window: Window | None, seconds: float | None) -> Sou
 class Sources:
     """Raises DynamoDBError where a restore is not feasible, and StoreFailed."""
 
-    def __init__(self, parts: Parts) -> None:
-        self._parts = parts
-        self._reader = parts.reader
+    def __init__(self, context: Parts) -> None:
+        self._context = context
+        self._reader = context.reader
 
     async def own(self, find: Callable[[], Source]) -> Source:
         """One of this cluster. Only a key refuses it: a job can wait for the store or a base."""
@@ -66,24 +66,24 @@ class Sources:
         return await self.own(lambda: self._in_own_window(name, seconds, by_rules))
 
     def _in_own_window(self, name: str, seconds: float | None, by_rules: bool) -> Source:
-        table = source_table(self._parts.catalog.tables, name)
-        window = self._parts.window(table) if by_rules else self._parts.keeper.window(table)
+        table = source_table(self._context.catalog.tables, name)
+        window = self._context.window(table) if by_rules else self._context.keeper.window(table)
         return in_window(table, window, seconds)
 
     def _own_backup(self, arn: str) -> Source:
-        if pin := self._parts.keeper.pins.get(backup.pin_name(arn)):
-            return of_backup(Backup(pin))
+        if point := self._context.keeper.pins.get(backup.pin_name(arn)):
+            return of_backup(Backup(point))
         raise BackupNotFoundException(f"Backup not found: {arn}")
 
     async def of_own_backup(self, arn: str) -> Source:
-        self._parts.keeper.check_found()
+        self._context.keeper.check_found()
         return await self.own(lambda: self._own_backup(arn))
 
     async def backup_anywhere(self, arn: str) -> Source:
-        if backup.pin_name(arn) in self._parts.keeper.pins:
+        if backup.pin_name(arn) in self._context.keeper.pins:
             return await self.own(lambda: self._own_backup(arn))
-        pins, unreadable = await self._reader.pins()
-        for each in backup.among(pins):
+        points, unreadable = await self._reader.pins()
+        for each in backup.among(points):
             if each.arn == arn:
                 return await self._checked(of_backup(each))
         _refuse_unreadable([why for why in unreadable if backup.pin_name(arn) in why])
@@ -92,10 +92,10 @@ class Sources:
     async def table_anywhere(
         self, name: str, table_id: str | None, seconds: float | None
     ) -> Source:
-        own = self._parts.catalog.tables.get(name)
-        live = None if own is None else self._parts.keeper.window(own)
+        own = self._context.catalog.tables.get(name)
+        live = None if own is None else self._context.keeper.window(own)
         if own is not None and own.table_id == table_id:
-            # An earlier time may be in a line from before a gap.
+            # An earlier time may be in a timeline from before a gap.
             if live is None or seconds is None or recovery.holds(live, seconds):
                 return await self.of_table(name, seconds)
         found, unreadable = await self.windows(name, table_id, seconds)
@@ -120,30 +120,41 @@ class Sources:
     ) -> tuple[list[tuple[Table, Window]], list[str]]:
         """The tables with recovery, here and in the store, and why others cannot be read.
 
-        A line whose end cannot be read may still be whole at `seconds`: `_checked` finds out.
+        A timeline whose end cannot be read may still be whole at `seconds`: `_checked` finds out.
         """
-        lines, unreadable = await self._reader.lines()
+        timelines, unreadable = await self._reader.lines()
         found = [
             (table, window)
-            for table in self._parts.catalog.tables.values()
-            if _is_meant(table, name, table_id) and (window := self._parts.keeper.window(table))
+            for table in self._context.catalog.tables.values()
+            if _is_meant(table, name, table_id) and (window := self._context.keeper.window(table))
         ]
         fed = {window.line for _, window in found}
-        for line in lines:
-            if line.days and line.name not in fed and _is_meant(line.table, name, table_id):
+        for timeline in timelines:
+            if (
+                timeline.days
+                and timeline.name not in fed
+                and _is_meant(timeline.table, name, table_id)
+            ):
                 try:
-                    if window := await self._reader.window(line):
-                        found.append((line.table, window))
+                    if window := await self._reader.window(timeline):
+                        found.append((timeline.table, window))
                 except NotRestorable as error:
                     unreadable.append(str(error))
-                    if (end := stamp_at(in_milliseconds(seconds or 0) + 1) - 1) >= line.earliest:
-                        found.append((line.table, Window(line.name, line.earliest, end, line.days)))
+                    if (
+                        end := stamp_at(in_milliseconds(seconds or 0) + 1) - 1
+                    ) >= timeline.earliest:
+                        found.append(
+                            (
+                                timeline.table,
+                                Window(timeline.name, timeline.earliest, end, timeline.days),
+                            )
+                        )
         return found, unreadable
 
     async def _deleted(self, name: str, table_id: str | None, seconds: float | None) -> Source:
         """The latest state of a deleted table is its SYSTEM backup."""
-        pins, unreadable = await self._reader.pins()
-        backups = backup.among(pin for pin in pins if _is_meant(pin.table, name, table_id))
+        points, unreadable = await self._reader.pins()
+        backups = backup.among(point for point in points if _is_meant(point.table, name, table_id))
         last = [of_backup(each) for each in backups if each.is_system and seconds is None]
         _refuse_several(name, {each.table.table_id: each.seconds for each in last})
         if last:

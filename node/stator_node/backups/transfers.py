@@ -1,7 +1,7 @@
 """What the jobs of exports and imports share. Each is named by its ARN, and has these facts:
 
 shown       its description as it began
-outcome     what its end adds. Saved before it lets go of its pin or its table
+outcome     what its end adds. Saved before it lets go of its retained point or its table
 requester   who asked, with their policies (`permissions/requester.py`); absent: an administrator
 """
 

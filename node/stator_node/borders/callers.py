@@ -1,7 +1,7 @@
-"""Who asked for a forwarded request, for the resource policies of the Region that answers it.
+"""Passes a forwarded request's caller to the answering Region, for its resource policies.
 
-The Region of the door has judged it by the caller's own policies. So the stand-in that is made here
-is allowed everything, and only a Deny of the table can still refuse it.
+The Region of the server has judged it by the caller's own policies. So the stand-in that is made
+here is allowed everything, and only a Deny of the table can still refuse it.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from stator_core.policies.principal import Named, Principal, PrincipalType
 from stator_node.borders.words import Members
 from stator_node.doors import Caller, Origin
 
-_JUDGED: Final = "JudgedAtTheDoor"
+_AUTHORIZED: Final = "JudgedAtTheDoor"
 _ALL: Final = '{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}'
 
 
@@ -44,12 +44,12 @@ def heard(members: Members, caller: Caller) -> Caller:
 
 def is_stand_in(who: Principal) -> bool:
     """Every policy of an account has another source."""
-    return [(each.name, each.source) for each in who.policies] == [(_JUDGED, "none")]
+    return [(each.name, each.source) for each in who.policies] == [(_AUTHORIZED, "none")]
 
 
 @lru_cache(maxsize=1_024)
 def _stand_in(text: str, account: str) -> Principal:
     kind, arn, user_id, role_arn, keys = orjson.loads(text)
     context = {key: tuple(it) if isinstance(it, list) else it for key, it in keys.items()}
-    policies = (Named(_JUDGED, parse(_ALL, Kind.IDENTITY)),)
+    policies = (Named(_AUTHORIZED, parse(_ALL, Kind.IDENTITY)),)
     return Principal(PrincipalType(kind), arn, account, user_id, role_arn, context, {}, policies)

@@ -1,4 +1,4 @@
-"""What one process asks of other Regions. A link is made when needed, and closed when unused.
+"""The client for calls to other Regions. A link is opened on demand, and closed when unused.
 
 Each call raises the other Region's DynamoDBError, or `RegionUnreachable` for the link itself.
 """
@@ -44,7 +44,7 @@ class RegionCalls:
         self._chance = chance
         self._tls = tls
         self._is_private = is_private
-        self._lines: dict[tuple[str, str], Line] = {}
+        self._links: dict[tuple[str, str], Line] = {}
         self._bad_files: tuple[object, str] = None, ""  # their signature, and what is wrong
 
     async def carry(self, peer: Peer, body: bytes) -> bytes:
@@ -58,8 +58,8 @@ class RegionCalls:
 
     async def call(self, region: str, endpoint: str, call: Call, body: bytes) -> bytes:
         """A JSON object. Some operations of clients have an empty answer."""
-        line = self._lines.get((region, endpoint)) or self._open(region, endpoint)
-        status, answer = await line.ask(call, body, ANSWER_SECONDS)
+        link = self._links.get((region, endpoint)) or self._open(region, endpoint)
+        status, answer = await link.ask(call, body, ANSWER_SECONDS)
         members = {} if call is Call.CLIENT and not answer else words.members_of(answer)
         if members is not None and status is Status.RESULT:
             return answer
@@ -70,23 +70,23 @@ class RegionCalls:
         raise RegionUnreachable(message, "BadAnswer", was_sent=True)
 
     def close(self) -> None:
-        while self._lines:
-            self._lines.popitem()[1].close()
+        while self._links:
+            self._links.popitem()[1].close()
 
     def _open(self, region: str, endpoint: str) -> Line:
         if region == self._hello.sender_id:
             raise RegionUnreachable(f"{region} is the name of this very Region", "WrongRegion")
         try:
-            line = self._lines[region, endpoint] = self._line(region, endpoint)
+            link = self._links[region, endpoint] = self._link(region, endpoint)
         except TlsRefused as error:
             message = f"Region {region} at {endpoint} is not called: {error}"
             raise RegionUnreachable(message, "CertificateRefused") from None
         except ValueError as error:
             raise RegionUnreachable(f"Region {region} is not called: {error}") from None
         self._close_if_unused((region, endpoint))
-        return line
+        return link
 
-    def _line(self, region: str, endpoint: str) -> Line:
+    def _link(self, region: str, endpoint: str) -> Line:
         files = words.tls_files(self._tls, words.certified_name(region)) if self._tls else None
         if files is None and not self._is_private(words.address_of(endpoint).host):
             raise TlsRefused("links beyond this machine need --region-tls")
@@ -99,9 +99,9 @@ class RegionCalls:
         raise TlsRefused(self._bad_files[1])
 
     def _close_if_unused(self, key: tuple[str, str]) -> None:
-        line = self._lines.get(key)
-        if line is not None and line.was_used:
-            line.was_used = False
+        link = self._links.get(key)
+        if link is not None and link.was_used:
+            link.was_used = False
             asyncio.get_running_loop().call_later(UNUSED_SECONDS, self._close_if_unused, key)
-        elif line is not None:
-            self._lines.pop(key).close()
+        elif link is not None:
+            self._links.pop(key).close()

@@ -1,10 +1,10 @@
-"""Has each request answered by the Region that its signature names.
+"""Forwards each request to the Region that its signature names.
 
-It stands between the doors and the router, so the door that a request came to has checked its key.
-On the link a request is {"operation", "body", "access_key", "endpoint", "invocation"},
+It stands between the servers and the router, so the server that a request came to has checked its
+key. On the link a request is {"operation", "body", "access_key", "endpoint", "invocation"},
 and what `callers.py` adds.
 Invariants: a request is sent once, and never passed on again. Each Region has its own account, so
-IAM and STS are answered by the Region whose door was asked, whatever the signature names.
+IAM and STS are answered by the Region whose server was asked, whatever the signature names.
 """
 
 from __future__ import annotations

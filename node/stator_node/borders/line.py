@@ -1,4 +1,4 @@
-"""The link of one process to one other Region, and why it is down."""
+"""One process's link to one other Region, and the reason if it is down."""
 
 from __future__ import annotations
 
@@ -115,9 +115,9 @@ class Line:
         if answer.status not in (Status.UNKNOWN, Status.UNAVAILABLE):
             return answer
         was_sent = answer.status is Status.UNKNOWN
-        trouble = self._attempts.trouble or ("no answer in time" if was_sent else "it is busy")
-        message = f"{self._name} cannot be reached: {trouble}"
-        raise RegionUnreachable(message, _reason_of(trouble), was_sent=was_sent)
+        problem = self._attempts.trouble or ("no answer in time" if was_sent else "it is busy")
+        message = f"{self._name} cannot be reached: {problem}"
+        raise RegionUnreachable(message, _reason_of(problem), was_sent=was_sent)
 
     def close(self) -> None:
         for task in self._renewals:
@@ -130,8 +130,8 @@ class Line:
         self._attempts.settled.clear()  # Behind a load balancer the next attempt may well succeed.
 
 
-def _reason_of(trouble: str) -> Reason:
-    for words, reason in _REASONS.items():
-        if words in trouble:
+def _reason_of(problem: str) -> Reason:
+    for messages, reason in _REASONS.items():
+        if messages in problem:
             return reason
     return "Unreachable"

@@ -1,4 +1,4 @@
-"""The port at which a Region hears the others.
+"""The server that accepts calls from other Regions.
 
 Invariants: under TLS a sender is the Region that its certificate names; what is under way is
 bounded for each sender and kind of call, so batches never crowd out messages.
@@ -48,9 +48,9 @@ class _Server(FrameServer):
 class RegionPort:
     """`take` gets batches, `hear` messages, and `serve` the requests of other Regions' clients."""
 
-    def __init__(self, region: str, take: Take, hear: Hear, serve: Take | None = None) -> None:
+    def __init__(self, region: str, take: Take, receive: Hear, serve: Take | None = None) -> None:
         self._region = region
-        self._hear = hear
+        self._receive = receive
         self._handlers: dict[int, Take | None] = {
             Call.BATCH: take,
             Call.MESSAGE: self._message,
@@ -105,4 +105,4 @@ class RegionPort:
         members = words.members_of(body)
         if members is None:
             raise ValidationException("A message must be a JSON object")
-        return orjson.dumps(await self._hear(sender, members))
+        return orjson.dumps(await self._receive(sender, members))

@@ -1,4 +1,4 @@
-"""What both ends of a link agree on. Regions of two releases meet: DO NOT CHANGE any of it."""
+"""The wire protocol of a Region link. Regions of two releases meet: DO NOT CHANGE any of it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the rest of Stator knows of an object store: Protocols, and how they fail."""
+"""The interfaces of an object store, as the rest of Stator uses it, and their errors."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class RequestRefused(StoreFailed):
 
 
 class KeyMissing(StoreFailed):
-    """An object is sealed with a key that this process does not have."""
+    """An object is encrypted with a key that this process does not have."""
 
     reason = "KeyMissing"
 
@@ -91,7 +91,7 @@ class Store(Protocol):
 
     @property
     def archive(self) -> Objects:
-        """The archive's objects. They are compressed and sealed on their way."""
+        """The archive's objects. They are compressed and encrypted on their way."""
 
     def bucket(self, name: str) -> Bucket:
         """A bucket that a client names. The archive cannot be reached through it."""

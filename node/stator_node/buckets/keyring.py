@@ -1,6 +1,6 @@
 """The archive's keys: a file with 32 bytes on each line, in base64 or hexadecimal.
 
-The first key seals, and all of them open. So a key is rotated by adding a line, and nothing is
+The first key encrypts, and all of them open. So a key is rotated by adding a line, and nothing is
 copied. The file is read for each object. No message shows any of its content.
 """
 

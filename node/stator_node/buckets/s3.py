@@ -1,4 +1,4 @@
-"""A bucket of S3: what obstore cannot do there by itself.
+"""S3 buckets: adds what obstore cannot do there by itself.
 
 It follows no bucket to its Region, and sends no checksum, which Object Lock demands and some other
 stores refuse: both are learned from the first refusal. It lists whole folders only, and fails on a
@@ -109,8 +109,8 @@ class ClientsS3Bucket(S3Bucket):
     def _page(self, query: dict[str, str]) -> tuple[list[Listed], str]:
         url = f"{self._url()}?{urlencode(query, quote_via=quote)}"
         if not self._is_on("skip_signature"):
-            life = timedelta(minutes=15)  # as much as S3 lets clocks differ
-            url = obstore.sign(self._client_at(url), "GET", "-", life).partition("#")[0]
+            lifecycle = timedelta(minutes=15)  # as much as S3 lets clocks differ
+            url = obstore.sign(self._client_at(url), "GET", "-", lifecycle).partition("#")[0]
         status, _, body = _fetch("GET", url)
         if status != 200:
             said = f"{status} {http.client.responses.get(status, '')}"

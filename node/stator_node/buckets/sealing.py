@@ -1,4 +1,4 @@
-"""The bytes of an archive's object in its bucket, version 1: compressed by zstd, then encrypted.
+"""Compresses (zstd) and encrypts the archive's objects. Format version 1.
 
     version u8 | key id, 8 bytes | nonce, 12 bytes | AES-256-GCM's text and tag
 
@@ -31,11 +31,11 @@ def seal(name: str, content: bytes, keys: Mapping[bytes, bytes]) -> bytes:
     return VERSION + key_id + nonce + text
 
 
-def unseal(name: str, sealed: bytes, keys: Mapping[bytes, bytes]) -> bytes:
+def unseal(name: str, encrypted: bytes, keys: Mapping[bytes, bytes]) -> bytes:
     """Raises KeyMissing, ObjectDamaged."""
-    if len(sealed) < _TEXT_AT or not sealed.startswith(VERSION):
+    if len(encrypted) < _TEXT_AT or not encrypted.startswith(VERSION):
         raise ObjectDamaged(f"{name} is damaged, or was written by a newer version")
-    key_id, nonce = sealed[len(VERSION) : _NONCE_AT], sealed[_NONCE_AT:_TEXT_AT]
+    key_id, nonce = encrypted[len(VERSION) : _NONCE_AT], encrypted[_NONCE_AT:_TEXT_AT]
     if key_id not in keys:
         known = ", ".join(each.hex() for each in keys)
         raise KeyMissing(
@@ -44,7 +44,7 @@ def unseal(name: str, sealed: bytes, keys: Mapping[bytes, bytes]) -> bytes:
         )
     try:
         return zstandard.decompress(
-            AESGCM(keys[key_id]).decrypt(nonce, sealed[_TEXT_AT:], name.encode())
+            AESGCM(keys[key_id]).decrypt(nonce, encrypted[_TEXT_AT:], name.encode())
         )
     except InvalidTag:
         raise ObjectDamaged(f"{name} is damaged: it is not what was sealed") from None

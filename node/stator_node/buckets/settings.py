@@ -1,4 +1,4 @@
-"""Where a process's object store is. Made from its flags, and opened by `store.py`."""
+"""The settings of a process's object store: made from its flags, opened by `store.py`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A process's object store, from its settings.
+"""Opens a process's object store from its settings.
 
 obstore and the ciphers are loaded by the first request: who backs nothing up pays nothing.
 """
@@ -54,19 +54,21 @@ class OpenStore:
 
 
 class SealedObjects:
-    """The archive's `bucket.Objects`. Threads do the sealing."""
+    """The archive's `bucket.Objects`. Threads do the encryption."""
 
     def __init__(self, settings: StoreSettings) -> None:
         self._settings = settings
 
     async def get(self, name: str) -> bytes:
-        return await asyncio.to_thread(self._unseal, name, await self._bucket.get(name))
+        return await asyncio.to_thread(self._decrypt, name, await self._bucket.get(name))
 
     async def put(self, name: str, content: bytes) -> None:
-        await self._bucket.put(name, await asyncio.to_thread(self._seal, name, content))
+        await self._bucket.put(name, await asyncio.to_thread(self._encrypt, name, content))
 
     async def create(self, name: str, content: bytes) -> bool:
-        return await self._bucket.create(name, await asyncio.to_thread(self._seal, name, content))
+        return await self._bucket.create(
+            name, await asyncio.to_thread(self._encrypt, name, content)
+        )
 
     async def listed(self, prefix: str) -> list[Listed]:
         return await self._bucket.listed(prefix)
@@ -87,7 +89,7 @@ class SealedObjects:
             return FolderBucket(Path(place.bucket), self._settings)
         return (S3Bucket if place.scheme == "s3" else CloudBucket)(place, self._settings)
 
-    def _seal(self, name: str, content: bytes) -> bytes:
+    def _encrypt(self, name: str, content: bytes) -> bytes:
         from stator_node.buckets.sealing import seal
 
         if self._settings.makes_keys:
@@ -97,7 +99,7 @@ class SealedObjects:
                 raise StoreFailed(f"the archive's key cannot be made: {error}") from None
         return seal(name, content, read_keys(self._settings.keys))
 
-    def _unseal(self, name: str, sealed: bytes) -> bytes:
+    def _decrypt(self, name: str, encrypted: bytes) -> bytes:
         from stator_node.buckets.sealing import unseal
 
-        return unseal(name, sealed, read_keys(self._settings.keys))
+        return unseal(name, encrypted, read_keys(self._settings.keys))

@@ -1,4 +1,4 @@
-"""Buckets by obstore, in a cloud or the archive's folder, and their failures in our words.
+"""Buckets through obstore, in a cloud or the archive's folder. Errors become StoreFailed.
 
 Invariant: no name leads out of the bucket, or under `closed`, where the archive lies.
 """

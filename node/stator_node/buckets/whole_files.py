@@ -1,4 +1,4 @@
-"""Files that appear whole and durable, or not at all. obstore writes a folder without syncing it.
+"""Writes files atomically and durably. obstore writes a folder without syncing it.
 
 An unfinished file ends in `#` and digits, which obstore does not list. Everything raises OSError.
 """

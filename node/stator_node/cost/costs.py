@@ -1,8 +1,8 @@
-"""Answers StatorEstimateCost, and works out the figures of cost in the background.
+"""Answers StatorEstimateCost, and computes the cost metrics in the background.
 
 A table without traffic has no points, and nor has one that nobody watched. So this keeps a series
-of its own, `WATCHED`: the seconds of each minute in which figures were taken.
-Invariants: a turn of the loop reads one series; the figures take at most a hundredth of the time.
+of its own, `WATCHED`: the seconds of each minute in which metrics were taken.
+Invariants: a turn of the loop reads one series; the metrics take at most a hundredth of the time.
 """
 
 from __future__ import annotations
@@ -65,19 +65,19 @@ class Costs:
         self._tasks = Tasks()
         self._told = clock.monotonic()
         self._worked = 0.0  # seconds
-        self._figures: list[tuple[Labels, float]] = []
+        self._metrics: list[tuple[Labels, float]] = []
 
     def operations(self) -> dict[str, StreamOperation]:
         return {"StatorEstimateCost": self._start}
 
     def watched(self) -> list[Any]:
-        """A source of news: samples of `WATCHED`, as JSON."""
+        """A source of deltas: samples of `WATCHED`, as JSON."""
         before, self._told = self._told, self._clock.monotonic()
         sample = WATCHED, samples.value(self._told - before)
         return [samples.to_json(sample)] if self._catalog.tables else []
 
     def families(self) -> Iterable[Family]:
-        yield Family("stator_table_cost_dollars_per_month", "gauge", COST_HELP, self._figures)
+        yield Family("stator_table_cost_dollars_per_month", "gauge", COST_HELP, self._metrics)
 
     async def run(self) -> None:
         tables, due = 0, 0.0
@@ -91,23 +91,23 @@ class Costs:
                 self._worked,
             )
             try:
-                self._figures = await self._figured()
+                self._metrics = await self._computed()
             except (price_file.PricesRefused, StorageFailed) as error:
                 logger.error("there are no figures of cost: %s", error)
-                self._figures = []
+                self._metrics = []
             await asyncio.sleep((self._worked - worked) * REST_FACTOR)
 
     def _now(self) -> float:
         return self._clock.monotonic()
 
-    async def _figured(self) -> list[tuple[Labels, float]]:
+    async def _computed(self) -> list[tuple[Labels, float]]:
         prices, spans = price_file.read(self._prices)[1], self._spans(request.WINDOW_SECONDS)
-        figures: list[tuple[Labels, float]] = []
+        metrics: list[tuple[Labels, float]] = []
         for table in self._catalog.selected(None):
             if found := await self._of(table, spans, prices):
                 modes = {"on_demand": found[0].on_demand, "provisioned": found[0].provisioned}
-                figures += [({"table": table.name, "mode": m}, it) for m, it in modes.items()]
-        return figures
+                metrics += [({"table": table.name, "mode": m}, it) for m, it in modes.items()]
+        return metrics
 
     def _start(self, body: Members, _: Caller) -> Pending[bytes]:
         return self._tasks.start(self._answer(request.parse(body)))
@@ -137,7 +137,7 @@ class Costs:
         return {**page, "Tables": shown}
 
     def _spans(self, window_seconds: int) -> list[Span]:
-        """When figures were taken. A window begins with a minute."""
+        """When metrics were taken. A window begins with a minute."""
         now = self._clock.now()
         start = (now - window_seconds) // MINUTE * MINUTE
         minutes = self._past.minutes(WATCHED, start, now + MINUTE)

@@ -1,5 +1,5 @@
-"""Encryption at rest as people meet it: tables' keys, figures, and the files of `stator local`.
+"""The user's side of encryption at rest: tables' keys, status, and `stator local`'s key files.
 
-In: what the stewards of `sealing/` know, here and on the storage nodes. Out: DynamoDB's answers
-about keys, and how far a bring-over or a rotation is.
+In: what the key managers of `sealing/` know, here and on the storage nodes. Out: DynamoDB's answers
+about keys, and how far a migration or a rotation is.
 """

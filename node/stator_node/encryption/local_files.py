@@ -1,4 +1,4 @@
-"""The files of keys that `stator local` makes: the encryption key's, and the archive's beside it.
+"""Creates the key files of `stator local`: the encryption key, and the archive's beside it.
 
 Invariants: no key is made for a folder that is encrypted already; the archive's keys leave the data
 folder only after they are durable in their new place.

@@ -1,4 +1,4 @@
-"""How encryption stands in one folder, and in all of a cluster: as a report, figures and facts."""
+"""The status of encryption in one folder and in a cluster: as a report, metrics and sentences."""
 
 from __future__ import annotations
 
@@ -25,26 +25,26 @@ class Standing(TypedDict):
     failing: NotRequired[list[str]]  # Earlier releases do not say.
 
 
-def standing_of(steward: Steward) -> Standing:
-    progress = steward.progress()
+def standing_of(key_manager: Steward) -> Standing:
+    progress = key_manager.progress()
     return Standing(
         stage=progress.stage,
         moved=progress.moved,
         plain_tables=len(progress.plain_tables),
         versions=progress.versions,
-        away={name: str(why) for name, why in steward.away.items()},
-        failing=sorted(steward.failing),
+        away={name: str(why) for name, why in key_manager.away.items()},
+        failing=sorted(key_manager.failing),
     )
 
 
-def families(standing: Standing) -> Iterator[Family]:
-    versions, away = standing["versions"], standing["away"]
+def families(status: Standing) -> Iterator[Family]:
+    versions, away = status["versions"], status["away"]
     said = "1 when nothing plain is left in the folder"
-    yield Family("stator_encryption_complete", "gauge", said, one(int(standing["stage"] == "done")))
+    yield Family("stator_encryption_complete", "gauge", said, one(int(status["stage"] == "done")))
     said = "tables and global indexes that still have plain items"
-    yield Family("stator_encryption_plain_tables", "gauge", said, one(standing["plain_tables"]))
+    yield Family("stator_encryption_plain_tables", "gauge", said, one(status["plain_tables"]))
     said = "plain entries that were encrypted"
-    yield Family("stator_encryption_moved_entries_total", "counter", said, one(standing["moved"]))
+    yield Family("stator_encryption_moved_entries_total", "counter", said, one(status["moved"]))
     yield Family(
         "stator_encryption_key_version",
         "gauge",
@@ -58,17 +58,17 @@ def families(standing: Standing) -> Iterator[Family]:
 def facts(folders: Mapping[str, Standing | None]) -> dict[str, list[str]]:
     """In sentences, for the operator. `folders` by pod; None: it runs without a key."""
     left, away, versions = [], dict[str, list[tuple[str, str]]](), dict[str, set[str]]()
-    for pod, standing in sorted(folders.items()):
-        if standing is None:
+    for pod, status in sorted(folders.items()):
+        if status is None:
             left.append(f"{pod} runs without a key")
             continue
-        if standing["stage"] == "sealing":
-            left.append(f"{pod} has plain entries, and items of {standing['plain_tables']} tables")
-        elif standing["stage"] != "done":
+        if status["stage"] == "sealing":
+            left.append(f"{pod} has plain entries, and items of {status['plain_tables']} tables")
+        elif status["stage"] != "done":
             left.append(f"{pod} clears its old files")
-        for name, why in standing["away"].items():
+        for name, why in status["away"].items():
             away.setdefault(name, []).append((pod, why))
-        for name, each in standing["versions"].items():
+        for name, each in status["versions"].items():
             versions.setdefault(name, set()).update(each)
     left += [f"{_shown(name)} is being rotated" for name in versions if len(versions[name]) > 1]
     reasons = [

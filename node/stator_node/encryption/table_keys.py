@@ -1,4 +1,4 @@
-"""The keys of tables, where the catalog is: which one a request selects, and which are away.
+"""Selects a table's encryption key for a request, and tracks which keys are unavailable.
 
     key-away/NAME   a record beside the catalog: {"since": epoch seconds}
 

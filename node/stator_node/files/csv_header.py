@@ -33,7 +33,7 @@ class Header(NamedTuple):
 
 def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
     """`head` is the file's beginning, and `given` the request's Delimiter."""
-    wanted = {key.strip(BLANK) for key in keys}
+    desired = {key.strip(BLANK) for key in keys}
     readings = [
         (delimiter, _first_rows(head, Records(delimiter, is_spaced)))
         for delimiter in dict.fromkeys((given or "") + _USUAL_DELIMITERS)
@@ -43,7 +43,7 @@ def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
         (line, delimiter, rows)
         for delimiter, rows in readings
         for line, fields in rows.items()
-        if wanted.issubset(fields)
+        if desired.issubset(fields)
     ]
     if not found:
         first = head.lstrip().partition("\n")[0]

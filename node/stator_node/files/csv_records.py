@@ -1,4 +1,4 @@
-"""Cuts CSV text into records (RFC 4180), piece by piece.
+"""Splits CSV text into records (RFC 4180), incrementally.
 
 Python's `csv` wants whole lines, and loses its place after a field that is too long.
 """

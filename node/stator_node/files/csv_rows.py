@@ -1,4 +1,4 @@
-"""CSV as people save it. Keys have their defined types; all other values are strings, as written.
+"""Parses CSV rows into items. Keys have their defined types; other values are strings as written.
 
 `csv_header.py` finds the header. Where files were joined it comes again, and is passed over; one
 with other columns ends the file. What could mean two things is refused.

@@ -1,4 +1,4 @@
-"""Cuts Ion text into rows: the structs at the top, or in a list there. They may span lines.
+"""Splits Ion text into rows: the structs at the top, or in a list there. They may span lines.
 
 Amazon's own reader holds a value whole, however large, so tests use it only to compare.
 """

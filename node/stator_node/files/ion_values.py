@@ -136,9 +136,9 @@ class _Parser:
         token, self._next = self._next, next(self._tokens, "")
         return token
 
-    def _expect(self, wanted: str) -> None:
-        if (token := self._take()) != wanted:
-            raise Unreadable(f"No Ion: {shown(token)} stands where {wanted!r} should")
+    def _expect(self, desired: str) -> None:
+        if (token := self._take()) != desired:
+            raise Unreadable(f"No Ion: {shown(token)} stands where {desired!r} should")
 
     def _until(self, closing: str) -> Iterator[None]:
         while self._next != closing:

@@ -1,4 +1,4 @@
-"""The rows of one object of an import, each checked as PutItem checks an item."""
+"""Reads the rows of one object of an import, and validates each as PutItem would."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What every format makes of text: rows, each an item or the reason why it is none."""
+"""The types that all import formats share: a row is an item, or the reason why it is invalid."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""From an object's bytes to text in small pieces: compression, then encoding.
+"""Decompresses and decodes an object's bytes into small pieces of text.
 
 Bytes that are not UTF-8 come out as lone surrogates, so that only their rows are refused.
 Everything here raises Unreadable.

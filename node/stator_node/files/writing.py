@@ -1,4 +1,4 @@
-"""An export's objects, in AWS's layout. AWS: "DynamoDB table export output format".
+"""Writes an export's objects in AWS's layout. AWS: "DynamoDB table export output format".
 
 Invariants: the summary comes last. The same lines give the same data files under the same names,
 so an export that is written again leaves nothing of its first try behind.

@@ -1,4 +1,4 @@
-"""Keeps the sketches of all processes, and answers StatorListHotKeys and the figures from them.
+"""Collects the sketches of all processes, and serves StatorListHotKeys and metrics from them.
 
 The history is in memory alone: a restart begins it anew, and users' keys reach no further disk.
 """
@@ -26,7 +26,7 @@ SHARE_HELP: Final = "the part that the hottest partition key had of the last fiv
 
 
 class HotKeys:
-    """`gather` takes the news of this moment."""
+    """`gather` takes the deltas of this moment."""
 
     def __init__(
         self, catalog: Catalog, clock: Clock, gather: Callable[[], Awaitable[None]]
@@ -38,8 +38,8 @@ class HotKeys:
         self._tasks = Tasks()
         self._shares: list[tuple[Labels, float]] = []
 
-    def take(self, news: list[Any]) -> None:
-        for told in map(tally.from_json, news):
+    def take(self, deltas: list[Any]) -> None:
+        for told in map(tally.from_json, deltas):
             if told is not None:
                 self.history.take(told, self._clock.now())
 
@@ -60,7 +60,7 @@ class HotKeys:
             await self.figure()
 
     async def figure(self) -> None:
-        """Work out the figures, a table or index in each turn of the loop."""
+        """Work out the metrics, a table or index in each turn of the loop."""
         now, shares = self._clock.now(), list[tuple[Labels, float]]()
         self.history.forget(now)
         for subject in self.subjects() if self.history.bytes else ():

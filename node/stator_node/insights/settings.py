@@ -25,10 +25,10 @@ class InsightSettings:
     """`view` is None where this process serves all items itself."""
 
     def __init__(
-        self, catalog: Catalog, life: TableLife, view: ClusterView | None, clock: Clock
+        self, catalog: Catalog, lifecycle: TableLife, view: ClusterView | None, clock: Clock
     ) -> None:
         self._catalog = catalog
-        self._life = life
+        self._lifecycle = lifecycle
         self._view = view
         self._clock = clock
 
@@ -45,7 +45,7 @@ class InsightSettings:
         self._catalog.check_key(before)
         after = request.apply(before, self._clock.now(), self._is_in_force)
         if after is not before:
-            self._life.save(after)
+            self._lifecycle.save(after)
         return orjson.dumps(request.target.summary(after, self._is_in_force))
 
     def _describe(self, body: dict[str, Any], _: Caller) -> bytes:

@@ -1,6 +1,6 @@
-"""The tallies of one process that serves items: the watchers of its meters, and a source of news.
+"""Counts keys in a process that serves items: watches its meters, and produces deltas.
 
-Invariants: a table without insights has no watcher; a round's news is bounded, and what does not
+Invariants: a table without insights has no watcher; a round's deltas is bounded, and what does not
 fit is first in the next.
 """
 
@@ -16,14 +16,14 @@ from stator_node.throttling.meters import Meters
 from stator_node.usage.news import Sources
 
 TOPIC: Final = "hot_keys"
-NEWS_BYTES_MAX: Final = 1 << 20  # of keys; the tally that passes it is the last
+NEWS_BYTES_MAX: Final = 1 << 20  # of keys; the counter that passes it is the last
 
 
 def attach(meters: Meters, sources: Sources) -> None:
     """Before the first request."""
-    tallies = Tallies()
-    meters.watcher_of = tallies.watcher_of
-    sources.add(TOPIC, tallies.drain)
+    counters = Tallies()
+    meters.watcher_of = counters.watcher_of
+    sources.add(TOPIC, counters.drain)
 
 
 class Tallies:
@@ -46,11 +46,11 @@ class Tallies:
         return watch if watched else None
 
     def drain(self) -> list[Any]:
-        news, room = [], NEWS_BYTES_MAX
+        deltas, room = [], NEWS_BYTES_MAX
         for setting in list(self._untold):
             for told in self._untold.pop(setting).drain():
-                news.append(tally.to_json(told))
+                deltas.append(tally.to_json(told))
                 room -= sum(map(len, told.sketch.counts))
             if room <= 0:
                 break
-        return news
+        return deltas

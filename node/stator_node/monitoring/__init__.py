@@ -1,5 +1,6 @@
-"""CloudWatch, where the catalog is.
+"""Serves CloudWatch's API in the process that has the catalog.
 
-In: operations from the doors, and the minutes of `usage/history.py`. Out: answers, and alarms that
-are stored beside the catalog. `stator_core.monitoring` decides; this room reads, waits and stores.
+In: operations from the servers, and the minutes of `usage/history.py`. Out: answers, and alarms
+that are stored beside the catalog. `stator_core.monitoring` decides; this package reads, waits and
+stores.
 """

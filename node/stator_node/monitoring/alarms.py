@@ -155,7 +155,7 @@ class Alarms:
                     alarm["StateUpdatedTimestamp"],
                 )
                 if all(each // MINUTE != now // MINUTE for each in touched):
-                    if (after := await self._judged(alarm, now)) is not alarm:
+                    if (after := await self._evaluated(alarm, now)) is not alarm:
                         changes.append((alarm, after))
                 if len(changes) == SAVED_AT_ONCE:
                     self._save(changes)
@@ -165,7 +165,7 @@ class Alarms:
         except StorageFailed as error:
             logger.warning("alarms are not evaluated in this minute: %s", error)
 
-    async def _judged(self, alarm: Alarm, now: float) -> Alarm:
+    async def _evaluated(self, alarm: Alarm, now: float) -> Alarm:
         try:
             return await done(alarms.judged(alarm, now), self._history)
         except DynamoDBError as error:
@@ -197,22 +197,22 @@ class Alarms:
         asked = (name for name, it in (derived | stored).items() if name > after and asks(it))
         found: list[Members] = []
         for name in sorted(asked):
-            alarm = stored.get(name) or await self._judged_derived(derived[name])
+            alarm = stored.get(name) or await self._evaluated_derived(derived[name])
             if state in (None, alarm["StateValue"]):
                 found.append(alarms.shown(alarm))
                 if len(found) == most:
                     break
         return found
 
-    async def _judged_derived(self, settings: Members) -> Alarm:
+    async def _evaluated_derived(self, settings: Members) -> Alarm:
         now, name = self._clock.now(), settings["AlarmName"]
         before, changed = self._derived.get(name), "AlarmConfigurationUpdatedTimestamp"
         alarm = alarms.made(settings, before, settings["AlarmArn"], now)
         alarm[changed] = settings.get(changed) or (before or alarm)[changed]
         if "StateReason" not in settings:
             # As at AWS, they keep their state while points are missing, whatever they show.
-            judged = await self._judged(alarm | {"TreatMissingData": "ignore"}, now)
-            alarm |= {member: judged[member] for member in alarms.STATE if member in judged}
+            evaluated = await self._evaluated(alarm | {"TreatMissingData": "ignore"}, now)
+            alarm |= {member: evaluated[member] for member in alarms.STATE if member in evaluated}
         elif alarm["StateValue"] != "ALARM":
             alarm = alarms.in_state(alarm, "ALARM", settings["StateReason"], now)
         self._derived[name] = alarm

@@ -1,4 +1,4 @@
-"""CloudWatch's operations by name, and its work in the background. Made by `commands/oversight.py`.
+"""CloudWatch's operations by name, and its background work.
 
 Invariants: an operation that reads sees what every storage node has counted until then; only a few
 read at a time, so that dashboards cannot take the process' memory.
@@ -57,7 +57,7 @@ class Monitoring:
         self._readers = 0
 
     def samples(self) -> list[Sample]:
-        """A source of news."""
+        """A source of deltas."""
         return self._levels.due(self._tables, self._clock.now())
 
     def operations(self) -> dict[str, StreamOperation]:

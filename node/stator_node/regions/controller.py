@@ -1,4 +1,4 @@
-"""Takes each replica's next step: its state, its rounds, and the settings that others changed.
+"""Reconciles each replica: its state, its repair rounds, and settings changed in other Regions.
 
 Invariant: a round is completed before the next begins, unless its backlog is dropped or the
 replica leaves. Every step follows from the descriptor, so a restart goes on where this stopped.
@@ -28,24 +28,24 @@ REFUSED_SECONDS = 5.0
 
 
 class Controller:
-    def __init__(self, parts: Parts, tasks: Tasks) -> None:
+    def __init__(self, context: Parts, tasks: Tasks) -> None:
         self.troubles: dict[str, Trouble] = {}  # by TableId
-        self._parts = parts
+        self._context = context
         self._tasks = tasks
-        self._strong = StrongTables(parts, tasks)
+        self._strong = StrongTables(context, tasks)
         self._stepping: set[str] = set()
-        for _, agreement in parts.replicas():
+        for _, agreement in context.replicas():
             for member in agreement.partners():  # This may be an older copy: a round is due.
-                parts.links[member.key].occasion = ()
+                context.links[member.key].occasion = ()
 
     async def look(self) -> None:
         """Raises StorageFailed."""
-        parts, told = self._parts, defaultdict(list)
-        for each in await parts.replicating.progress() if any(parts.replicas()) else ():
+        context, told = self._context, defaultdict(list)
+        for each in await context.replicating.progress() if any(context.replicas()) else ():
             told[each.identifier].append(each)
         keys: set[str] = set()
-        known = set(parts.links)
-        for table, agreement in parts.replicas():
+        known = set(context.links)
+        for table, agreement in context.replicas():
             keys.update(each.key for each in agreement.others())
             if table.strong:
                 keys.add(agreement.own)
@@ -55,19 +55,19 @@ class Controller:
                 self._advance(table, agreement, told[table.identifier])
             await asyncio.sleep(0)
         for key in known - keys:
-            del parts.links[key]
+            del context.links[key]
 
     def _advance(self, table: Table, agreement: Agreement, told: list[Progress]) -> None:
-        parts, digest = self._parts, agreement.digest()
+        context, digest = self._context, agreement.digest()
         is_deleting = agreement.me.state is State.DELETING
         peers, received, delivered, completed = [], [], [], []
         for member in agreement.partners():
-            peer, link = peer_of(table, member.region), parts.links[member.key]
+            peer, link = peer_of(table, member.region), context.links[member.key]
             assert peer is not None
             before, state = link.state, link_state(told, table, peer)
             link.state = state
             if state.is_filled and not (before and before.is_filled):
-                parts.wake()
+                context.wake()
             if link.has_filled_us:
                 received.append(member.key)
             if state.is_filled and link.digest == digest:
@@ -77,22 +77,24 @@ class Controller:
             peers.append(self._next_round(agreement, member, peer, state))
         membership.advance(agreement, table, received, delivered)
         if peers and len(completed) == len(peers):
-            agreement.put(f"compared:{agreement.own}", min(completed), parts.clock.now())
+            agreement.put(f"compared:{agreement.own}", min(completed), context.clock.now())
         self._follow_settings(table, agreement)
-        present, now = table.replication, parts.clock.now()
+        present, now = table.replication, context.clock.now()
         assert present is not None
-        wanted = tuple(peers), agreement.stored(), rounds.forgets_before(agreement, now)
-        has_moved = any(it.endpoint != parts.endpoints.get(it.region, it.endpoint) for it in peers)
-        if has_moved or wanted != (present.peers, present.agreed, present.forgets_before):
-            parts.save(with_peers(table, peers), agreement)
+        desired = tuple(peers), agreement.stored(), rounds.forgets_before(agreement, now)
+        has_moved = any(
+            it.endpoint != context.endpoints.get(it.region, it.endpoint) for it in peers
+        )
+        if has_moved or desired != (present.peers, present.agreed, present.forgets_before):
+            context.save(with_peers(table, peers), agreement)
 
     def _next_round(
         self, agreement: Agreement, member: Member, peer: Peer, state: LinkState
     ) -> Peer:
-        parts, now = self._parts, self._parts.clock.now()
-        link = parts.links[member.key]
+        context, now = self._context, self._context.clock.now()
+        link = context.links[member.key]
         # One that returns may be an older copy, and have told only this Region what it lacks now.
-        contacts = (parts.contacts.get(each.region) for each in agreement.partners())
+        contacts = (context.contacts.get(each.region) for each in agreement.partners())
         occasion = (
             sum(each.state is State.GONE for each in agreement.everyone()),
             agreement.version("compare"),
@@ -124,11 +126,11 @@ class Controller:
             self._tasks.start(self._take(table, step))
         elif step is None and table.status == "ACTIVE":
             self.troubles.pop(table.table_id, None)
-            agreement.put(f"updating:{agreement.own}", None, self._parts.clock.now())
+            agreement.put(f"updating:{agreement.own}", None, self._context.clock.now())
 
     async def _take(self, table: Table, step: Step) -> None:
         try:
-            await self._parts.request(step.operation, step.body)
+            await self._context.request(step.operation, step.body)
         except ResourceInUseException:
             pass
         except DynamoDBError as error:

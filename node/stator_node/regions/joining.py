@@ -1,4 +1,4 @@
-"""How a Region gets a replica: a member looks at what is there, and invites it.
+"""Adds a replica in a Region: a member inspects the table there, and invites that Region.
 
 The invitation is a fact of the inviter's agreement, so it is repeated until it is answered. The
 invited Region makes the table, or joins with the one that it has.
@@ -53,9 +53,9 @@ def read_look(told: Members | None) -> Look | None:
     return look
 
 
-async def look_at(parts: Parts, region: str, name: str) -> Look | None:
+async def look_at(context: Parts, region: str, name: str) -> Look | None:
     """None: it has no such table. Raises DynamoDBError."""
-    answer = await parts.ask(region, {"look": [name]})
+    answer = await context.ask(region, {"look": [name]})
     try:
         return read_look(answer["looks"][name])
     except UNREADABLE:
@@ -79,26 +79,26 @@ def obstacle(likeness: Members, joiner: Look, region: str) -> Trouble | None:
     return None if joiner.is_ready else Trouble("NotReady", f"The table in {region} is not ACTIVE")
 
 
-def invite(parts: Parts, agreement: Agreement, region: str, there: Look | None) -> Member:
+def invite(context: Parts, agreement: Agreement, region: str, there: Look | None) -> Member:
     """Raises DynamoDBError."""
-    parts.replicating.check_able()
+    context.replicating.check_able()
     table_id = there.table_id if there else str(uuid.uuid4())
-    endpoint, added = parts.endpoint(region), int(parts.clock.now() * 1000)
+    endpoint, added = context.endpoint(region), int(context.clock.now() * 1000)
     member = Member(new_key(), region, endpoint, table_id, agreement.own, there is None, added)
     membership.invite(agreement, member)
     return member
 
 
-def _inherit_key(parts: Parts, name: str, agreement: Agreement) -> None:
+def _inherit_key(context: Parts, name: str, agreement: Agreement) -> None:
     """A replica that names no key takes the one of the same name as its source's, if it is here."""
     source = agreement.member(agreement.me.source)
     if "key:" in settings.wanted_of(agreement, agreement.own):
         return
     theirs = settings.wanted_of(agreement, source.key).get("key:", encryption.MANAGED_ALIAS)
-    key_name = encryption.name_of_key(table_arn(source.region, parts.life.account, name), theirs)
+    key_name = encryption.name_of_key(table_arn(source.region, context.life.account, name), theirs)
     if not key_name:
         return
-    if parts.life.keys.state(key_name) is None:
+    if context.life.keys.state(key_name) is None:
         logger.warning(
             "table %s has the key %s in %s, but its replica here gets the default key: make that "
             "key here too, and set it by ReplicaUpdates",
@@ -108,36 +108,36 @@ def _inherit_key(parts: Parts, name: str, agreement: Agreement) -> None:
         )
         return
     here = theirs.split(":", 5)[-1].removeprefix("key/")  # An ARN would name the other Region.
-    settings.override(agreement, agreement.own, {"key:": here}, parts.clock.now())
+    settings.override(agreement, agreement.own, {"key:": here}, context.clock.now())
 
 
-def accept(parts: Parts, name: str, agreement: Agreement, likeness: Members) -> None:
+def accept(context: Parts, name: str, agreement: Agreement, likeness: Members) -> None:
     """Raises DynamoDBError, which ends the invitation unless it is a server's error."""
-    parts.replicating.check_able()
-    table, me = parts.tables.get(name), agreement.me
-    if me.region != parts.region:
-        raise ValidationException(f"This is Region {parts.region}, not {me.region}")
+    context.replicating.check_able()
+    table, me = context.tables.get(name), agreement.me
+    if me.region != context.region:
+        raise ValidationException(f"This is Region {context.region}, not {me.region}")
     if agreement.is_strong:
-        parts.replicating.journals.check_able()
+        context.replicating.journals.check_able()
     if me.is_made:
         if table is not None:
             raise exists_already(name)
         is_witness = strong.is_witness(agreement)
         if not is_witness:
-            _inherit_key(parts, name, agreement)
+            _inherit_key(context, name, agreement)
         creation = replica_steps.witness_creation if is_witness else replica_steps.creation
-        table = parts.life.new_table(creation(name, agreement), parts.caller)
+        table = context.life.new_table(creation(name, agreement), context.caller)
         table = table.changed(table_id=me.table_id)
         if attribute := agreement.get("expires_by:"):
             table = table.changed(time_to_live=TimeToLive(attribute, "ENABLED", table.created))
     elif table is None or table.table_id != me.table_id:
         raise ValidationException("The table was deleted meanwhile")
-    elif agreement.is_strong and table.table_id in parts.failures:
-        raise ValidationException(parts.failures[table.table_id].message)
-    elif trouble := obstacle(likeness, look_of(table), parts.region):
-        raise ValidationException(trouble.message)
+    elif agreement.is_strong and table.table_id in context.failures:
+        raise ValidationException(context.failures[table.table_id].message)
+    elif problem := obstacle(likeness, look_of(table), context.region):
+        raise ValidationException(problem.message)
     else:
         own_key = {"key:": settings.settings_of(table).get("key:")}
-        settings.override(agreement, me.key, own_key, parts.clock.now())
+        settings.override(agreement, me.key, own_key, context.clock.now())
     agreement.move(me.key, State.FILLING)
-    parts.save(table, agreement)
+    context.save(table, agreement)

@@ -1,4 +1,4 @@
-"""CreateGlobalTable and its kin. They join the tables that exist, make the rest, delete none."""
+"""CreateGlobalTable and the other 2017 operations. They join or create tables, and delete none."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ from stator_node.regions.replica_changes import ReplicaChanges
 
 
 class LegacyOperations:
-    def __init__(self, parts: Parts, changes: ReplicaChanges) -> None:
-        self._parts = parts
+    def __init__(self, context: Parts, changes: ReplicaChanges) -> None:
+        self._context = context
         self._changes = changes
 
     def operations(self) -> dict[str, Operation]:
@@ -33,7 +33,7 @@ class LegacyOperations:
 
     async def _answer(self, operation: str, body: Members) -> Members:
         legacy.check_members(operation, body)
-        tables = self._parts.tables
+        tables = self._context.tables
         if operation == "ListGlobalTables":
             return legacy.listing(body, tables)
         name = body[legacy.NAME]
@@ -52,7 +52,7 @@ class LegacyOperations:
         return shown(table, agreement)
 
     async def _create(self, name: str, group: list[Members]) -> Members:
-        own, table = self._parts.region, self._parts.tables.get(name)
+        own, table = self._context.region, self._context.tables.get(name)
         regions = dict.fromkeys(each.get("RegionName", "null") for each in group)
         if own not in regions or len(regions) < 2:
             raise ValidationException(
@@ -75,28 +75,28 @@ class LegacyOperations:
         if present := [each for each in added if agreement.in_region(each)]:
             raise ReplicaAlreadyExistsException(f"Replicas already exist: [{', '.join(present)}]")
         check_at_rest(table)
-        if added and self._parts.region in removed:
+        if added and self._context.region in removed:
             raise ValidationException(f"{INVALID}A Region cannot add replicas while it leaves")
         with self._changes.holding(table.name):
             if added:
                 await self._add(table.name, added)
-            for region in sorted(removed, key=self._parts.region.__eq__):
+            for region in sorted(removed, key=self._context.region.__eq__):
                 await self._changes.remove(table.name, region, keeps=True)
 
     async def _add(self, name: str, regions: list[str]) -> Agreement:
-        parts = self._parts
-        check_known(regions, parts.endpoints)
-        looks = await asyncio.gather(*(joining.look_at(parts, each, name) for each in regions))
-        table = parts.table(name)
+        context = self._context
+        check_known(regions, context.endpoints)
+        looks = await asyncio.gather(*(joining.look_at(context, each, name) for each in regions))
+        table = context.table(name)
         check_at_rest(table)
-        agreement, likeness = parts.agreement(table), settings.likeness_of(table)
+        agreement, likeness = context.agreement(table), settings.likeness_of(table)
         for region, there in zip(regions, looks, strict=True):
-            if there and (trouble := joining.obstacle(likeness, there, region)):
-                raise ValidationException(trouble.message)
-            joining.invite(parts, agreement, region, there)
-        now = parts.clock.now()
+            if there and (problem := joining.obstacle(likeness, there, region)):
+                raise ValidationException(problem.message)
+            joining.invite(context, agreement, region, there)
+        now = context.clock.now()
         agreement.put("legacy", agreement.get("legacy") or int(now * 1000), now)
-        parts.save(table, agreement)
+        context.save(table, agreement)
         return agreement
 
     def _update_settings(self, table: Table, agreement: Agreement, body: Members) -> None:
@@ -105,9 +105,9 @@ class LegacyOperations:
         check_at_rest(table)
         for each in (shared, *by_region.values()):
             check_overrides(settings.settings_of(table) | shared, each)
-        settings.note(agreement, {}, shared, self._parts.clock.now())
+        settings.note(agreement, {}, shared, self._context.clock.now())
         self._changes.override(agreement, by_region)
-        self._parts.save(table, agreement)
+        self._context.save(table, agreement)
 
 
 def _check_members(agreement: Agreement, regions: list[str]) -> None:

@@ -5,10 +5,10 @@ It answers at once, with one table of StatorDescribeReplication. Where Regions l
 replica leaves in order and keeps its data. Another Region that they lack stays a member.
 
 With Consistency "STRONG" there are three Regions, and Witness may name one. All three get the same
-wish. The replicas' Regions need equal, empty tables; the witness's has none, and is ABSENT until it
+spec. The replicas' Regions need equal, empty tables; the witness's has none, and is ABSENT until it
 is invited. A replica that gives a Region up ends the table and keeps it, and the others are
 deleted. With both others in GivenUp it does not wait for them, so answered writes may be missing.
-A wish that lacks the own Region, or gives it up, leaves a running strong table as it is.
+A spec that lacks the own Region, or gives it up, leaves a running strong table as it is.
 Ends: true ends it with nobody given up.
 The answer gains Consistency, Witness, Leader and KeptEntries.
 """
@@ -69,11 +69,11 @@ PARTINGS = {
 
 class OwnOperations:
     def __init__(
-        self, parts: Parts, wishes: Wishes, changes: StrongChanges, controller: Controller
+        self, context: Parts, specs: Wishes, changes: StrongChanges, controller: Controller
     ) -> None:
         self._strong = changes
-        self._parts = parts
-        self._wishes = wishes
+        self._context = context
+        self._specs = specs
         self._controller = controller
 
     def operations(self) -> dict[str, Operation]:
@@ -86,36 +86,36 @@ class OwnOperations:
     def want(self, body: Members) -> Members:
         """Raises DynamoDBError, StorageFailed."""
         check(body, WISH)
-        parts, name, listed = self._parts, read_table_name(body), body.get("Regions", [])
+        context, name, listed = self._context, read_table_name(body), body.get("Regions", [])
         regions = {each["Name"]: each for each in listed if each and "Name" in each}
         if len(regions) != len(listed) or len(listed) > membership.REGIONS_MAX:
             most = membership.REGIONS_MAX
             raise ValidationException(f"Regions are at most {most}, each with a Name of its own")
-        is_strong = _is_strong(body, regions, parts.region)
-        parts.endpoints |= {it["Name"]: it["Endpoint"] for it in listed if it.get("Endpoint")}
+        is_strong = _is_strong(body, regions, context.region)
+        context.endpoints |= {it["Name"]: it["Endpoint"] for it in listed if it.get("Endpoint")}
         given_up, ends = body.get("GivenUp", ()), body.get("Ends")
-        wanted = [each for each in regions if each not in given_up]
-        stays = parts.region in wanted
-        is_whole = is_strong and stays and len(wanted) == 3 and not ends
-        self._strong.put(name, wanted if is_whole else [], body.get("Witness"))
-        if name not in parts.tables:
+        desired = [each for each in regions if each not in given_up]
+        stays = context.region in desired
+        is_whole = is_strong and stays and len(desired) == 3 and not ends
+        self._strong.put(name, desired if is_whole else [], body.get("Witness"))
+        if name not in context.tables:
             return self._table(name)
-        table, joins = parts.tables[name], stays and not is_strong
-        self._wishes.put(table, [each for each in wanted if joins and each != parts.region])
+        table, joins = context.tables[name], stays and not is_strong
+        self._specs.put(table, [each for each in desired if joins and each != context.region])
         if agreement := Agreement.of(table):
             paused = [each for each in regions if regions[each].get("Paused")]
             for each in table.replication.peers if table.replication else ():
-                is_paused = stays and (each.region in paused or parts.region in paused)
+                is_paused = stays and (each.region in paused or context.region in paused)
                 table = _paused(table, each.region, is_paused)
             if not table.strong:
                 if not stays:
                     agreement.move(agreement.own, State.LEAVING)
                 _give_up(agreement, given_up)
             elif is_strong and stays and (ends or strong.lost_with(agreement, given_up)):
-                strong.end(agreement, given_up, parts.clock.now())
+                strong.end(agreement, given_up, context.clock.now())
             elif not stays and agreement.me.state < State.ACTIVE and not agreement.me.source:
                 strong.withdraw(agreement)
-            parts.save(table, agreement)
+            context.save(table, agreement)
         return self._table(name)
 
     async def _describe(self, body: Members) -> Members:
@@ -125,39 +125,41 @@ class OwnOperations:
 
     async def _conflicts(self, body: Members) -> Members:
         check(body, SHAPE)
-        found = await self._parts.replicating.conflicts(self._parts.table(read_table_name(body)))
+        found = await self._context.replicating.conflicts(
+            self._context.table(read_table_name(body))
+        )
         names = "DateTime", "Key", "LostDateTime", "WinnerDateTime", "WinnerRegion"
         return {"Conflicts": [dict(zip(names, each, strict=True)) for each in found]}
 
     async def _update(self, body: Members) -> Members:
         check(body, SHAPE)
-        parts, violations, changed = self._parts, Violations(), []
+        context, violations, changed = self._context, Violations(), []
         action, region = body.get("Action"), body.get("RegionName", "")
         violations.require("action", action)
         violations.enum("action", action, ACTIONS)
         if action != "COMPARE":
             violations.require("regionName", body.get("RegionName"))
         violations.raise_any()
-        if region == parts.region:
+        if region == context.region:
             raise ValidationException(f"{region} is this Region. Ask one of the others.")
-        named = parts.table(read_table_name(body)).name if "TableName" in body else None
-        replicas = [each for each in parts.replicas() if named in (None, each[0].name)]
+        named = context.table(read_table_name(body)).name if "TableName" in body else None
+        replicas = [each for each in context.replicas() if named in (None, each[0].name)]
         for table, agreement in replicas:
             if action == "GIVE_UP" and table.strong and agreement.in_region(region):
                 _check_giving_up(table, agreement, body)
         for table, agreement in replicas:
             if action == "COMPARE":
-                agreement.put("compare", new_key(), parts.clock.now())
+                agreement.put("compare", new_key(), context.clock.now())
             elif action == "GIVE_UP" and agreement.in_region(region):
                 if table.strong:
-                    strong.end(agreement, [region], parts.clock.now())
+                    strong.end(agreement, [region], context.clock.now())
                 else:
                     _give_up(agreement, [region])
             elif peer_of(table, region):
                 table = _paused(table, region, action == "PAUSE")
             else:
                 continue
-            changed.append(parts.save(table, agreement).name)
+            changed.append(context.save(table, agreement).name)
         if not changed:
             subject = f"Table {named} has no" if named else "No table has a"
             raise ValidationException(f"{subject} replica in {region or 'another Region'}")
@@ -166,49 +168,49 @@ class OwnOperations:
     def _of_interest(self) -> list[str]:
         return [
             name
-            for name, table in self._parts.tables.items()
+            for name, table in self._context.tables.items()
             if table.replication
             or table.parted in PARTINGS
-            or self._wishes.regions(name)
+            or self._specs.regions(name)
             or name in self._strong.wishes
-            or table.table_id in self._parts.failures
+            or table.table_id in self._context.failures
         ]
 
     def _answer(self, names: list[str]) -> Members:
-        return {"Region": self._parts.region, "Tables": [*map(self._table, sorted(names))]}
+        return {"Region": self._context.region, "Tables": [*map(self._table, sorted(names))]}
 
     def _table(self, name: str) -> Members:
-        table = self._parts.tables.get(name)
+        table = self._context.tables.get(name)
         if table is None or (table.strong and table.status == "DELETING"):
             return {"TableName": name, "State": "ABSENT", "Regions": []}
-        agreement, trouble = Agreement.of(table), None
-        parts, more = self._parts, {}
+        agreement, problem = Agreement.of(table), None
+        context, more = self._context, {}
         if agreement:
-            trouble = self._controller.troubles.get(table.table_id)
+            problem = self._controller.troubles.get(table.table_id)
             if table.strong:
-                more = strong_tables.shown(parts, agreement)
-                trouble = strong_tables.trouble(parts, agreement) or trouble
+                more = strong_tables.shown(context, agreement)
+                problem = strong_tables.trouble(context, agreement) or problem
         elif table.parted in PARTINGS:
             cure = "The table keeps its data. To be a replica again, it has to be deleted first"
-            trouble = Trouble(table.parted, f"{PARTINGS[table.parted]}. {cure}")
+            problem = Trouble(table.parted, f"{PARTINGS[table.parted]}. {cure}")
         else:
-            trouble = parts.failures.get(table.table_id)
-        trouble = trouble or self._strong.trouble(name, parts.region)
+            problem = context.failures.get(table.table_id)
+        problem = problem or self._strong.trouble(name, context.region)
         others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
         regions = [
             self._region(table, each, agreement.in_region(each) if agreement else None)
-            for each in (*others, *self._wishes.missing(name), *self._strong.missing(name))
+            for each in (*others, *self._specs.missing(name), *self._strong.missing(name))
         ]
         state = _state(agreement.me) if agreement else "PLAIN"
-        return {"TableName": name, "State": state, "Regions": regions, **more, **_shown(trouble)}
+        return {"TableName": name, "State": state, "Regions": regions, **more, **_shown(problem)}
 
     def _region(self, table: Table, region: str, member: Member | None) -> Members:
-        parts, peer = self._parts, peer_of(table, region)
-        contact = parts.contacts.get(region) or Contact()
-        link = parts.links[member.key] if member else Link()
+        context, peer = self._context, peer_of(table, region)
+        contact = context.contacts.get(region) or Contact()
+        link = context.links[member.key] if member else Link()
         shown: Members = {
             "Name": region,
-            "Endpoint": parts.endpoint(region),
+            "Endpoint": context.endpoint(region),
             "State": _state(member) if member else "WAITING",
             "Paused": peer is not None and peer.is_paused,
             "LinkUp": contact.is_up,
@@ -219,24 +221,24 @@ class OwnOperations:
         if contact.skew is not None:
             shown["SkewSeconds"] = round(contact.skew, 3)
         if member is None:
-            wishes = self._strong if table.name in self._strong.wishes else self._wishes
-            return shown | _shown(contact.trouble or wishes.trouble(table.name, region))
+            specs = self._strong if table.name in self._strong.wishes else self._specs
+            return shown | _shown(contact.trouble or specs.trouble(table.name, region))
         if table.strong and (agreement := Agreement.of(table)) and not link.is_paused_there:
-            journal = parts.links[agreement.own].journal
-            why = journal.troubles.get(region) if journal and not shown["Paused"] else None
+            region_log = context.links[agreement.own].journal
+            why = region_log.troubles.get(region) if region_log and not shown["Paused"] else None
             stalled = Trouble("Stalled", why) if why else None
             return shown | _shown(contact.trouble or link.trouble or stalled)
-        return shown | _shown(contact.trouble or link.trouble or _trouble(member, contact, link))
+        return shown | _shown(contact.trouble or link.trouble or _problem(member, contact, link))
 
 
-def _is_strong(wish: Members, regions: Collection[str], own: str) -> bool:
-    violations, is_strong = Violations(), wish.get("Consistency") == "STRONG"
-    violations.enum("consistency", wish.get("Consistency"), ("EVENTUAL", "STRONG"))
+def _is_strong(spec: Members, regions: Collection[str], own: str) -> bool:
+    violations, is_strong = Violations(), spec.get("Consistency") == "STRONG"
+    violations.enum("consistency", spec.get("Consistency"), ("EVENTUAL", "STRONG"))
     violations.raise_any()
-    named = {*regions, *wish.get("GivenUp", ())}
+    named = {*regions, *spec.get("GivenUp", ())}
     if own in regions and is_strong and not len(regions) <= 3 <= len(named):
         raise ValidationException(NOT_THREE)
-    if own in regions and "Witness" in wish and not (is_strong and wish["Witness"] in named):
+    if own in regions and "Witness" in spec and not (is_strong and spec["Witness"] in named):
         raise ValidationException("Witness needs Consistency STRONG, and is one of Regions")
     return is_strong
 
@@ -254,7 +256,7 @@ def _check_giving_up(table: Table, agreement: Agreement, body: Members) -> None:
         )
 
 
-def _trouble(member: Member, contact: Contact, link: Link) -> Trouble | None:
+def _problem(member: Member, contact: Contact, link: Link) -> Trouble | None:
     if link.is_paused_there:
         return Trouble("PausedThere", f"{member.region} has paused the link")
     state = link.state
@@ -269,8 +271,8 @@ def _trouble(member: Member, contact: Contact, link: Link) -> Trouble | None:
     return None
 
 
-def _shown(trouble: Trouble | None) -> Members:
-    return {"Trouble": {"Reason": trouble.reason, "Message": trouble.message}} if trouble else {}
+def _shown(problem: Trouble | None) -> Members:
+    return {"Trouble": {"Reason": problem.reason, "Message": problem.message}} if problem else {}
 
 
 def _state(member: Member) -> str:

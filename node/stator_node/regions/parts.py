@@ -1,4 +1,4 @@
-"""What the modules of this room share. Only descriptors are durable; the rest is heard again."""
+"""The context that this package's modules share. Only descriptors are durable; peers resend the rest."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ class Parts:
         region: str,
         endpoints: Mapping[str, str],
         catalog: Catalog,
-        life: TableLife,
+        lifecycle: TableLife,
         replicating: Replicating,
         ask: Ask,
         clock: Clock,
@@ -85,11 +85,11 @@ class Parts:
         self.region = region
         self.endpoints = dict(endpoints)
         self.tables = catalog.tables
-        self.life = life
+        self.life = lifecycle
         self.replicating = replicating
         self.clock = clock
-        self.caller = Caller("regions", life.account, region)
-        self.operations: Mapping[str, StreamOperation] = life.operations()
+        self.caller = Caller("regions", lifecycle.account, region)
+        self.operations: Mapping[str, StreamOperation] = lifecycle.operations()
         self.contacts: dict[str, Contact] = {}
         self.links: dict[str, Link] = defaultdict(Link)  # by the member's key
         self.failures: dict[str, Trouble] = {}  # why a table did not become strong, by TableId

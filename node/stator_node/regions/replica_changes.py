@@ -1,4 +1,4 @@
-"""UpdateTable's changes of replicas, and what clients' other changes mean for a global table.
+"""Adds and removes replicas for UpdateTable, and applies other table changes to a global table.
 
 Only a replica's own Region decides that it leaves. Another one asks it to, with the message
 {"leave": {"table", "key", "from", "keeps"}}.
@@ -37,9 +37,9 @@ logger = logging.getLogger(__name__)
 
 
 class ReplicaChanges:
-    def __init__(self, parts: Parts, strong: StrongChanges) -> None:
+    def __init__(self, context: Parts, strong: StrongChanges) -> None:
         self._strong = strong
-        self._parts = parts
+        self._context = context
         self._held: set[str] = set()
 
     @contextmanager
@@ -54,11 +54,11 @@ class ReplicaChanges:
             self._held.remove(name)
 
     async def update(self, name: str, asked: ReplicaUpdate) -> Members:
-        parts, table = self._parts, self._parts.table(name)
+        context, table = self._context, self._context.table(name)
         if table.is_witness:
             raise not_found(name)
-        asked.check(table, parts.region, parts.endpoints)
-        if parts.life.rules.names_replica_keys:
+        asked.check(table, context.region, context.endpoints)
+        if context.life.rules.names_replica_keys:
             asked.check_keys_named(table)
         with self.holding(name):
             if asked.consistency == "STRONG":
@@ -70,20 +70,20 @@ class ReplicaChanges:
             elif asked.kind in ("Delete", "Disassociate"):
                 await self.remove(name, next(iter(asked.regions)), keeps=asked.kind != "Delete")
             else:
-                agreement = parts.agreement(table)
+                agreement = context.agreement(table)
                 if asked.kind == GUARD:
                     is_unguarded = not asked.is_guarded
-                    agreement.put(f"unguarded:{agreement.own}", is_unguarded, parts.clock.now())
+                    agreement.put(f"unguarded:{agreement.own}", is_unguarded, context.clock.now())
                 self.override(agreement, asked.regions)
-                parts.save(table, agreement)
-        table = parts.tables.get(name, table)
-        shown = description(table, parts.life.statistics(table))
+                context.save(table, agreement)
+        table = context.tables.get(name, table)
+        shown = description(table, context.life.statistics(table))
         if asked.kind != GUARD:
             shown["TableStatus"] = "UPDATING"
         return {"TableDescription": shown}
 
     def override(self, agreement: Agreement, by_region: dict[str, Settings]) -> None:
-        now = self._parts.clock.now()
+        now = self._context.clock.now()
         for region, overrides in by_region.items():
             member = agreement.in_region(region)
             assert member is not None
@@ -91,56 +91,56 @@ class ReplicaChanges:
             agreement.put(f"updating:{member.key}", new_key(), now)
 
     async def _create(self, name: str, asked: ReplicaUpdate) -> None:
-        parts, ((region, overrides),) = self._parts, asked.regions.items()
-        there = await joining.look_at(parts, region, name)
-        table = parts.table(name)
-        asked.check(table, parts.region, parts.endpoints)
-        agreement = parts.agreement(table)
+        context, ((region, overrides),) = self._context, asked.regions.items()
+        there = await joining.look_at(context, region, name)
+        table = context.table(name)
+        asked.check(table, context.region, context.endpoints)
+        agreement = context.agreement(table)
         if there or agreement.in_region(region):
             raise exists_already(name)
-        member = joining.invite(parts, agreement, region, None)
-        settings.override(agreement, member.key, overrides, parts.clock.now())
-        parts.save(table, agreement)
+        member = joining.invite(context, agreement, region, None)
+        settings.override(agreement, member.key, overrides, context.clock.now())
+        context.save(table, agreement)
 
     async def remove(self, name: str, region: str, *, keeps: bool) -> None:
         """`keeps`: its table stays, as a plain one."""
-        parts = self._parts
-        agreement = Agreement.of(parts.table(name))
+        context = self._context
+        agreement = Agreement.of(context.table(name))
         if agreement is None or (member := agreement.in_region(region)) is None:
             return
         if not keeps:
-            membership.check_no_source(agreement, member.key, parts.clock.now())
-        if region != parts.region:
+            membership.check_no_source(agreement, member.key, context.clock.now())
+        if region != context.region:
             asked = {"table": name, "key": member.key, "from": agreement.own, "keeps": keeps}
-            if (await parts.ask(region, {"leave": asked})).get("leaves") != member.key:
+            if (await context.ask(region, {"leave": asked})).get("leaves") != member.key:
                 raise bad_answer(region)
-        if agreement := Agreement.of(parts.tables.get(name)):
+        if agreement := Agreement.of(context.tables.get(name)):
             agreement.move(member.key, State.LEAVING if keeps else State.DELETING)
-            parts.save(parts.tables[name], agreement)
+            context.save(context.tables[name], agreement)
 
     async def hear_leave(self, region: str, asked: Members) -> Members:
-        parts, name = self._parts, asked["table"]
-        agreement = Agreement.of(parts.tables.get(name))
+        context, name = self._context, asked["table"]
+        agreement = Agreement.of(context.tables.get(name))
         sender = agreement.in_region(region) if agreement else None
         known = (agreement.own, sender.key) if agreement and sender else None
         if known != (asked["key"], asked["from"]):
             raise ValidationException(
-                f"Region {parts.region} does not have that replica. If it is lost, give it up."
+                f"Region {context.region} does not have that replica. If it is lost, give it up."
             )
         with self.holding(name):
             if asked["keeps"] is not False:
-                await self.remove(name, parts.region, keeps=True)
+                await self.remove(name, context.region, keeps=True)
                 return {"leaves": asked["key"]}
-            check_at_rest(parts.tables[name])
-            if parts.tables[name].deletion_protection:
-                raise protected(name, parts.region)
-            await parts.request("DeleteTable", {"TableName": name})
+            check_at_rest(context.tables[name])
+            if context.tables[name].deletion_protection:
+                raise protected(name, context.region)
+            await context.request("DeleteTable", {"TableName": name})
         return {"leaves": asked["key"]}
 
     def amended(self, change: Change, caller: Caller) -> Change:
         """A deletion waits for the peers, and a changed setting is everybody's."""
-        parts, before, after = self._parts, change.before, change.after
-        agreement, now = Agreement.of(before), parts.clock.now()
+        context, before, after = self._context, change.before, change.after
+        agreement, now = Agreement.of(before), context.clock.now()
         if before is None or agreement is None:
             return change
         if after.status == "DELETING" and before.strong:
@@ -152,12 +152,12 @@ class ReplicaChanges:
                 raise replicas_in_use()
             agreement.move(agreement.own, State.DELETING)
             after = before
-        elif caller is not parts.caller:
+        elif caller is not context.caller:
             if wanted_name(before) != wanted_name(after):
-                if parts.life.rules.names_replica_keys:
+                if context.life.rules.names_replica_keys:
                     raise key_by_specification()
                 logger.warning("table %s gets another key in this Region alone", before.name)
             both = settings.settings_of(before), settings.settings_of(after)
             settings.note(agreement, *both, now, scaled=isinstance(caller, ScalingCaller))
-        parts.wake()
-        return replace(change, after=parts.described(after, agreement))
+        context.wake()
+        return replace(change, after=context.described(after, agreement))

@@ -1,4 +1,4 @@
-"""All operations of this room by name, and the work that goes on between them.
+"""The global table operations by name, and their background work.
 
 Each other Region has a task of its own, so a slow one holds up no other.
 """
@@ -42,29 +42,31 @@ class GlobalTables:
         region: str,
         endpoints: Mapping[str, str],
         catalog: Catalog,
-        life: TableLife,
+        lifecycle: TableLife,
         replicating: Replicating,
         ask: Ask,
         clock: Clock,
     ) -> None:
         """`endpoints`: HOST:PORT by Region. `want` adds to them."""
-        parts = self._parts = Parts(region, endpoints, catalog, life, replicating, ask, clock)
+        context = self._context = Parts(
+            region, endpoints, catalog, lifecycle, replicating, ask, clock
+        )
         self._tasks = Tasks()
-        self._wishes = Wishes(parts)
-        self._exchange = Exchange(parts, self._wishes)
-        self._controller = Controller(parts, self._tasks)
-        self._strong = StrongChanges(parts, self._tasks)
-        self._changes = ReplicaChanges(parts, self._strong)
-        own = OwnOperations(parts, self._wishes, self._strong, self._controller)
-        self._operations = own.operations() | LegacyOperations(parts, self._changes).operations()
+        self._specs = Wishes(context)
+        self._exchange = Exchange(context, self._specs)
+        self._controller = Controller(context, self._tasks)
+        self._strong = StrongChanges(context, self._tasks)
+        self._changes = ReplicaChanges(context, self._strong)
+        own = OwnOperations(context, self._specs, self._strong, self._controller)
+        self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
         self.want = own.want
         self.listeners: dict[str, Listener] = {}  # of other features' messages, by their member
         self._told_minute = 0
-        life.amend, life.follower = self._changes.amended, parts.caller
+        lifecycle.amend, lifecycle.follower = self._changes.amended, context.caller
 
     def change_by(self, operations: Mapping[str, StreamOperation]) -> None:
         """Tables are changed through these, in place of those of `life`."""
-        self._parts.operations = operations
+        self._context.operations = operations
 
     def operations(self) -> dict[str, StreamOperation]:
         """They replace others of the same names."""
@@ -73,11 +75,11 @@ class GlobalTables:
 
     async def ask(self, region: str, members: Members) -> Members | None:
         """Send a message to one of `listeners` there. None: no such Region is known."""
-        return await self._parts.ask(region, members) if self._parts.endpoint(region) else None
+        return await self._context.ask(region, members) if self._context.endpoint(region) else None
 
     async def hear(self, sender_region: str, members: Members) -> Members:
         """Answer another Region's controller. Raises DynamoDBError."""
-        if sender_region == self._parts.region:
+        if sender_region == self._context.region:
             raise ValidationException(f"The name {sender_region} is in use by this Region")
         with answering():
             try:
@@ -93,21 +95,21 @@ class GlobalTables:
 
     async def run(self) -> None:
         """Cancelling this ends all work."""
-        parts = self._parts
+        context = self._context
         try:
             while True:
                 with suppress(DynamoDBError), answering():
                     self._keep_contacts()
                     self._strong.look()
                     await self._controller.look()
-                is_lively = parts.clock.monotonic() - parts.changed_at < LOOK_SECONDS
+                is_lively = context.clock.monotonic() - context.changed_at < LOOK_SECONDS
                 await asyncio.sleep(BREATH_SECONDS)
-                await rest(parts.news, SOON_SECONDS if is_lively else LOOK_SECONDS)
+                await rest(context.news, SOON_SECONDS if is_lively else LOOK_SECONDS)
         finally:
             self._tasks.cancel()
 
     def families(self) -> Iterator[Family]:
-        contacts = [({"region": name}, each) for name, each in self._parts.contacts.items()]
+        contacts = [({"region": name}, each) for name, each in self._context.contacts.items()]
         up = [(labels, float(each.is_up)) for labels, each in contacts]
         skews = [(labels, each.skew) for labels, each in contacts if each.skew is not None]
         yield Family("stator_replication_link_up", "gauge", "1 while a Region answers", up)
@@ -116,30 +118,30 @@ class GlobalTables:
 
     def samples(self) -> Iterator[Sample]:
         """PendingReplicationCount, once a minute, of the links whose partitions have all told."""
-        parts = self._parts
-        if (minute := int(parts.clock.now() // 60)) == self._told_minute:
+        context = self._context
+        if (minute := int(context.clock.now() // 60)) == self._told_minute:
             return
-        for table, agreement in parts.replicas():
+        for table, agreement in context.replicas():
             for member in agreement.others():
-                link = parts.links.get(member.key)
+                link = context.links.get(member.key)
                 if link is not None and link.state is not None and link.state.is_heard:
                     self._told_minute = minute
                     named = {"TableName": table.name, "ReceivingRegion": member.region}
                     yield series("PendingReplicationCount", **named), value(link.state.pending)
 
     def _keep_contacts(self) -> None:
-        parts = self._parts
-        regions = {it.region for _, agreement in parts.replicas() for it in agreement.others()}
-        regions.update(region for _, region in self._wishes.open())
+        context = self._context
+        regions = {it.region for _, agreement in context.replicas() for it in agreement.others()}
+        regions.update(region for _, region in self._specs.open())
         regions.update(*map(self._strong.missing, self._strong.wishes))
-        for region in parts.contacts.keys() - regions:
-            del parts.contacts[region]
-        for region in sorted(regions - parts.contacts.keys()):
-            parts.contacts[region] = Contact()
-            self._tasks.start(self._talk(region, parts.contacts[region]))
+        for region in context.contacts.keys() - regions:
+            del context.contacts[region]
+        for region in sorted(regions - context.contacts.keys()):
+            context.contacts[region] = Contact()
+            self._tasks.start(self._talk(region, context.contacts[region]))
 
     async def _talk(self, region: str, contact: Contact) -> None:
-        while self._parts.contacts.get(region) is contact:
+        while self._context.contacts.get(region) is contact:
             with suppress(DynamoDBError), answering():
                 await self._exchange.talk(region, contact)
             await asyncio.sleep(BREATH_SECONDS)
@@ -148,7 +150,7 @@ class GlobalTables:
     def _update_table(self, body: Members, caller: Caller) -> bytes | Pending[bytes]:
         request = update_table.parse(body)
         if (asked := request.replicas) is None:
-            return self._parts.operations["UpdateTable"](body, caller)
+            return self._context.operations["UpdateTable"](body, caller)
         return self._start(lambda _: self._changes.update(request.table_name, asked), body, caller)
 
     def _start(self, operation: Operation, body: Members, _: Caller) -> Pending[bytes]:

@@ -1,4 +1,4 @@
-"""Takes each strong table's next step, by `stator_core.regions.strong`, and says how its log is.
+"""Reconciles each strong table by `stator_core.regions.strong`, and reports its log's status.
 
 Every step follows from the descriptor, so a restart goes on where this stopped.
 """
@@ -24,14 +24,14 @@ REFUSED_SECONDS = 5.0
 
 
 class StrongTables:
-    def __init__(self, parts: Parts, tasks: Tasks) -> None:
-        self._parts = parts
+    def __init__(self, context: Parts, tasks: Tasks) -> None:
+        self._context = context
         self._tasks = tasks
         self._busy: set[str] = set()  # own keys
 
     def advance(self, table: Table, agreement: Agreement) -> None:
         """Raises StorageFailed."""
-        parts, me, why = self._parts, agreement.me, membership.ALONE
+        context, me, why = self._context, agreement.me, membership.ALONE
         is_ready = table.status == "ACTIVE"
         # Until all have reported the group, an old report would pass for the way back to plain.
         if me.state is State.FILLING and (me.is_made or not is_ready):
@@ -41,20 +41,20 @@ class StrongTables:
                 agreement.move(me.key, State.ACTIVE)
         elif me.state is State.ACTIVE and agreement.get("sealed") == me.key:
             lost, digest = strong.given_up(agreement) or (), agreement.digest()
-            links = [parts.links[it.key] for it in agreement.others() if it.region not in lost]
+            links = [context.links[it.key] for it in agreement.others() if it.region not in lost]
             if all(each.digest == digest or each.is_missing for each in links):
                 agreement.move(me.key, State.GONE)
                 why = strong.kept(agreement)
         elif me.key not in self._busy:
             self._busy.add(me.key)
             self._tasks.start(self._work(table.name, me.key))
-        parts.save(table, agreement, why)
+        context.save(table, agreement, why)
 
     async def _work(self, name: str, key: str) -> None:
-        own = self._parts.links[key]
+        own = self._context.links[key]
         try:
             with answering():
-                if found := self._parts.replica(name, key):
+                if found := self._context.replica(name, key):
                     await self._step(*found)
             own.trouble = None
         except DynamoDBError as error:
@@ -64,43 +64,43 @@ class StrongTables:
             self._busy.remove(key)
 
     async def _step(self, table: Table, agreement: Agreement) -> None:
-        parts, me = self._parts, agreement.me
+        context, me = self._context, agreement.me
         if me.state is State.FILLING:
             await self._check(table, me.key)
         elif me.state is State.DELETING:
-            await parts.request("DeleteTable", {"TableName": table.name})
+            await context.request("DeleteTable", {"TableName": table.name})
         else:
             if not table.is_witness and (lost := strong.given_up(agreement)) is not None:
                 await self._seal(table, me, lost)
-            if found := parts.replica(table.name, me.key):
-                parts.links[me.key].journal = await parts.replicating.journals.state(found[0])
+            if found := context.replica(table.name, me.key):
+                context.links[me.key].journal = await context.replicating.journals.state(found[0])
 
     async def _check(self, table: Table, key: str) -> None:
-        parts = self._parts
-        is_empty = await parts.replicating.journals.is_empty(table)
-        found = parts.replica(table.name, key)
+        context = self._context
+        is_empty = await context.replicating.journals.is_empty(table)
+        found = context.replica(table.name, key)
         if found is None or found[1].me.state is not State.FILLING:
             return
         found[1].move(key, State.FILLED if is_empty else State.GONE)
-        parts.save(*found)
+        context.save(*found)
         if not is_empty:
-            parts.failures[table.table_id] = Trouble(
+            context.failures[table.table_id] = Trouble(
                 NOT_EMPTY,
                 "Only an empty table can become a global table with MultiRegionConsistency set to "
-                f"STRONG. The one in {parts.region} has items, or remembers deleted ones: use a "
+                f"STRONG. The one in {context.region} has items, or remembers deleted ones: use a "
                 "new table.",
             )
 
     async def _seal(self, table: Table, me: Member, lost: list[str]) -> None:
-        parts, first = self._parts, None
+        context, first = self._context, None
         with suppress(DynamoDBError):  # The log's state says why.
-            first = await parts.replicating.journals.seal(table)
-        found = parts.replica(table.name, me.key)
+            first = await context.replicating.journals.seal(table)
+        found = context.replica(table.name, me.key)
         if found is None or found[1].me.state is not State.ACTIVE:
             return
         table, agreement = found
         if first == me.region:
-            agreement.put("sealed", me.key, parts.clock.now())
+            agreement.put("sealed", me.key, context.clock.now())
             for each in agreement.others():
                 agreement.move(each.key, State.DELETING)
         elif first in lost or len(lost) > 1:
@@ -108,55 +108,55 @@ class StrongTables:
             agreement.move(me.key, State.GONE)
             if first is None:
                 logger.warning("table %s goes on alone, and may lack answered writes", table.name)
-        parts.save(table, agreement)
+        context.save(table, agreement)
 
 
 def hear_end(
-    parts: Parts, table: Table, agreement: Agreement, member: Member, word: Members
+    context: Parts, table: Table, agreement: Agreement, member: Member, word: Members
 ) -> None:
     """Another Region has answered that it does not have this member."""
-    me, link = agreement.me, parts.links[member.key]
+    me, link = agreement.me, context.links[member.key]
     link.is_missing = True
     if me.state < State.ACTIVE and me.source in ("", member.key):
         strong.withdraw(agreement)
         if not me.source:
             why = word.get("why") if word["end"] == "refused" else "Its table has items or is gone"
             message = f"{member.region} has not joined the strong table: {why}"
-            parts.failures[table.table_id] = Trouble("Refused", message)
+            context.failures[table.table_id] = Trouble("Refused", message)
     elif me.state is State.ACTIVE and word.get("why") == strong.kept(agreement):
         agreement.move(me.key, State.DELETING)
     elif member.state <= State.ACTIVE:
         link.trouble = member_missing(member.region)
-    parts.save(table, agreement)
+    context.save(table, agreement)
 
 
-def shown(parts: Parts, agreement: Agreement) -> Members:
+def shown(context: Parts, agreement: Agreement) -> Members:
     """Its members in StatorDescribeReplication."""
     members: Members = {"Consistency": "STRONG", "Witness": strong.group_of(agreement).witness}
-    if journal := parts.links[agreement.own].journal:
-        members |= {"Leader": journal.leader, "KeptEntries": journal.kept}
+    if region_log := context.links[agreement.own].journal:
+        members |= {"Leader": region_log.leader, "KeptEntries": region_log.kept}
     return {name: value for name, value in members.items() if value is not None}
 
 
-def trouble(parts: Parts, agreement: Agreement) -> Trouble | None:
-    own = parts.links[agreement.own]
+def trouble(context: Parts, agreement: Agreement) -> Trouble | None:
+    own = context.links[agreement.own]
     if agreement.me.state is State.DELETING and own.trouble:
         return Trouble("Ended", f"This replica is closed and to be deleted: {own.trouble.message}")
-    if (journal := own.journal) is None:
+    if (region_log := own.journal) is None:
         return own.trouble
-    if journal.is_lost:
+    if region_log.is_lost:
         return Trouble(
             "LogLost",
             "This Region was put back from a copy, and takes part no more. Send its clients to "
-            f"another replica. Giving up {parts.region} there leaves that one as a plain table",
+            f"another replica. Giving up {context.region} there leaves that one as a plain table",
         )
-    if journal.sealed_by:
+    if region_log.sealed_by:
         return Trouble(
             "Sealed",
-            f"{journal.sealed_by} is ending the table, and no write is taken meanwhile. If this "
+            f"{region_log.sealed_by} is ending the table, and no write is taken meanwhile. If this "
             "lasts, give up the Region that is lost",
         )
-    if journal.leader is None:
+    if region_log.leader is None:
         return Trouble(
             "NoQuorum",
             "Writes and strong reads need two Regions. Bring another back, or resume its link. If "

@@ -1,6 +1,6 @@
-"""The Regions that `GlobalTable` objects want. Two tables join when each wants the other.
+"""The desired Regions of `GlobalTable` objects. Two tables join when each spec names the other.
 
-The operator repeats its wishes, so they are kept in memory. None makes or deletes a table.
+The operator repeats its specs, so they are kept in memory. None makes or deletes a table.
 """
 
 from __future__ import annotations
@@ -27,51 +27,51 @@ class Wish:
 
 
 class Wishes:
-    def __init__(self, parts: Parts) -> None:
-        self._parts = parts
-        self._wishes: dict[str, Wish] = {}
+    def __init__(self, context: Parts) -> None:
+        self._context = context
+        self._specs: dict[str, Wish] = {}
 
     def put(self, table: Table, regions: list[str]) -> None:
         """`regions`: the other ones."""
         if regions != self.regions(table.name):
-            self._wishes[table.name] = Wish(table.table_id, regions)
-            self._parts.wake()
+            self._specs[table.name] = Wish(table.table_id, regions)
+            self._context.wake()
 
     def regions(self, name: str) -> list[str]:
-        wish, table = self._wishes.get(name), self._parts.tables.get(name)
-        if wish and table and wish.table_id == table.table_id:
-            return wish.regions
-        self._wishes.pop(name, None)
+        spec, table = self._specs.get(name), self._context.tables.get(name)
+        if spec and table and spec.table_id == table.table_id:
+            return spec.regions
+        self._specs.pop(name, None)
         return []
 
     def missing(self, name: str) -> list[str]:
         """The wanted Regions that are no members."""
-        agreement = Agreement.of(self._parts.tables.get(name))
+        agreement = Agreement.of(self._context.tables.get(name))
         return [it for it in self.regions(name) if not (agreement and agreement.in_region(it))]
 
     def open(self) -> list[tuple[str, str]]:
         """Each table's name with each Region that it misses."""
-        return [(name, region) for name in list(self._wishes) for region in self.missing(name)]
+        return [(name, region) for name in list(self._specs) for region in self.missing(name)]
 
     def trouble(self, name: str, region: str) -> Trouble | None:
-        return self._wishes[name].troubles.get(region)
+        return self._specs[name].troubles.get(region)
 
     def seen(self, name: str, region: str, there: Look | None) -> None:
         """`there` None: it is away, or has no table that wants this Region."""
         if region not in self.missing(name):
             return
-        wish = self._wishes[name]
-        wish.looks[region] = there
+        spec = self._specs[name]
+        spec.looks[region] = there
         try:
-            wish.troubles[region] = self._approach(self._parts.tables[name], wish, region)
+            spec.troubles[region] = self._approach(self._context.tables[name], spec, region)
         except DynamoDBError as error:
-            wish.troubles[region] = Trouble("Refused", str(error))
-        if wish.troubles[region]:
-            wish.looks[region] = None
+            spec.troubles[region] = Trouble("Refused", str(error))
+        if spec.troubles[region]:
+            spec.looks[region] = None
 
-    def _approach(self, table: Table, wish: Wish, region: str) -> Trouble | None:
-        parts, here, there = self._parts, joining.look_of(table), wish.looks[region]
-        own = parts.region
+    def _approach(self, table: Table, spec: Wish, region: str) -> Trouble | None:
+        context, here, there = self._context, joining.look_of(table), spec.looks[region]
+        own = context.region
         if there is None:
             return Trouble("NotWanted", f"No GlobalTable of this table in {region} names {own} yet")
         if own in there.members and there.members[own] != table.table_id:
@@ -84,16 +84,16 @@ class Wishes:
             return None  # One global table, and the news is on its way.
         if _rank(region, there) < _rank(own, here):
             return joining.obstacle(there.likeness, here, own)
-        if trouble := joining.obstacle(here.likeness, there, region):
-            return trouble
+        if problem := joining.obstacle(here.likeness, there, region):
+            return problem
         # Only the first of all invites, lest two global tables arise.
-        is_first = len(wish.looks) == len(wish.regions) and all(
-            _rank(own, here) < _rank(name, look) for name, look in wish.looks.items() if look
+        is_first = len(spec.looks) == len(spec.regions) and all(
+            _rank(own, here) < _rank(name, look) for name, look in spec.looks.items() if look
         )
         if here.is_ready and (here.members or is_first):
-            agreement = parts.agreement(table)
-            joining.invite(parts, agreement, region, there)
-            parts.save(table, agreement)
+            agreement = context.agreement(table)
+            joining.invite(context, agreement, region, there)
+            context.save(table, agreement)
         return None
 
 

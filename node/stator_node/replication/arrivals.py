@@ -1,8 +1,8 @@
-"""Where a Region takes batches in: unpacks one, and brings its writes to their partitions.
+"""Receives a batch from another Region, unpacks it, and routes its writes to their partitions.
 
 A body is a batch (`stator_core.regions.batches`) in zstd. The answer is {"winners": [NUMBER, ...]},
-and says that this Region durably has each write or a newer one. The letters of a strong table's
-journal come the same way.
+and says that this Region durably has each write or a newer one. The messages of a strong table's
+cross-Region log come the same way.
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ class Arrivals:
         """Raises DynamoDBError."""
         data = _unpacked(body)
         if data.startswith(letters.MARK):
-            letter, _ = letters.decode(data)
-            _check_sender(letter.source_region, sender_region)
-            await self.hear(letters.admitted(self.tables().get(letter.table), letter), data)
+            message, _ = letters.decode(data)
+            _check_sender(message.source_region, sender_region)
+            await self.hear(letters.admitted(self.tables().get(message.table), message), data)
             return b"{}"
         head, writes = batches.decode(data)
         _check_sender(head.source_region, sender_region)

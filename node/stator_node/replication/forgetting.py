@@ -1,4 +1,4 @@
-"""Takes away the tombstones that no Region needs any more, and the logs of ended journals."""
+"""Deletes the tombstones that no Region needs any more, and cross-Region logs that have ended."""
 
 from __future__ import annotations
 

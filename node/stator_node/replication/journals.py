@@ -1,6 +1,6 @@
-"""How any process of a Region asks a strong table's journal. `strong/seats.py` answers, in JSON.
+"""The client of a strong table's cross-Region log. `strong/seats.py` answers, in JSON.
 
-question u8 | group | the hash whose partition is asked u64 | an ask, or a letter
+question u8 | group | the hash whose partition is asked u64 | an ask, or a message
 """
 
 from __future__ import annotations
@@ -40,8 +40,8 @@ class Journals:
         once = ask.kind is Kind.WRITE
         return Outcome(*await self._put(table, Question.ASK, ask_bytes(ask), once=once))
 
-    async def hear(self, table: Table, letter: bytes) -> None:
-        await self._put(table, Question.HEAR, letter)
+    async def hear(self, table: Table, message: bytes) -> None:
+        await self._put(table, Question.HEAR, message)
 
     async def state(self, table: Table) -> JournalState:
         return JournalState(*await self._put(table, Question.STATE))

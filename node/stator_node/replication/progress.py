@@ -1,4 +1,4 @@
-"""What this room needs of the network, and what it tells `regions/` about links and conflicts."""
+"""The interfaces of replication: to the network, and to `regions/` for progress and conflicts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The next batch of a partition: from its feed, or from its items and tombstones.
+"""Reads a partition's next batch to replicate: from its feed, or from its items and tombstones.
 
 Both raise StorageFailed, Damaged and ChangeDamaged.
 """

@@ -1,4 +1,4 @@
-"""A cluster's partitions, for its gateways and its supervisor.
+"""Reaches the replication of a cluster's partitions from its gateways and its supervisor.
 
 `storage_node/replication_requests.py` answers, and has the bodies.
 """
@@ -35,11 +35,11 @@ NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no Region ye
 class ClusterReplication:
     """The `progress.Replicating` of a cluster."""
 
-    def __init__(self, errands: Errands) -> None:
+    def __init__(self, partition_calls: Errands) -> None:
         self.journals = Journals(self._send, partial(self.check_able, JOURNALS))
-        self.arrivals = Arrivals(errands.view.all_tables, self._deliver, self.journals.hear)
-        self._errands = errands
-        self._view = errands.view
+        self.arrivals = Arrivals(partition_calls.view.all_tables, self._deliver, self.journals.hear)
+        self._partition_calls = partition_calls
+        self._view = partition_calls.view
 
     def check_able(self, ability: str = REPLICATION) -> None:
         self._view.check_informed()
@@ -55,12 +55,14 @@ class ClusterReplication:
 
     async def _send(self, table: Table, place: int, body: bytes, once: bool) -> bytes:
         code = OperationCode.JOURNAL
-        return await wait(self._errands.send(table.identifier, (place,), code, body, is_write=once))
+        return await wait(
+            self._partition_calls.send(table.identifier, (place,), code, body, is_write=once)
+        )
 
     async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
         winners: list[int] = []
         for part, answer in await send_parts(
-            self._errands,
+            self._partition_calls,
             OperationCode.REPLICATE,
             range(len(writes)),
             lambda number: batches.stored_key(table, writes[number]),

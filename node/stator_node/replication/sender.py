@@ -1,4 +1,4 @@
-"""One partition's link to one peer: sends its changes, and in each round offers all that it holds.
+"""Sends one partition's changes to one peer Region, and offers all its items in each repair round.
 
 A batch that arrives twice or late does no harm, so a successor begins at the last noted cursor.
 Invariants: only what is durable here is sent; the cursor passes nothing that the peer lacks; no
@@ -81,7 +81,7 @@ class Sender:
         self._clock = clock
         self._oldest = self._pending = 0
         self._counted = follower.delivered  # `_pending` lie between the cursor and this stamp
-        self._trouble: str | None = None
+        self._problem: str | None = None
         self._has_drained = False
 
     def is_current(self) -> bool:
@@ -94,7 +94,7 @@ class Sender:
     def progress(self) -> Progress:
         """While it `is_current`."""
         (start, end), reached = self.source.held(), self._reached
-        told = reached.filled is None, self._lag_seconds(), self._pending, self._trouble
+        told = reached.filled is None, self._lag_seconds(), self._pending, self._problem
         return Progress(self.source.table().identifier, reached.name, start, end - 1, *told)
 
     async def run(self) -> None:
@@ -125,7 +125,7 @@ class Sender:
         if found.until >= self._counted:
             self._pending, self._counted = len(found.writes), found.until
         if self._peer().is_paused:
-            self._trouble = None
+            self._problem = None
             await asyncio.sleep(NOTE_SECONDS)
             return
         await self._until_durable()
@@ -139,7 +139,7 @@ class Sender:
         self._oldest = 0 if found.is_all else found.until
         if self._reached.filled is not None:
             await self._offer(bytes.fromhex(self._reached.filled))
-        self._trouble = None
+        self._problem = None
         if found.is_all and self._reached.filled is None:
             await asyncio.sleep(began + GATHER_SECONDS - self._clock.monotonic())
             await rest(self.news, IDLE_SECONDS if self._noted == self._reached else NOTE_SECONDS)
@@ -159,8 +159,8 @@ class Sender:
         end = place_key(source.table().identifier, source.held()[1])
         writes, following = reading.held_from(source.commit.store, start, end)
         await self._until_durable()
-        if writes and (wanted := await self._send(writes, is_offer=True)):
-            await self._send(wanted)
+        if writes and (desired := await self._send(writes, is_offer=True)):
+            await self._send(desired)
         self._reached = replace(self._reached, filled=following.hex() if following else None)
 
     async def _until_unlocked(self) -> None:
@@ -213,8 +213,8 @@ class Sender:
         age = self._clock.now() - milliseconds_of(self._oldest) / 1000
         return max(0.0, age) if self._oldest else 0.0
 
-    def _complain(self, trouble: str) -> None:
-        if self._trouble is None:
+    def _complain(self, problem: str) -> None:
+        if self._problem is None:
             partition_id = self.source.partition_id
-            logger.info("partition %d waits for %s: %s", partition_id, self.region, trouble)
-        self._trouble = trouble
+            logger.info("partition %d waits for %s: %s", partition_id, self.region, problem)
+        self._problem = problem

@@ -1,4 +1,4 @@
-"""The senders of one process, and their figures."""
+"""Runs the senders of one process, and reports their metrics."""
 
 from __future__ import annotations
 
@@ -59,8 +59,8 @@ class Senders:
         }
         for column, (name, said) in enumerate(names.items()):
             samples = [
-                ({"table": table, "receiving_region": region}, figures[column])
-                for (table, region), figures in links.items()
+                ({"table": table, "receiving_region": region}, metrics[column])
+                for (table, region), metrics in links.items()
             ]
             yield Family(f"stator_replication_{name}", "gauge", said, samples)
 

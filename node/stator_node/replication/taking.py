@@ -1,4 +1,4 @@
-"""A leader's side of a batch: the winners are written, and the conflicts are remembered."""
+"""Applies a replicated batch at a leader: writes the winners, and records the conflicts."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
-"""Auto scaling, where the catalog is: the shell around `stator_core.scaling`.
+"""Runs auto scaling beside the catalog. `stator_core.scaling` makes the decisions.
 
-In: its operations, the wishes of `Table` objects, and the units consumed. Out: UpdateTable,
+In: its operations, the specs of `Table` objects, and the units consumed. Out: UpdateTable,
 as a client would ask it. Wired by `commands/oversight.py`.
 """

@@ -1,4 +1,4 @@
-"""The targets and activities that are on record, and what a global table's Regions say of them.
+"""Stores scalable targets and activities, and syncs them with a global table's other Regions.
 
     scaling/target/TABLE/INDEX/DIRECTION     scaling/activity/NUMBER
 
@@ -36,8 +36,10 @@ ACTIVITIES_MAX = 10_000
 class Book:
     """All that changes it raises StorageFailed."""
 
-    def __init__(self, store: ItemStore, catalog: Catalog, life: TableLife, clock: Clock) -> None:
-        self.catalog, self.life, self.clock = catalog, life, clock
+    def __init__(
+        self, store: ItemStore, catalog: Catalog, lifecycle: TableLife, clock: Clock
+    ) -> None:
+        self.catalog, self.life, self.clock = catalog, lifecycle, clock
         self.by_table: dict[str, dict[Key, Target]] = {}
         self.counts: Counter[tuple[Key, str]] = (
             Counter()
@@ -45,7 +47,7 @@ class Book:
         self.changed: set[str] = set()  # tables, until the scaler has seen it
         self.news = asyncio.Event()
         self.on_released: Callable[[str], None] = lambda _: None  # a table has lost a target
-        self._records = Records(store, "scaling", life.storage_failed)
+        self._records = Records(store, "scaling", lifecycle.storage_failed)
         self._activities: dict[int, Activity] = {}  # oldest first
         for name, record in self._records.items():
             kind, _, number = name.partition("/")

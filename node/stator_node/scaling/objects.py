@@ -1,6 +1,6 @@
-"""Auto scaling as `Table` objects want it. Asked by `supervisor/wanted_tables.py`.
+"""Applies the auto scaling specs of `Table` objects. Called by `supervisor/wanted_tables.py`.
 
-Invariant: a wish that cannot be kept changes no target, and holds up nothing else of its table.
+Invariant: a spec that cannot be kept changes no target, and holds up nothing else of its table.
 """
 
 from __future__ import annotations
@@ -15,37 +15,46 @@ from stator_node.scaling.book import Book
 
 
 class ObjectScaling:
-    def __init__(self, book: Book) -> None:
-        self._book = book
+    def __init__(self, target_store: Book) -> None:
+        self._target_store = target_store
         self._refusals: dict[str, str] = {}
 
     def on_released(self, listener: Callable[[str], None]) -> None:
         """`listener` hears of each table that loses a target."""
-        self._book.on_released = listener
+        self._target_store.on_released = listener
 
     def want(self, desired: DesiredTable) -> DesiredTable:
         """Make the targets of a table that exists. Returns what is left to want of the table.
 
         Raises StorageFailed.
         """
-        book, name = self._book, desired.name
-        book.follow(name)
+        target_store, name = self._target_store, desired.name
+        target_store.follow(name)
         self._release(name, desired.scaling)
         self._refusals.pop(name, None)
-        for key, wish in desired.scaling.items():
-            table = book.catalog.tables[name]
+        for key, spec in desired.scaling.items():
+            table = target_store.catalog.tables[name]
             try:
                 if key.throughput(table) is not None:
-                    book.keep(key, wishes.applied(book.target(key), key, table, wish, book.given()))
+                    target_store.keep(
+                        key,
+                        wishes.applied(
+                            target_store.target(key), key, table, spec, target_store.given()
+                        ),
+                    )
             except DynamoDBError as error:
                 self._refusals[name] = f"autoScaling of the {key.spoken}: {error.message}"
-        scaled = {*desired.scaling, *book.by_table.get(name, ())}
-        return with_scaled_units(desired, book.catalog.tables[name], scaled) if scaled else desired
+        scaled = {*desired.scaling, *target_store.by_table.get(name, ())}
+        return (
+            with_scaled_units(desired, target_store.catalog.tables[name], scaled)
+            if scaled
+            else desired
+        )
 
     def disown(self, name: str) -> None:
         """Another object takes the table. Its targets go on as a client's. Raises StorageFailed."""
-        for key, target in list(self._book.by_table.get(name, {}).items()):
-            self._book.keep(key, replace(target, wished=None))
+        for key, target in list(self._target_store.by_table.get(name, {}).items()):
+            self._target_store.keep(key, replace(target, wished=None))
 
     def forget(self, name: str) -> None:
         """The table has gone with its object. Raises StorageFailed."""
@@ -54,7 +63,7 @@ class ObjectScaling:
 
     def state(self, desired: DesiredTable) -> tuple[str, str] | None:
         """The reason and the message of the condition `AutoScaling`. None: it has none."""
-        table, found = desired.name, self._book.by_table.get(desired.name, {})
+        table, found = desired.name, self._target_store.by_table.get(desired.name, {})
         if desired.scaling and desired.create.throughput is None:
             return "NotProvisioned", "set billingMode to PROVISIONED, or remove autoScaling"
         if table in self._refusals:
@@ -64,7 +73,7 @@ class ObjectScaling:
                 f"another Region has changed autoScaling of the {' and the '.join(overruled)}: "
                 "give the Tables of all Regions the same"
             )
-        present = self._book.catalog.visible(table)
+        present = self._target_store.catalog.visible(table)
         scaled = [
             key.spoken + ("" if target.wished else " (registered by a client)")
             for key, target in sorted(found.items())
@@ -74,6 +83,6 @@ class ObjectScaling:
         return ("Scaled", said) if scaled else None
 
     def _release(self, name: str, kept: wishes.Wishes) -> None:
-        for key, target in list(self._book.by_table.get(name, {}).items()):
+        for key, target in list(self._target_store.by_table.get(name, {}).items()):
             if target.wished is not None and key not in kept:
-                self._book.keep(key, None)
+                self._target_store.keep(key, None)

@@ -24,14 +24,14 @@ from stator_node.operations.streams import StreamOperation
 from stator_node.scaling.book import Book
 
 
-def operations(book: Book) -> dict[str, StreamOperation]:
+def operations(target_store: Book) -> dict[str, StreamOperation]:
     """By the names that an executor knows."""
     found: dict[str, Callable[[Members, Caller], Members]] = {
-        "DescribeTableReplicaAutoScaling": partial(_describe_replicas, book),
-        "UpdateTableReplicaAutoScaling": partial(_update_replicas, book),
+        "DescribeTableReplicaAutoScaling": partial(_describe_replicas, target_store),
+        "UpdateTableReplicaAutoScaling": partial(_update_replicas, target_store),
     }
     for name, own in zip(named(SCALING, *members.MEMBERS), members.MEMBERS, strict=True):
-        found[name] = partial(_answer, book, own)
+        found[name] = partial(_answer, target_store, own)
     return {name: partial(_answered, each) for name, each in found.items()}
 
 
@@ -42,67 +42,71 @@ def _answered(operation: Callable[[Members, Caller], Members], body: Members, by
         raise for_client(error, ()) from None
 
 
-def _answer(book: Book, operation: str, body: Members, _: Caller) -> Members:
+def _answer(target_store: Book, operation: str, body: Members, _: Caller) -> Members:
     members.check_members(operation, body)
     match operation:
         case "DescribeScalableTargets":
-            return descriptions.targets(body, book.targets())
+            return descriptions.targets(body, target_store.targets())
         case "DescribeScalingPolicies":
-            return descriptions.policies(body, book.targets())
+            return descriptions.policies(body, target_store.targets())
         case "DescribeScheduledActions":
-            return descriptions.actions(body, book.targets())
+            return descriptions.actions(body, target_store.targets())
         case "DescribeScalingActivities":
-            return descriptions.activities(body, book.activities())
+            return descriptions.activities(body, target_store.activities())
         case "ListTagsForResource":
-            return {"Tags": dict(_tagged(book, body).tags)}
+            return {"Tags": dict(_tagged(target_store, body).tags)}
         case "TagResource":
-            target = changes.tagged(_tagged(book, body), body["Tags"])
+            target = changes.tagged(_tagged(target_store, body), body["Tags"])
         case "UntagResource":
-            target = changes.untagged(_tagged(book, body), body["TagKeys"])
+            target = changes.untagged(_tagged(target_store, body), body["TagKeys"])
         case _:
-            return _change(book, operation, body)
-    book.keep(target.key, target)
+            return _change(target_store, operation, body)
+    target_store.keep(target.key, target)
     return {}
 
 
-def _change(book: Book, operation: str, body: Members) -> Members:
+def _change(target_store: Book, operation: str, body: Members) -> Members:
     key = members.key_of(body)
-    book.follow(key.table)
-    before = book.target(key)
-    asked = changes.Asked(body, key, before, book.catalog.visible(key.table), book.given())
+    target_store.follow(key.table)
+    before = target_store.target(key)
+    asked = changes.Asked(
+        body, key, before, target_store.catalog.visible(key.table), target_store.given()
+    )
     after, answer = changes.CHANGES[operation](asked)
     wishes.check_leaves_alone(before, after)
-    book.keep(key, after)
+    target_store.keep(key, after)
     return answer
 
 
-def _tagged(book: Book, body: Members) -> Target:
+def _tagged(target_store: Book, body: Members) -> Target:
     arn = body["ResourceARN"]
-    for target in book.targets():
+    for target in target_store.targets():
         if target.arn == arn:
             return target
     raise ServiceError("ResourceNotFoundException", f"No scalable target found for {arn}")
 
 
-def _describe_replicas(book: Book, body: Members, _: Caller) -> Members:
-    return _described(book, replica_requests.table_name(body, replica_requests.DESCRIBE))
+def _describe_replicas(target_store: Book, body: Members, _: Caller) -> Members:
+    return _described(target_store, replica_requests.table_name(body, replica_requests.DESCRIBE))
 
 
-def _update_replicas(book: Book, body: Members, caller: Caller) -> Members:
-    name, given = replica_requests.table_name(body, replica_requests.UPDATE), book.given()
-    book.follow(name)
-    table, agreement = replica_requests.global_table(name, book.catalog.visible(name))
+def _update_replicas(target_store: Book, body: Members, caller: Caller) -> Members:
+    name, given = replica_requests.table_name(body, replica_requests.UPDATE), target_store.given()
+    target_store.follow(name)
+    table, agreement = replica_requests.global_table(name, target_store.catalog.visible(name))
     check_changeable(table)
     asked = replica_requests.updates(body, table, agreement, caller.access_key)
     for (key, member), setting in asked.items():
         if member == agreement.own:
-            wishes.check_leaves_alone(book.target(key), book.as_set(key, table, setting))
+            wishes.check_leaves_alone(
+                target_store.target(key), target_store.as_set(key, table, setting)
+            )
         replicas.say(agreement, key, member, setting, given.now)
-    book.agree(name, agreement)
-    return _described(book, name)
+    target_store.agree(name, agreement)
+    return _described(target_store, name)
 
 
-def _described(book: Book, name: str) -> Members:
-    book.follow(name)
-    found = replica_requests.global_table(name, book.catalog.visible(name))
+def _described(target_store: Book, name: str) -> Members:
+    target_store.follow(name)
+    found = replica_requests.global_table(name, target_store.catalog.visible(name))
     return replica_requests.described(*found)

@@ -1,4 +1,4 @@
-"""The loop of auto scaling: fire what is due, read the last minutes, and ask for the units wanted.
+"""The auto scaling loop: fires due actions, reads recent usage, and requests the desired units.
 
 A table is looked at when a minute ends, when an action is due, and when it or a target changes.
 Invariant: a change is on record before UpdateTable hears of it, so a crash loses no cooldown.
@@ -46,12 +46,12 @@ class Seen:
 
 class Scaler:
     def __init__(
-        self, book: Book, past: Past, tables: Callable[[], Mapping[str, StreamOperation]]
+        self, target_store: Book, past: Past, tables: Callable[[], Mapping[str, StreamOperation]]
     ) -> None:
         """`tables` gives the table operations as clients reach them."""
         self.seen: dict[Key, Seen] = {}
-        self._book, self._past, self._tables = book, past, tables
-        self._clock = book.clock
+        self._target_store, self._past, self._tables = target_store, past, tables
+        self._clock = target_store.clock
         self._tasks = Tasks()
         self._asking: set[str] = set()
         self._rests: dict[str, tuple[Table | None, float, float]] = {}  # as it was, from, until
@@ -61,48 +61,48 @@ class Scaler:
         try:
             while True:
                 await self.look()
-                await rest(self._book.news, LOOK_SECONDS)
+                await rest(self._target_store.news, LOOK_SECONDS)
         finally:
             self._tasks.cancel()
 
     async def look(self) -> None:
-        book = self._book
+        target_store = self._target_store
         self._mind_the_clock()
-        names = {name for name, each in book.catalog.tables.items() if each.replication}
-        names.update(book.by_table)
-        for name in (self._rests.keys() | book.changed) - names:
+        names = {name for name, each in target_store.catalog.tables.items() if each.replication}
+        names.update(target_store.by_table)
+        for name in (self._rests.keys() | target_store.changed) - names:
             self._rests.pop(name, None)
-            book.changed.discard(name)
-        for key in [key for key in self.seen if book.target(key) is None]:
+            target_store.changed.discard(name)
+        for key in [key for key in self.seen if target_store.target(key) is None]:
             del self.seen[key]
         for name in sorted(names):
             if name in self._asking or self._is_resting(name):
                 continue
-            table, now = book.catalog.visible(name), self._clock.now()
+            table, now = target_store.catalog.visible(name), self._clock.now()
             try:
                 until = self._look_at(name)
-                table = book.catalog.visible(name)
+                table = target_store.catalog.visible(name)
             except StorageFailed as error:
                 logger.error("auto scaling of table %s waits for storage: %s", name, error)
                 until = now + FAILED_SECONDS
             except Exception:  # One table's bug must not end the scaling of the others.
                 logger.exception("auto scaling of table %s has met a bug", name)
                 until = now + MINUTE
-            book.changed.discard(name)
+            target_store.changed.discard(name)
             self._rests[name] = table, now, until
             await asyncio.sleep(0)
 
     def alarms(self) -> Iterator[Members]:
         """Of all policies. Where the table has no units, they are those for the minimum."""
-        for target in list(self._book.targets()):
+        for target in list(self._target_store.targets()):
             key = target.key
-            throughput = key.throughput(self._book.catalog.visible(key.table))
+            throughput = key.throughput(self._target_store.catalog.visible(key.table))
             units = key.units(throughput) if throughput else target.minimum
             seen = self.seen.get(key)
             yield from alarms.alarms_of(target, units, seen.reading if seen else tracking.Reading())
 
     def families(self) -> Iterator[Family]:
-        tracked = (each for each in self._book.targets() if each.policy is not None)
+        tracked = (each for each in self._target_store.targets() if each.policy is not None)
         yield Family(
             "stator_table_scaling_at_maximum",
             "gauge",
@@ -114,8 +114,11 @@ class Scaler:
             "counter",
             "changes of units and of bounds by auto scaling",
             [
-                ({**_labels(each.key), "status": status}, self._book.counts[each.key, status])
-                for each in self._book.targets()
+                (
+                    {**_labels(each.key), "status": status},
+                    self._target_store.counts[each.key, status],
+                )
+                for each in self._target_store.targets()
                 for status in ("Successful", "Failed")
             ],
         )
@@ -125,10 +128,12 @@ class Scaler:
         return seen is not None and tracking.is_at_maximum(target, seen.watch.units, seen.reading)
 
     def _is_resting(self, name: str) -> bool:
-        if name in self._book.changed or name not in self._rests:
+        if name in self._target_store.changed or name not in self._rests:
             return False
         table, began, until = self._rests[name]
-        return table is self._book.catalog.visible(name) and began <= self._clock.now() < until
+        return (
+            table is self._target_store.catalog.visible(name) and began <= self._clock.now() < until
+        )
 
     def _times(self) -> tuple[float, float]:
         """Time that a test lets pass counts as watched."""
@@ -144,10 +149,10 @@ class Scaler:
 
     def _look_at(self, name: str) -> float:
         """Returns when to look again, though nothing changes."""
-        book, given = self._book, self._book.given()
-        book.follow(name)
-        until, wanted = float(tracking.window(given.now)[1] + MINUTE), {}
-        for key in sorted(book.by_table.get(name, ())):
+        target_store, given = self._target_store, self._target_store.given()
+        target_store.follow(name)
+        until, desired = float(tracking.window(given.now)[1] + MINUTE), {}
+        for key in sorted(target_store.by_table.get(name, ())):
             target, throughput = self._brought_up(key, given)
             until = min([until, *(each.due for each in target.actions if each.due is not None)])
             if throughput is None:
@@ -156,19 +161,19 @@ class Scaler:
                 self.seen[key].reading.is_high and not self._is_at_maximum(target)
             ):
                 until = given.now
-            if change := self._wanted(target, throughput, given):
-                wanted[key] = change
-        if wanted and len(self._asking) >= REQUESTS_MAX:
+            if change := self._desired(target, throughput, given):
+                desired[key] = change
+        if desired and len(self._asking) >= REQUESTS_MAX:
             return given.now
-        for index in sorted({key.index for key in wanted}):
-            if self._begin({key: it for key, it in wanted.items() if key.index == index}):
+        for index in sorted({key.index for key in desired}):
+            if self._begin({key: it for key, it in desired.items() if key.index == index}):
                 break
         return until
 
     def _brought_up(self, key: Key, given: Given) -> tuple[Target, Throughput | None]:
         """The target after what has happened since the last look."""
-        book, target = self._book, self._book.by_table[key.table][key]
-        throughput, activities = key.throughput(book.catalog.visible(key.table)), []
+        target_store, target = self._target_store, self._target_store.by_table[key.table][key]
+        throughput, activities = key.throughput(target_store.catalog.visible(key.table)), []
         if change := target.under_way:  # when the process ended
             target = replace(target, under_way=None)
             if throughput is not None and key.units(throughput) == change.units:
@@ -180,7 +185,7 @@ class Scaler:
         else:
             target = tracking.settled(target, key.units(throughput), given.now)
             self._read(target, key.units(throughput), given.now)
-        book.keep(key, target, activities + fired)
+        target_store.keep(key, target, activities + fired)
         return target, throughput
 
     def _read(self, target: Target, units: int, now: float) -> None:
@@ -194,28 +199,31 @@ class Scaler:
             }
         seen.reading = tracking.read(target, seen.watch, consumed, now)
 
-    def _wanted(self, target: Target, throughput: Throughput, given: Given) -> Change | None:
+    def _desired(self, target: Target, throughput: Throughput, given: Given) -> Change | None:
         key, seen = target.key, self.seen[target.key]
         change = tracking.wanted(target, key.units(throughput), seen.reading, given.now)
         if change and (refusal := tracking.refusal(change, throughput, given.now)):
             self._ended(key, change, refusal)
             change = None
-        agreement = replicas.agreement_of(self._book.catalog.visible(key.table))
+        agreement = replicas.agreement_of(self._target_store.catalog.visible(key.table))
         if agreement is not None and key.direction == "write":
             replicas.offer(agreement, key, change, given.now)
-            self._book.agree(key.table, agreement)
+            self._target_store.agree(key.table, agreement)
             change = change and replicas.agreed(agreement, key, change, given.now)
         return change if seen.rests_until <= self._clock.monotonic() else None
 
     def _begin(self, changes: dict[Key, Change]) -> bool:
         """Of one table or index. False where it has to wait for another change of the table."""
-        book, name = self._book, next(iter(changes)).table
-        throughput = next(iter(changes)).throughput(book.catalog.visible(name))
+        target_store, name = self._target_store, next(iter(changes)).table
+        throughput = next(iter(changes)).throughput(target_store.catalog.visible(name))
         assert throughput is not None
-        body, target = tracking.update_of(changes, throughput), book.by_table[name][min(changes)]
+        body, target = (
+            tracking.update_of(changes, throughput),
+            target_store.by_table[name][min(changes)],
+        )
         caller = ScalingCaller("auto-scaling", target.account, target.region)
         try:
-            book.life.prepare("UpdateTable", body, caller)
+            target_store.life.prepare("UpdateTable", body, caller)
         except ResourceInUseException:
             return False
         except DynamoDBError as error:
@@ -223,7 +231,7 @@ class Scaler:
                 self._ended(key, change, error.message or error.name(), rests=True)
             return False
         for key, change in changes.items():
-            book.keep(key, replace(book.by_table[name][key], under_way=change))
+            target_store.keep(key, replace(target_store.by_table[name][key], under_way=change))
         self._asking.add(name)
         self._tasks.start(self._ask(name, body, caller, changes))
         return True
@@ -245,7 +253,7 @@ class Scaler:
             self._asking.discard(name)
 
     def _ended(self, key: Key, change: Change, failure: str | None, *, rests: bool = False) -> None:
-        given, target = self._book.given(), self._book.target(key)
+        given, target = self._target_store.given(), self._target_store.target(key)
         seen = self.seen.setdefault(key, Seen(Watch(change.before, given.now)))
         if rests:
             seen.rests_until = self._clock.monotonic() + FAILED_SECONDS
@@ -255,7 +263,7 @@ class Scaler:
             logger.info("table %s: %s (%s)", key.table, activities[0].message, change.cause)
         if target is not None:
             target = replace(target, under_way=None) if failure else tracking.done(target, change)
-        self._book.keep(key, target, activities)
+        self._target_store.keep(key, target, activities)
         seen.failure = failure
 
 

@@ -1,7 +1,7 @@
-"""One entry between its plain and its sealed form: `places.py` says where, `ring.py` how.
+"""Encrypts and decrypts one entry. `places.py` has the key layout, `ring.py` the ciphers.
 
-What is not as it was sealed raises StorageDamaged, or LogDamaged in a log. What is sealed by a ring
-that is not open raises StorageLocked.
+What is not as it was encrypted raises StorageDamaged, or LogDamaged in a log. What is encrypted by
+a key set that is not open raises StorageLocked.
 """
 
 from __future__ import annotations
@@ -20,21 +20,21 @@ Entry = tuple[bytes, bytes]
 
 
 class Entries:
-    def __init__(self, rings: Rings, owners: Owners) -> None:
-        self._rings = rings
-        self._open = rings.open
+    def __init__(self, key_sets: Rings, owners: Owners) -> None:
+        self._key_sets = key_sets
+        self._open = key_sets.open
         self._of_partition = owners.of_partition
 
     def stored_key(self, family: Family, key: bytes) -> bytes | None:
-        """None: nothing of that table was ever sealed."""
+        """None: nothing of that table was ever encrypted."""
         at = anchor_end(family, key)
         if not at:
             return SEALED + key
-        ring = self.ring_at(key, at)
-        return None if ring is None else _with_token(ring, family, key, at)
+        key_set = self.ring_at(key, at)
+        return None if key_set is None else _with_token(key_set, family, key, at)
 
     def sealed(self, family: Family, key: bytes, value: bytes) -> Entry:
-        """Raises StorageFailed where a new ring cannot be stored."""
+        """Raises StorageFailed where a new key set cannot be stored."""
         at = anchor_end(family, key)
         if at:
             number: int | None = int.from_bytes(key[at - PREFIX_BYTES : at - HASH_BYTES], "big")
@@ -43,17 +43,17 @@ class Entries:
         else:
             number = table_in(family, key)
         number = FOLDER_RING if number is None else number
-        ring = self._open.get(number) or self._rings.make(number)
-        stored = _with_token(ring, family, key, at) if at else SEALED + key
-        return stored, ring.seal(value, LETTERS[family] + key)
+        key_set = self._open.get(number) or self._key_sets.make(number)
+        stored = _with_token(key_set, family, key, at) if at else SEALED + key
+        return stored, key_set.encrypt(value, LETTERS[family] + key)
 
-    def value(self, family: Family, key: bytes, sealed: bytes) -> bytes:
+    def value(self, family: Family, key: bytes, encrypted: bytes) -> bytes:
         """Of the entry under a plain key."""
-        number = ring_of(sealed)
-        ring = self._open.get(number) or self._rings.find(number, key)
-        if ring is not None and len(sealed) >= TEXT_AT:
+        number = ring_of(encrypted)
+        key_set = self._open.get(number) or self._key_sets.find(number, key)
+        if key_set is not None and len(encrypted) >= TEXT_AT:
             try:
-                return ring.open(sealed, LETTERS[family] + key)
+                return key_set.decrypt(encrypted, LETTERS[family] + key)
             except InvalidTag:
                 pass
         # Without the partition key: this is logged.
@@ -63,10 +63,10 @@ class Entries:
 
     def partition_key(self, group: bytes, token: bytes) -> bytes:
         """`group` is a plain key up to the end of its anchor."""
-        ring = self.ring_at(group, len(group))
-        if ring is not None:
+        key_set = self.ring_at(group, len(group))
+        if key_set is not None:
             try:
-                return ring.partition_key(token, group[-PREFIX_BYTES:])
+                return key_set.partition_key(token, group[-PREFIX_BYTES:])
             except (InvalidTag, ValueError):
                 pass
         raise StorageDamaged(f"a key under {group.hex()} is not what was sealed there")
@@ -74,9 +74,9 @@ class Entries:
     def ring_at(self, key: bytes, at: int) -> Ring | None:
         """That of the anchor which ends at `at`."""
         number = int.from_bytes(key[at - PREFIX_BYTES : at - HASH_BYTES], "big")
-        return self._open.get(number) or self._rings.find(number, key)
+        return self._open.get(number) or self._key_sets.find(number, key)
 
 
-def _with_token(ring: Ring, family: Family, key: bytes, at: int) -> bytes:
+def _with_token(key_set: Ring, family: Family, key: bytes, at: int) -> bytes:
     end = partition_key_end(family, key, at) or len(key)
-    return SEALED + key[:at] + ring.token(key[at:end], key[at - PREFIX_BYTES : at]) + key[end:]
+    return SEALED + key[:at] + key_set.token(key[at:end], key[at - PREFIX_BYTES : at]) + key[end:]

@@ -1,7 +1,7 @@
-"""An encrypted data folder: its rings, its store, and the steward's tasks beside them.
+"""Opens an encrypted data folder: its data keys, its store, and the key manager's tasks.
 
-A folder becomes one in this order, and may stop anywhere: its own ring is shelved, FORMAT says 2,
-entries are sealed, the plain ones are purged, and the shelf says that it is whole.
+A folder becomes one in this order, and may stop anywhere: its own key set is shelved, FORMAT says
+2, entries are encrypted, the plain ones are purged, and the shelf says that it is whole.
 """
 
 from __future__ import annotations
@@ -31,15 +31,15 @@ RETRY_SECONDS = 0.25
 
 def open_rings(folder: DataFolder, source: KeySource) -> Rings:
     """It writes only to a folder that is not encrypted yet. Raises FolderRefused, StorageFailed."""
-    shelf = FolderShelf(folder.path)
-    if folder.is_encrypted and FOLDER_RING not in shelf.read():
+    key_files = FolderShelf(folder.path)
+    if folder.is_encrypted and FOLDER_RING not in key_files.read():
         raise FolderRefused(
             f"{folder.path} is encrypted, but keys/{FOLDER_RING} is gone; restore it from a copy"
         )
     deadline, said = time.monotonic() + START_SECONDS, ""
     while True:
         try:
-            return Rings(shelf, source)
+            return Rings(key_files, source)
         except KeyRefused as error:
             if not isinstance(error, KeyFailing) or time.monotonic() >= deadline:
                 text = f"{folder.path} cannot be opened with this key: {error}"
@@ -53,25 +53,25 @@ class SealedFolder:
     def __init__(self, folder: DataFolder, source: KeySource) -> None:
         """Raises FolderRefused, StorageFailed."""
         self._source = source
-        self._shelf = FolderShelf(folder.path)
-        self._rings = open_rings(folder, source)
+        self._key_files = FolderShelf(folder.path)
+        self._key_sets = open_rings(folder, source)
         try:
             folder.mark_encrypted()
-            self._shelf.sweep()
+            self._key_files.sweep()
         except OSError as error:
             raise FolderRefused(f"cannot use {folder.path}: {error}") from error
         if not folder.database_path.exists():
-            self._shelf.note_whole()
-        self.is_whole = self._shelf.is_whole
+            self._key_files.note_whole()
+        self.is_whole = self._key_files.is_whole
 
     def serve(self, below: RocksItemStore | QueuedStore) -> tuple[SealedStore, Steward]:
-        """The steward works until the store is closed. Raises StorageFailed."""
+        """The key manager works until the store is closed. Raises StorageFailed."""
         try:
-            store = SealedStore(below, self._rings, syncs_moves=isinstance(below, ControlStore))
+            store = SealedStore(below, self._key_sets, syncs_moves=isinstance(below, ControlStore))
         except BaseException:
             below.close()
             raise
-        steward = Steward(store, self._source, is_whole=self.is_whole and not store.plain)
+        key_manager = Steward(store, self._source, is_whole=self.is_whole and not store.plain)
 
         def is_behind() -> bool:
             return isinstance(below, QueuedStore) and below.is_queueing
@@ -87,16 +87,16 @@ class SealedFolder:
 
         async def finish() -> None:
             await purge(below.database if isinstance(below, QueuedStore) else below, below, store)
-            await asyncio.to_thread(self._shelf.note_whole)
+            await asyncio.to_thread(self._key_files.note_whole)
 
         tasks = [
             asyncio.create_task(it)
-            for it in (steward.mind_keys(sync), steward.bring_over(finish, is_behind))
+            for it in (key_manager.mind_keys(sync), key_manager.bring_over(finish, is_behind))
         ]
 
         def stop() -> None:
             for task in tasks:
                 task.cancel()
 
-        store.on_close, store.steward = stop, steward
-        return store, steward
+        store.on_close, store.steward = stop, key_manager
+        return store, key_manager

@@ -1,4 +1,4 @@
-"""The `KeySource` of both flags together: from a file of keys to a KMS, as by a rotation.
+"""The `KeySource` that migrates from a key file to a KMS, like a rotation, if both flags are set.
 
 The KMS wraps. The file unwraps what it once wrapped, and keeps the named keys that have no plugin.
 """

@@ -1,4 +1,4 @@
-"""Who wraps a folder's data keys: a file, a Secret or a KMS.
+"""The interface of whatever wraps a folder's data keys: a file, a Secret or a KMS.
 
 Every call may be slow, so it is made before the process serves, or in a thread. A source ends its
 calls by itself within a few seconds. No message shows a key.

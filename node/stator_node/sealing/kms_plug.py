@@ -1,4 +1,4 @@
-"""The `KeySource` of `--kms-socket PATH`: when its plugins are asked, and what a failure means.
+"""The `KeySource` of `--kms-socket PATH`: caches and retries calls to KMS plugins.
 
 A plugin has one key, so the key NAME is the plugin at `PATH.NAME`. What it cannot unwrap is given
 to the plugin of `--old-kms-socket`. Plugins report a throttled call and a disabled key alike, so

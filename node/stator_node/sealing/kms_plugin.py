@@ -1,4 +1,4 @@
-"""The calls of Kubernetes' KMS v2 at one Unix socket. Each raises KeyAway if it fails.
+"""A client of Kubernetes' KMS v2 API at one Unix socket. A failed call raises KeyAway.
 
 a version          "kms:" and the key_id of Encrypt's answer
 a wrapped secret   that answer, as protobuf

@@ -1,4 +1,4 @@
-"""Whose entries a store holds: the table of each partition, and the key that each table names.
+"""Tracks the table of each partition in a store, and the encryption key that each table names.
 
 Learned from the descriptors and replica records that pass through the store, which come no later
 than the entries. Of what cannot be read nothing is learned; its own reader will say so.

@@ -1,11 +1,11 @@
-"""Where a plain key holds a partition key, and where it stands once that is sealed. Version 1.
+"""The layout of stored keys in plaintext and encrypted form. Version 1.
 
     plain    head | table u32 | hash u64 | partition key | rest
     sealed   SEALED | head | table u32 | hash u64 | token | rest
 
 Table and hash are the *anchor*. The head is empty for items and index entries, the partition and
 second of an expiry entry, and the kind of a lock or tombstone. Other keys only get SEALED before
-them. No plain key begins so: sealed and plain entries lie apart while a folder is brought over.
+them. No plain key begins so: encrypted and plain entries lie apart while a folder is migrated.
 
 No descriptor is needed to find the partition key: it is the shortest run of components that has
 the hash, with a local index's identifier before it. So none is the beginning of another, and keys

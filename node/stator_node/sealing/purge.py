@@ -1,4 +1,4 @@
-"""The end of a bring-over: the deleted plain entries leave RocksDB's files.
+"""Ends a migration to encryption: purges the deleted plaintext entries from RocksDB's files.
 
 They are in its write-ahead logs and table files, and keys are quoted by MANIFEST and the info log.
 The database is opened with `forgetful`. Safe to do again. Raises StorageFailed and OSError.
@@ -18,13 +18,13 @@ from stator_node.storage.rocksdb import RocksItemStore
 PAUSE_SECONDS = 0.05
 
 
-async def purge(database: RocksItemStore, store: ItemStore, sealed: SealedStore) -> None:
-    """`store` is what writes to the database, below the one that seals."""
+async def purge(database: RocksItemStore, store: ItemStore, encrypted: SealedStore) -> None:
+    """`store` is what writes to the database, below the one that encrypts."""
     path = database.path
     logs = {each.name for each in path.glob("*.log")}
     await _flush(database, store)
     while plain := [each for each in database.key_ranges().values() if each[0] < SEALED]:
-        if sealed.plain:
+        if encrypted.plain:
             raise StorageFailed("the database was reopened, and has plain entries again")
         for start, end in plain:
             # A file at a time, so that a process that is told to stop need not wait for all.

@@ -1,4 +1,4 @@
-"""The data keys of one table in one folder, and the bytes that they seal, version 1.
+"""The data keys of one table in one folder (a *key set*), and the ciphertext format, version 1.
 
 All follow from one secret by HKDF-SHA256. Golden bytes in tests/node/sealing/test_ring.py pin the
 layout: DO NOT CHANGE IT, make a version 2.
@@ -30,8 +30,8 @@ TEXT_AT: Final = 25
 Chance = Callable[[int], bytes]
 
 
-def ring_of(sealed: bytes) -> int:
-    return int.from_bytes(sealed[1:5], "big")
+def ring_of(encrypted: bytes) -> int:
+    return int.from_bytes(encrypted[1:5], "big")
 
 
 def token_end(stored: bytes, at: int) -> int:
@@ -49,23 +49,23 @@ class Ring:
         self._siv = AESSIV(self._derived(b"partition keys", 64))
         self._ciphers: dict[bytes, AESGCM] = {}
         self._name = b""
-        self._seals_left = 0
+        self._encryptions_left = 0
 
-    def seal(self, value: bytes, place: bytes) -> bytes:
-        if not self._seals_left:
-            self._name, self._seals_left = self._opening + self._chance(8), SEALS_MAX
+    def encrypt(self, value: bytes, place: bytes) -> bytes:
+        if not self._encryptions_left:
+            self._name, self._encryptions_left = self._opening + self._chance(8), SEALS_MAX
             self._ciphers[self._name] = AESGCM(self._derived(self._name, 32))
-        self._seals_left -= 1
+        self._encryptions_left -= 1
         name, nonce = self._name, self._chance(TEXT_AT - NONCE_AT)
         return name + nonce + self._ciphers[name].encrypt(nonce, value, place)
 
-    def open(self, sealed: bytes, place: bytes) -> bytes:
-        """`sealed` has at least TEXT_AT bytes."""
-        name = sealed[:NONCE_AT]
+    def decrypt(self, encrypted: bytes, place: bytes) -> bytes:
+        """`encrypted` has at least TEXT_AT bytes."""
+        name = encrypted[:NONCE_AT]
         cipher = self._ciphers.get(name)
         if cipher is None:
             cipher = self._ciphers[name] = AESGCM(self._derived(name, 32))
-        return cipher.decrypt(sealed[NONCE_AT:TEXT_AT], sealed[TEXT_AT:], place)
+        return cipher.decrypt(encrypted[NONCE_AT:TEXT_AT], encrypted[TEXT_AT:], place)
 
     def token(self, partition_key: bytes, anchor: bytes) -> bytes:
         text = self._siv.encrypt(VERSION + partition_key, [anchor])

@@ -1,9 +1,11 @@
-"""The rings of one folder: made when a table is first written, and opened at the start.
+"""The key sets of one folder: created at a table's first write, and unwrapped at startup.
 
-The source wraps the folder's ring, and those of tables that name a key. The folder's ring wraps all
-others, and a new one until `steward.py` has asked the source: a write never waits for a KMS.
-Invariants: a secret is on the shelf before anything is sealed with it; it is never replaced; a ring
-that is open stays so while anything is sealed with it, since replicas must go on applying logs.
+The source wraps the folder's key set, and those of tables that name a key. The folder's key set
+wraps all others, and a new one until `steward.py` has asked the source: a write never waits for a
+KMS.
+Invariants: a secret is in its key file before anything is encrypted with it; it is never replaced;
+a key set that is open stays so while anything is encrypted with it, since replicas must go on
+applying logs.
 """
 
 from __future__ import annotations
@@ -28,16 +30,16 @@ from stator_node.storage.folder import FolderRefused
 
 
 class Rings:
-    def __init__(self, shelf: Shelf, source: KeySource, chance: Chance = os.urandom) -> None:
-        """Open what can be opened; an empty shelf gets the folder's ring. It waits for the source.
+    def __init__(self, key_files: Shelf, source: KeySource, chance: Chance = os.urandom) -> None:
+        """Open what can be opened; an empty shelf gets the folder's key set. It waits for the source.
 
         Raises KeyRefused for the default key, FolderRefused and StorageFailed.
         """
-        self._shelf = shelf
+        self._key_files = key_files
         self._chance = chance
-        self.shelved = shelf.read()
+        self.shelved = key_files.read()
         self.open: dict[int, Ring] = {}
-        self.refused: dict[int, KeyRefused] = {}  # why a ring is not open
+        self.refused: dict[int, KeyRefused] = {}  # why a key set is not open
         if not self.shelved:
             secret = chance(SECRET_BYTES)
             self.shelve(
@@ -58,14 +60,14 @@ class Rings:
                     self.refused[number] = refusals[key, wrapped.version] = error
 
     def find(self, number: int, key: bytes = b"") -> Ring | None:
-        """None: nothing was ever sealed for it. Raises StorageLocked, for the stored `key`."""
-        ring = self.open.get(number)
-        if ring is None and number in self.shelved:
+        """None: nothing was ever encrypted for it. Raises StorageLocked, for the stored `key`."""
+        key_set = self.open.get(number)
+        if key_set is None and number in self.shelved:
             raise locked(self.refused[number], key)
-        return ring
+        return key_set
 
     def make(self, number: int) -> Ring:
-        """The ring, a new one if there is none. Raises StorageLocked, StorageFailed."""
+        """The key set, a new one if there is none. Raises StorageLocked, StorageFailed."""
         if self.find(number) is None:
             secret = self._chance(SECRET_BYTES)
             self.shelve(number, self.under_own(number, secret))
@@ -76,23 +78,23 @@ class Rings:
         self.open[number] = Ring(number, secret, self._chance)
         self.refused.pop(number, None)
 
-    def shelve(self, number: int, shelved: Shelved) -> None:
+    def shelve(self, number: int, key_record: Shelved) -> None:
         """Raises StorageFailed."""
-        self._shelf.put(number, shelved)
-        self.shelved[number] = shelved
+        self._key_files.put(number, key_record)
+        self.shelved[number] = key_record
 
     def remove(self, number: int) -> None:
-        """One that seals nothing any more. Raises StorageFailed."""
-        self._shelf.remove(number)
+        """One that encrypts nothing any more. Raises StorageFailed."""
+        self._key_files.remove(number)
         for each in (self.shelved, self.open, self.refused):
             each.pop(number, None)
 
     def under_own(self, number: int, secret: bytes) -> Shelved:
-        return Shelved(None, Wrapped("", self.own.seal(secret, b"r%d" % number)))
+        return Shelved(None, Wrapped("", self.own.encrypt(secret, b"r%d" % number)))
 
     def _unwrapped(self, number: int, wrapped: Wrapped) -> bytes:
         with suppress(InvalidTag, ValueError):
-            return self.own.open(wrapped.text, b"r%d" % number)
+            return self.own.decrypt(wrapped.text, b"r%d" % number)
         raise FolderRefused(f"the file keys/{number} is of another folder")
 
 

@@ -1,4 +1,4 @@
-"""Seals what goes into a scratch file, with a key that only this object ever has."""
+"""Encrypts a scratch file's contents with a key that exists only in this object."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ class ScratchSeal:
     """An `archive.changed_items.Veil`."""
 
     def __init__(self) -> None:
-        self._ring = Ring(FOLDER_RING, os.urandom(SECRET_BYTES))
+        self._key_set = Ring(FOLDER_RING, os.urandom(SECRET_BYTES))
 
-    def seal(self, plain: bytes) -> bytes:
-        return self._ring.seal(plain, b"")
+    def encrypt(self, plain: bytes) -> bytes:
+        return self._key_set.encrypt(plain, b"")
 
-    def open(self, sealed: bytes) -> bytes:
-        return self._ring.open(sealed, b"")
+    def decrypt(self, encrypted: bytes) -> bytes:
+        return self._key_set.decrypt(encrypted, b"")

@@ -1,9 +1,9 @@
-"""A folder's wrapped secrets, version 1: a file for each ring, one JSON line with a checksum.
+"""The key files of a folder, version 1: each has a wrapped secret, as a checksummed JSON line.
 
     FOLDER/keys/NUMBER   version, key, key_version, and the wrapped secret in base64
     FOLDER/keys/whole    empty; it says that nothing plain is left in the folder
 
-`key` is the name of the source's key, or null where the folder's own ring wraps the secret. They
+`key` is the name of the source's key, or null where the folder's own key set wraps the secret. They
 are not in the database, which would keep old wrappings until some compaction. Golden bytes in
 tests/node/sealing/test_ring.py pin the layout: DO NOT CHANGE IT, make a version 2.
 """
@@ -29,9 +29,9 @@ class Shelved(NamedTuple):
 
 class Shelf(Protocol):
     def read(self) -> dict[int, Shelved]:
-        """By ring. Raises FolderRefused."""
+        """By key set. Raises FolderRefused."""
 
-    def put(self, number: int, shelved: Shelved) -> None:
+    def put(self, number: int, key_record: Shelved) -> None:
         """Whole and durable, or not at all. Raises StorageFailed."""
 
     def remove(self, number: int) -> None:
@@ -49,8 +49,8 @@ class FolderShelf:
         except OSError as error:
             raise FolderRefused(f"cannot read the wrapped data keys: {error}") from error
 
-    def put(self, number: int, shelved: Shelved) -> None:
-        key, (version, text) = shelved
+    def put(self, number: int, key_record: Shelved) -> None:
+        key, (version, text) = key_record
         secret = base64.b64encode(text).decode()
         line = sealed({"version": VERSION, "key": key, "key_version": version, "secret": secret})
         self._write(str(number), line.encode())

@@ -1,4 +1,4 @@
-"""Minds a folder's keys while its process serves, and brings over what is still plain.
+"""Rotates and rewraps data keys in the background, and encrypts what is still plaintext.
 
 Each round asks the source, in a thread, to unwrap a secret of every key in use. What has another
 version, or whose table names another key, is wrapped anew. What cannot be unwrapped is `away`,
@@ -30,7 +30,7 @@ ROUND_SECONDS = 1.0
 RETRY_SECONDS = 1.0
 BEHIND_SECONDS = 0.002
 REMOVAL_ROUNDS = (3, 10, 30, 100, 300)  # after a deletion; reads from before end meanwhile
-REST_FACTOR = 2  # a bring-over takes a third of the loop's time at most
+REST_FACTOR = 2  # a migration takes a third of the loop's time at most
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,32 +46,34 @@ class Progress:
 class Steward:
     def __init__(self, store: SealedStore, source: KeySource, *, is_whole: bool) -> None:
         self._store = store
-        self._rings = store.rings
+        self._key_sets = store.rings
         self.source = source
         self.is_whole = is_whole
         self.round_seconds = ROUND_SECONDS
         self.away: dict[str, KeyRefused] = {}  # by name; only keys that a table here needs
-        self.failing: dict[str, KeyRefused] = {}  # likewise; their open rings serve
+        self.failing: dict[str, KeyRefused] = {}  # likewise; their open key sets serve
         self._not_wrapping: set[str] = set()  # the keys of which the log has said so
-        self._ownerless: dict[int, int] = {}  # the rings of deleted tables: for how many rounds
-        self.on_changed: Callable[[], None] = lambda: None  # a key went or came, or a ring opened
-        self._note(self._rings.refused)
+        self._ownerless: dict[int, int] = {}  # the key sets of deleted tables: for how many rounds
+        self.on_changed: Callable[[], None] = lambda: (
+            None
+        )  # a key went or came, or a key set opened
+        self._note(self._key_sets.refused)
 
     def refusal(self, table: Table) -> StorageLocked | None:
         """Why a table is inaccessible here."""
-        why = self.away.get(key_name_of(table)) or self._rings.refused.get(table.identifier)
+        why = self.away.get(key_name_of(table)) or self._key_sets.refused.get(table.identifier)
         return None if why is None else locked(why)
 
     def is_locked(self, identifier: int) -> bool:
         """Whether what is stored of a table or global index cannot even be read."""
-        return identifier in self._rings.refused
+        return identifier in self._key_sets.refused
 
     def progress(self) -> Progress:
         """Raises StorageFailed."""
         store, versions = self._store, dict[str, set[str]]()
         # What a deleted table has left under a key that is gone is not needed.
-        lost = self._rings.refused.keys() - store.owners.names().keys()
-        for number, (key, wrapped) in self._rings.shelved.items():
+        lost = self._key_sets.refused.keys() - store.owners.names().keys()
+        for number, (key, wrapped) in self._key_sets.shelved.items():
             if key is not None and number not in lost:
                 versions.setdefault(key, set()).add(wrapped.version)
         stage = "sealing" if store.plain else "done" if self.is_whole else "purging"
@@ -93,24 +95,24 @@ class Steward:
                 logger.exception("the keys could not be looked at")  # The next round may.
 
     async def round(self) -> None:
-        rings, names = self._rings, self._store.owners.names()
+        key_sets, names = self._key_sets, self._store.owners.names()
         asked = _Asked(self.source)
         refused: dict[int, KeyRefused] = {}
         not_wrapping: dict[str, KeyRefused] = {}
-        closed = len(rings.refused)
-        for number in sorted(rings.shelved.keys() | names.keys()):
-            wanted = self._wanted_key(number, names.get(number, set()))
+        closed = len(key_sets.refused)
+        for number in sorted(key_sets.shelved.keys() | names.keys()):
+            desired = self._desired_key(number, names.get(number, set()))
             try:
-                await self._unwrap(number, wanted, asked)
+                await self._unwrap(number, desired, asked)
             except KeyRefused as error:
                 refused[number] = error
-                if number in rings.refused:
-                    rings.refused[number] = error
+                if number in key_sets.refused:
+                    key_sets.refused[number] = error
                 continue
             try:
-                await self._wrap(number, wanted, asked)
+                await self._wrap(number, desired, asked)
             except KeyRefused as error:
-                not_wrapping.setdefault(wanted or DEFAULT_KEY, error)
+                not_wrapping.setdefault(desired or DEFAULT_KEY, error)
             except StorageFailed as error:
                 logger.error("a data key keeps its wrapping: %s", error)
         # A key that has wrapped nothing here yet can only be judged by whether it wraps.
@@ -121,7 +123,7 @@ class Steward:
         for name in still_used - self._not_wrapping:
             logger.warning("%s unwraps, but wraps nothing: %s", _shown(name), not_wrapping[name])
         self._not_wrapping = still_used
-        if self._note(refused) or len(rings.refused) < closed:
+        if self._note(refused) or len(key_sets.refused) < closed:
             self.on_changed()
 
     async def remove_unused(self, sync: Callable[[], Awaitable[bool]]) -> None:
@@ -131,7 +133,7 @@ class Steward:
         key is gone. Raises StorageFailed.
         """
         store = self._store
-        ownerless = self._rings.shelved.keys() - store.owners.names().keys() - {FOLDER_RING}
+        ownerless = self._key_sets.shelved.keys() - store.owners.names().keys() - {FOLDER_RING}
         self._ownerless = {each: self._ownerless.get(each, 0) + 1 for each in ownerless}
         due = {
             number
@@ -140,48 +142,51 @@ class Steward:
         }
         if due and (unused := store.unused_rings(due)) and await sync():
             for number in sorted(store.unused_rings(unused)):
-                self._rings.remove(number)
+                self._key_sets.remove(number)
                 logger.info("the data keys of table %d are deleted: nothing needs them", number)
 
-    def _wanted_key(self, number: int, names: set[str]) -> str | None:
-        """The key that is to wrap a ring; None: the folder's own ring is."""
+    def _desired_key(self, number: int, names: set[str]) -> str | None:
+        """The key that is to wrap a key set; None: the folder's own key set is."""
         if len(names) == 1:
             (name,) = names
             return None if name == DEFAULT_KEY else name
-        shelved = self._rings.shelved.get(number)
-        return None if shelved is None else shelved.key
+        key_record = self._key_sets.shelved.get(number)
+        return None if key_record is None else key_record.key
 
-    async def _unwrap(self, number: int, wanted: str | None, asked: _Asked) -> None:
-        """Open a ring, or see that it could be opened again. Raises KeyRefused."""
-        rings, shelved = self._rings, self._rings.shelved.get(number)
-        if shelved is None or shelved.key is None:
+    async def _unwrap(self, number: int, desired: str | None, asked: _Asked) -> None:
+        """Open a key set, or see that it could be opened again. Raises KeyRefused."""
+        key_sets, key_record = self._key_sets, self._key_sets.shelved.get(number)
+        if key_record is None or key_record.key is None:
             return
-        if number not in rings.open:
-            rings.take(number, await asked.unwrap(shelved.key, shelved.wrapped))
-        elif shelved.key == wanted:
-            await asked.check(shelved.key, shelved.wrapped)
+        if number not in key_sets.open:
+            key_sets.take(number, await asked.unwrap(key_record.key, key_record.wrapped))
+        elif key_record.key == desired:
+            await asked.check(key_record.key, key_record.wrapped)
 
-    async def _wrap(self, number: int, wanted: str | None, asked: _Asked) -> None:
-        """Have the newest version of the wanted key wrap a ring. Raises KeyRefused."""
-        rings, version = self._rings, None if wanted is None else await asked.version(wanted)
-        if number not in rings.shelved:  # Its table has nothing stored yet.
+    async def _wrap(self, number: int, desired: str | None, asked: _Asked) -> None:
+        """Have the newest version of the wanted key wrap a key set. Raises KeyRefused."""
+        key_sets, version = (
+            self._key_sets,
+            None if desired is None else await asked.version(desired),
+        )
+        if number not in key_sets.shelved:  # Its table has nothing stored yet.
             return
-        (key, wrapped), secret = rings.shelved[number], rings.open[number].secret
-        if wanted is None:
+        (key, wrapped), secret = key_sets.shelved[number], key_sets.open[number].secret
+        if desired is None:
             if key is not None:
-                rings.shelve(number, rings.under_own(number, secret))
-        elif (wanted, version) != (key, wrapped.version):
-            anew = await asyncio.to_thread(wrapped_surely, self.source, wanted, secret)
-            if (wanted, anew.version) != (key, wrapped.version):
-                await asyncio.to_thread(rings.shelve, number, Shelved(wanted, anew))
+                key_sets.shelve(number, key_sets.under_own(number, secret))
+        elif (desired, version) != (key, wrapped.version):
+            anew = await asyncio.to_thread(wrapped_surely, self.source, desired, secret)
+            if (desired, anew.version) != (key, wrapped.version):
+                await asyncio.to_thread(key_sets.shelve, number, Shelved(desired, anew))
                 whose = "the folder" if number == FOLDER_RING else f"table {number}"
                 logger.info("the data keys of %s are wrapped by %s now", whose, anew.version)
 
     def _note(self, refused: dict[int, KeyRefused]) -> bool:
         """True: other keys are away than before. One that was stays so until it works."""
         names = self._store.owners.names() | {FOLDER_RING: {DEFAULT_KEY}}
-        for number in self._rings.refused:  # It may wait for a key that its table has left.
-            names[number] = names.get(number, set()) & {self._rings.shelved[number].key}
+        for number in self._key_sets.refused:  # It may wait for a key that its table has left.
+            names[number] = names.get(number, set()) & {self._key_sets.shelved[number].key}
         away: dict[str, KeyRefused] = {}
         failing: dict[str, KeyRefused] = {}
         for number, why in refused.items():
@@ -201,7 +206,7 @@ class Steward:
         before, self.away, self.failing = self.away, away, failing
         return before.keys() != away.keys()
 
-    # Bringing over.
+    # Migration.
 
     async def bring_over(
         self, purge: Callable[[], Awaitable[None]], is_behind: Callable[[], bool]
@@ -231,7 +236,7 @@ class Steward:
 
 
 class _Asked:
-    """One round's questions: the source hears each once, however many rings have it."""
+    """One round's questions: the source hears each once, however many key sets have it."""
 
     def __init__(self, source: KeySource) -> None:
         self._source = source

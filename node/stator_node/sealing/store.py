@@ -1,7 +1,7 @@
-"""The item store that seals: plain to those above it, unreadable in the store below.
+"""The encrypting item store: its callers see plaintext, the store below only ciphertext.
 
 What the store below held before there was a key is read as it is, until it is written or `move`d.
-Either seals an entry and deletes the plain one in one batch. So no progress has to be stored.
+Either encrypts an entry and deletes the plain one in one batch. So no progress has to be stored.
 Invariants: a key is in one of the two forms, never in both; no new plain byte reaches the disk but
 the deletion of a key that is there already.
 """
@@ -61,17 +61,17 @@ class SealedStore:
 
     steward: Steward  # of a store that is served
 
-    def __init__(self, store: SeekingStore, rings: Rings, *, syncs_moves: bool = False) -> None:
+    def __init__(self, store: SeekingStore, key_sets: Rings, *, syncs_moves: bool = False) -> None:
         """`syncs_moves`: for a store that reopens by itself, and might undo them unnoticed.
 
-        Raises StorageFailed, and StorageDamaged where a table's ring is gone.
+        Raises StorageFailed, and StorageDamaged where a table's key set is gone.
         """
         self._syncs_moves = syncs_moves
         self._store = store
-        self.rings = rings
-        self.veil = ScratchSeal()  # for the scratch files beside this store
+        self.rings = key_sets
+        self.scratch_cipher = ScratchSeal()  # for the scratch files beside this store
         self.owners = Owners()
-        self._entries = Entries(rings, self.owners)
+        self._entries = Entries(key_sets, self.owners)
         # The families that have plain entries, and from where `move` looks for them.
         self.plain: dict[Family, bytes] = {}
         self._passed_over: set[Family] = set()
@@ -80,7 +80,7 @@ class SealedStore:
         self.get: Callable[[bytes], bytes | None] = self._get
         self._take_up()
         for identifier in self._beginnings("items", SEALED, IDENTIFIER_BYTES):
-            if identifier not in rings.shelved:
+            if identifier not in key_sets.shelved:
                 raise StorageDamaged(f"the file keys/{identifier} is missing")
 
     def _take_up(self) -> None:
@@ -101,7 +101,7 @@ class SealedStore:
         return b"" if family in self._passed_over else self.plain.get(family, SEALED)
 
     def _beginnings(self, family: Family, space: bytes, size: int) -> Iterator[int]:
-        """The numbers that the plain, or the sealed, keys begin with. A damaged block ends them."""
+        """The numbers that the plain, or the encrypted, keys begin with. A damaged block ends them."""
         start, end = (space, _END) if space else (self._plain_from(family), SEALED)
         try:
             while start < end and (found := self._store.cursor(family, start, end).take(1)):
@@ -124,14 +124,14 @@ class SealedStore:
     def _get(self, key: bytes) -> bytes | None:
         entries, get = self._entries, self._store.get
         stored = entries.stored_key("items", key)
-        if stored is not None and (sealed := get(stored)) is not None:
-            return entries.value("items", key, sealed)
+        if stored is not None and (encrypted := get(stored)) is not None:
+            return entries.value("items", key, encrypted)
         return get(key) if "items" in self.plain else None
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
         stored = self._entries.stored_key(family, key)
-        if stored is not None and (sealed := self._store.get_from(family, stored)) is not None:
-            return self._entries.value(family, key, sealed)
+        if stored is not None and (encrypted := self._store.get_from(family, stored)) is not None:
+            return self._entries.value(family, key, encrypted)
         return self._store.get_from(family, key) if family in self.plain else None
 
     def cursor(self, family: Family, start: bytes, end: bytes, *, reverse: bool = False) -> Cursor:
@@ -147,12 +147,12 @@ class SealedStore:
     # Writing.
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
-        self._store.write(self._sealed(operations), sync=sync)
+        self._store.write(self._encrypted(operations), sync=sync)
 
     def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
-        return self._store.offer(self._sealed(operations), sync=sync)
+        return self._store.offer(self._encrypted(operations), sync=sync)
 
-    def _sealed(self, operations: Sequence[Operation]) -> list[Operation]:
+    def _encrypted(self, operations: Sequence[Operation]) -> list[Operation]:
         entries, plain = self._entries, self.plain
         batch: list[Operation] = []
         for family, key, value in operations:
@@ -191,7 +191,7 @@ class SealedStore:
             self._store.delete_range(family, SEALED + low, SEALED + high)
 
     def move(self) -> bool:
-        """Seal some of what is plain. False: not now. Raises StorageFailed.
+        """Encrypt some of what is plain. False: not now. Raises StorageFailed.
 
         What is damaged, or of a table whose key is away, stays, and is tried again after the rest.
         """

@@ -1,4 +1,4 @@
-"""Which rings a folder no longer needs: no table or index has them, and they seal no entry.
+"""Finds the key sets that a folder no longer needs: no table, index or entry uses them.
 
 A deleted table leaves entries behind for a while: its stream, its transactions' tokens, the logs of
 its replicas. So the entries are asked, not only the descriptors. Raises StorageFailed.
@@ -32,7 +32,7 @@ _BY_PARTITION: Final[tuple[tuple[Family, bytes], ...]] = (
 
 
 def unused(below: SeekingStore, owners: Owners, numbers: set[int]) -> set[int]:
-    """Those of these rings. `below` is the store of sealed entries."""
+    """Those of these key sets. `below` is the store of encrypted entries."""
     live = owners.names().keys()
     found = {each for each in numbers - live - {FOLDER_RING} if not _has_entries(below, each)}
     for family, kind in _BY_PARTITION:
@@ -41,9 +41,9 @@ def unused(below: SeekingStore, owners: Owners, numbers: set[int]) -> set[int]:
                 continue
             # A partition is of one table. Entries that came before that was known are the folder's.
             cursor = below.cursor(family, prefix + kind, successor(prefix + kind))
-            for count, (_, sealed) in enumerate(cursor):
-                if ring_of(sealed) != FOLDER_RING:
-                    found.discard(ring_of(sealed))
+            for count, (_, encrypted) in enumerate(cursor):
+                if ring_of(encrypted) != FOLDER_RING:
+                    found.discard(ring_of(encrypted))
                     break
                 if count == ENTRIES_MAX:
                     return set()

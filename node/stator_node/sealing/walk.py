@@ -1,4 +1,4 @@
-"""Walks over sealed entries in the order of their plain keys.
+"""Iterates over encrypted entries in the order of their plaintext keys.
 
 The keys of one anchor are a *group*. Groups lie in order, and so do the keys of one token, but the
 tokens of a group do not. A group has several where local indexes are, or partition keys have one
@@ -29,10 +29,12 @@ def walk(
     at = anchor_end(family, start)
     if at and (length := partition_key_end(family, start, at)) and end <= successor(start[:length]):
         # One item collection, as every Query asks for.
-        ring, plain = entries.ring_at(start, at), start[:length]
-        if ring is None:
+        key_set, plain = entries.ring_at(start, at), start[:length]
+        if key_set is None:
             return iter(())
-        stored = SEALED + start[:at] + ring.token(start[at:length], start[at - PREFIX_BYTES : at])
+        stored = (
+            SEALED + start[:at] + key_set.token(start[at:length], start[at - PREFIX_BYTES : at])
+        )
         low, high = _bound(start, plain, stored), _bound(end, plain, stored)
         found = _one_by_one(store.cursor(family, low, high, reverse=reverse))
         return _opened(entries, family, found, plain, len(stored))
@@ -62,9 +64,9 @@ def _one_by_one(cursor: SeekingCursor) -> Iterator[Entry]:
 def _opened(
     entries: Entries, family: Family, found: Iterable[Entry], plain: bytes, rest_at: int
 ) -> Iterator[Entry]:
-    for stored, sealed in found:
+    for stored, encrypted in found:
         key = plain + stored[rest_at:]
-        yield key, entries.value(family, key, sealed)
+        yield key, entries.value(family, key, encrypted)
 
 
 class _Groups:
@@ -107,7 +109,7 @@ class _Groups:
         entries, family, start, end = self._entries, self._family, self._start, self._end
         opened: list[Entry] = []
         known, plain = b"\0", b""  # the last key up to its rest, stored and plain
-        for stored, sealed in found:
+        for stored, encrypted in found:
             if stored.startswith(known):
                 key = plain + stored[len(known) :]
             elif at := anchor_end(family, key := stored[_SKIP:]):
@@ -116,10 +118,10 @@ class _Groups:
                 plain = key[:at] + entries.partition_key(key[:at], key[at:rest_at])
                 key = plain + key[rest_at:]
             if start <= key < end:
-                opened.append((key, sealed))
+                opened.append((key, encrypted))
         opened.sort(reverse=self._reverse)
-        for key, sealed in opened:
-            yield key, entries.value(family, key, sealed)
+        for key, encrypted in opened:
+            yield key, entries.value(family, key, encrypted)
 
     def _large(self, group: bytes) -> Iterator[Entry]:
         """All of a group; then the cursor stands behind it."""

@@ -88,7 +88,7 @@ class ArchiveRequests:
         start, end, epoch = feed.held()
         if not (start <= place < end and hosted.may_write):
             raise NotLeading
-        cut = await feed.cut(above)
+        cut = await feed.checkpoint(above)
         assert hosted.state is not None
         nodes = [each.node_id for each in hosted.state.descriptor.voters]
         return orjson.dumps(

@@ -1,4 +1,4 @@
-"""The strict rules that a request and the catalog decide: of backups, batches and global tables.
+"""Enforces the strict rules for backups, batches and global tables, in front of the router.
 
 It stands behind the forwarding to other Regions, so each Region keeps its own rules. Those that
 change a table's descriptor are applied by `tables/life.py`.

@@ -1,4 +1,4 @@
-"""Keeps Regions apart on a server without `--regions`: each sees what its own requests made.
+"""Isolates Regions on a server without `--regions`: each sees only what its own requests made.
 
 A table's Region is that of its ARN, and so it is with its streams, backups, exports, imports and
 auto scaling. The resolver refuses another Region's, and lists leave them out. Stator's own

@@ -1,5 +1,5 @@
-"""Strong tables: each write is ordered by the journal that three Regions share.
+"""Strongly consistent global tables: a log that three Regions share orders every write.
 
-In: writes and strong reads at their partitions, and letters of other Regions. Out: letters, and
+In: writes and strong reads at their partitions, and messages of other Regions. Out: messages, and
 committed writes, which `replication/` takes in like those that arrive.
 """

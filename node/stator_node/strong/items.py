@@ -1,8 +1,9 @@
-"""Writes and strong reads of strong tables, at their own partitions.
+"""Serves the writes and strong reads of strong tables, at the items' own partitions.
 
-A write is evaluated on what is here, and holds if the journal finds that nobody came between. So it
-takes one round between Regions. A refusal tells what the item is, so it counts only after a read
-of the journal. This Region's writes to one item take turns, and do not conflict.
+A write is evaluated on what is here, and holds if the cross-Region log finds that nobody came
+between. So it takes one round between Regions. A refusal tells what the item is, so it counts only
+after a read of the cross-Region log. This Region's writes to one item take turns, and do not
+conflict.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from stator_node.replication.journals import Journals
 from stator_node.replication.sender import Source
 from stator_node.strong.seat import ASK_SECONDS
 
-TRIES_MAX = 4  # the first two may be lost to a change of the journal's leader
+TRIES_MAX = 4  # the first two may be lost to a change of the cross-Region log's leader
 CONFLICT = "One or more items in this request are being modified by a request in another Region."
 SEALED = "The replicas of this strongly consistent table are being deleted."
 JOINING = "The Regions of this strongly consistent table have not all joined yet. Try again."
@@ -42,13 +43,13 @@ class StrongItems:
         self,
         replica: Replica,
         source: Callable[[Table], Source],
-        journals: Journals,
+        region_logs: Journals,
         tasks: Tasks,
         clock: Clock,
     ) -> None:
         self._replica = replica
         self._source = source
-        self._journals = journals
+        self._region_logs = region_logs
         self._tasks = tasks
         self._clock = clock
         self._applied: dict[object, int] = {}  # by group: this Region's items have at least so much
@@ -96,7 +97,7 @@ class StrongItems:
         """Whether it is written."""
         if table.replication and not table.replication.peers:
             raise ServiceUnavailable(JOINING)
-        outcome = await self._journals.ask(table, ask)
+        outcome = await self._region_logs.ask(table, ask)
         self._applied[table.strong] = max(outcome.applied, self._applied.get(table.strong, 0))
         if outcome.sealed_by and not outcome.is_written:
             raise ServiceUnavailable(SEALED)

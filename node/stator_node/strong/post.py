@@ -1,4 +1,4 @@
-"""The letters of one member to one other Region. What cannot be delivered is dropped."""
+"""The outbox of one member for one other Region. Messages that cannot be delivered are dropped."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ WAITING_BYTES_MAX = 32 << 20
 
 
 class Post:
-    """`trouble` is why the last letter failed. `has_lost` is for the member to reset."""
+    """`trouble` is why the last message failed. `has_lost` is for the member to reset."""
 
     def __init__(self, carry: Callable[[list[bytes]], Awaitable[object]], tasks: Tasks) -> None:
         self.trouble: str | None = None

@@ -1,4 +1,4 @@
-"""Drives a journal's member for as long as this process leads the table's first partition.
+"""Runs a member of a cross-Region log while this process leads the table's first partition.
 
 The partition's next leader starts the member again from its records, like after a crash.
 Invariant: nothing leaves a turn before the lead is confirmed, so a Region never speaks with two
@@ -60,16 +60,16 @@ class Seat:
             region: Post(partial(self._carry, region), self._tasks)
             for region in table.strong.regions
         }
-        self._letters: list[tuple[Head, list[Note]]] = []
+        self._messages: list[tuple[Head, list[Note]]] = []
         self._asks: dict[int, asyncio.Future[Outcome | None]] = {}
-        self._news, self._committed = asyncio.Event(), asyncio.Event()
+        self._wakeup, self._committed = asyncio.Event(), asyncio.Event()
         self._log: StoredLog | None = None
         self._member: Member | None = None
 
     async def run(self) -> None:
         """Raises NotLeading at its end; DynamoDBError and errors of storage."""
         try:
-            await self._store(())  # What an earlier seat here has staged is decided by then.
+            await self._store(())  # What an earlier member here has staged is decided by then.
             record = partial(self.source.commit.store.get_from, "transactions")
             log = self._log = StoredLog(prefix_of(self._table()), record)
             await self._mark(log, log.mark._replace(life=log.mark.life + 1))
@@ -77,7 +77,7 @@ class Seat:
                 await self._take_part(log)
             self._leave()
             while self._table():
-                await rest(self._news, LOST_SECONDS)
+                await rest(self._wakeup, LOST_SECONDS)
         finally:
             self._leave()
 
@@ -89,7 +89,7 @@ class Seat:
         number = member.ask(ask)
         self._asks[number] = asyncio.get_running_loop().create_future()
         answer = self._asks[number]
-        self._news.set()
+        self._wakeup.set()
         try:
             await asyncio.wait((answer,), timeout=ASK_SECONDS)
         finally:
@@ -105,10 +105,10 @@ class Seat:
     def hear(self, head: Head, notes: list[Note]) -> None:
         """Raises DynamoDBError, NotLeading."""
         self._present()
-        if len(self._letters) >= LETTERS_MAX:
+        if len(self._messages) >= LETTERS_MAX:
             raise ServiceUnavailable("This Region's disks are behind")
-        self._letters.append((head, notes))
-        self._news.set()
+        self._messages.append((head, notes))
+        self._wakeup.set()
 
     def state(self) -> JournalState:
         mark, member = self._log.mark if self._log else Mark(), self._member
@@ -120,7 +120,11 @@ class Seat:
             mark.last - mark.dropped,
             member.region_of(member.applied.sealed_by) if member else None,
             mark.is_lost,
-            {to: post.trouble for to, post in self._posts.items() if post.trouble and to in used},
+            {
+                to: outbox.trouble
+                for to, outbox in self._posts.items()
+                if outbox.trouble and to in used
+            },
         )
 
     async def _take_part(self, log: StoredLog) -> None:
@@ -140,13 +144,13 @@ class Seat:
 
     async def _turn(self, member: Member) -> None:
         self._table()
-        now, heard, self._letters = self._now(), self._letters, []
-        self._news.clear()
-        for region, post in self._posts.items():
-            if post.has_lost:
-                post.has_lost = False
+        now, received, self._messages = self._now(), self._messages, []
+        self._wakeup.clear()
+        for region, outbox in self._posts.items():
+            if outbox.has_lost:
+                outbox.has_lost = False
                 member.unreachable(now, region)
-        for head, notes in heard:
+        for head, notes in received:
             member.hear(now, head, notes)
         turn = member.turn(now)
         self._committed.set()
@@ -162,7 +166,7 @@ class Seat:
         if turn.has_more:
             await asyncio.sleep(0)
         else:
-            await rest(self._news, max(1, member.deadline(now) - now) / 1000)
+            await rest(self._wakeup, max(1, member.deadline(now) - now) / 1000)
 
     async def _apply(self, member: Member) -> None:
         while True:
@@ -180,7 +184,7 @@ class Seat:
                 await asyncio.sleep(10 * RETRY_SECONDS)
                 continue
             member.was_applied(due)
-            self._news.set()
+            self._wakeup.set()
             await asyncio.sleep(0)
 
     def _send(self, notes: Iterable[tuple[int, Note]]) -> None:

@@ -1,4 +1,4 @@
-"""The members of journals that one process hosts, what they are asked, and their figures."""
+"""Hosts one process's members of cross-Region logs, answers requests to them, reports metrics."""
 
 from __future__ import annotations
 
@@ -38,8 +38,8 @@ class Seats:
     def wake(self, source: Source) -> None:
         """It is led here."""
         if source.partition_id not in self._running and has_seat(source):
-            seat = self._running[source.partition_id] = Seat(source, *self._parts)
-            self.tasks.start(self._run(seat))
+            member = self._running[source.partition_id] = Seat(source, *self._parts)
+            self.tasks.start(self._run(member))
 
     async def answer(self, source: Source, body: bytes) -> bytes:
         """What `replication/journals.py` asks. Raises DynamoDBError, NotLeading."""
@@ -50,17 +50,17 @@ class Seats:
         if question == Question.EMPTY_UNTIL:
             return orjson.dumps(await _empty_until(source, place))
         self.wake(source)
-        seat = self._running.get(source.partition_id)
-        if seat is None or seat.strong != table.strong:
+        member = self._running.get(source.partition_id)
+        if member is None or member.strong != table.strong:
             raise NotLeading
-        await seat.is_begun.wait()
+        await member.is_begun.wait()
         if question == Question.ASK:
-            return orjson.dumps(tuple(await seat.ask(letters.read_ask(rest))))
+            return orjson.dumps(tuple(await member.ask(letters.read_ask(rest))))
         if question == Question.STATE:
-            return orjson.dumps(tuple(seat.state()))
+            return orjson.dumps(tuple(member.state()))
         head, notes = letters.decode(rest)
         letters.admitted(table, head)
-        seat.hear(head, notes)
+        member.hear(head, notes)
         return b"{}"
 
     def families(self) -> Iterator[Family]:
@@ -70,23 +70,23 @@ class Seats:
         yield Family("stator_journal_has_leader", "gauge", "a strong table has two Regions", led)
         yield Family("stator_journal_kept_entries", "gauge", "writes that a Region lacks", kept)
 
-    async def _run(self, seat: Seat) -> None:
+    async def _run(self, member: Seat) -> None:
         try:
-            await seat.run()
+            await member.run()
         except NotLeading:
             pass
         except (DynamoDBError, Damaged, StorageFailed) as error:
             with suppress(NotLeading):
-                seat.source.table()
-                logger.error("the journal of %s has stopped here: %r", seat.name, error)
+                member.source.table()
+                logger.error("the journal of %s has stopped here: %r", member.name, error)
                 if isinstance(error, Damaged | StorageDamaged):
-                    seat.source.repair()
+                    member.source.repair()
                 await asyncio.sleep(FAILED_SECONDS)
         except Exception:
-            logger.exception("the journal of %s has stopped here", seat.name)
+            logger.exception("the journal of %s has stopped here", member.name)
             await asyncio.sleep(FAILED_SECONDS)
         finally:
-            del self._running[seat.source.partition_id]
+            del self._running[member.source.partition_id]
 
 
 async def _empty_until(source: Source, place: int) -> int | None:

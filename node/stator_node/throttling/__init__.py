@@ -1,1 +1,1 @@
-"""The meters of a process that serves items, and what they tell: samples and figures."""
+"""Throttling in one process: its tables' meters, and fairness between tables at a gateway."""

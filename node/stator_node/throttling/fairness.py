@@ -24,7 +24,9 @@ from stator_node.pending import Pending, as_pending, failed, pass_on
 SLICE_SECONDS: Final = 0.000_2  # of a turn, for each table; it always has one request
 LONE_SLICE_SECONDS: Final = 0.02  # for a table that has no neighbour
 NEIGHBOUR_SECONDS: Final = 1.0  # so long ago another table's request may be
-WAIT_SECONDS_MAX: Final = 2.0  # with a gateway's eight for its errand, clients give up after that
+WAIT_SECONDS_MAX: Final = (
+    2.0  # with a gateway's eight for its partition call, clients give up after that
+)
 REFUSALS_PER_SECOND: Final = 100
 REFUSALS_AT_ONCE: Final = 50
 HOLD_SECONDS_MAX: Final = 1.0
@@ -155,7 +157,7 @@ class FairExecutor:
 def in_turns(
     executor: Executor, clock: Clock, *, is_on: bool
 ) -> tuple[Executor, Callable[[], Iterable[Family]]]:
-    """The executor, made fair where units are enforced, and the figures of that."""
+    """The executor, made fair where units are enforced, and the metrics of that."""
     if not is_on:
         return executor, tuple
     fair = FairExecutor(executor, clock)

@@ -1,4 +1,4 @@
-"""The meters of one process, by table, and their counts as samples and figures.
+"""The meters of one process, by table, and their counts as samples and metrics.
 
 Replicas ask for a table's meter with every request. Each replica has a descriptor of its own, so a
 meter is found by the descriptor's identity, and follows whichever was new to it last.
@@ -60,11 +60,11 @@ class Meters:
                 yield samples.of_table(metric, meter.table.name, budget.index), point
         for identifier, meter in self._meters.items():
             if counts := _events(meter):
-                news, self._told[identifier] = (
+                deltas, self._told[identifier] = (
                     counts - self._told.get(identifier, Counter()),
                     counts,
                 )
-                yield from ((series, samples.events(number)) for series, number in news.items())
+                yield from ((series, samples.events(number)) for series, number in deltas.items())
         returned, self._returned = self._returned, {}
         for (table, operation), point in returned.items():
             yield samples.series("ReturnedItemCount", TableName=table, Operation=operation), point

@@ -1,4 +1,4 @@
-"""What processes have counted, on its way to where the catalog is.
+"""Collects the usage that every process counts in the process that has the catalog.
 
 Meters and gateways are sources of `news.py`; CloudWatch's history and insights are its sinks.
 """

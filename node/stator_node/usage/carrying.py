@@ -1,4 +1,4 @@
-"""How news travels: the supervisor fetches it from storage nodes, and gateways bring theirs.
+"""Delivers deltas to the supervisor: it pulls them from storage nodes, and gateways push theirs.
 
 While the supervisor is away, a process keeps what it counts, and tells it all on its return.
 """
@@ -20,8 +20,8 @@ from stator_node.transport.frame_format import Status
 from stator_node.transport.server import Request
 from stator_node.usage.news import ROUND_SECONDS, News, Sinks, Sources
 
-TELL: Final = "TellUsage"  # from gateways to their supervisor; no door knows this operation
-COUNTS: Final = "counts"  # a member of the report of every node that has news
+TELL: Final = "TellUsage"  # from gateways to their supervisor; no server knows this operation
+COUNTS: Final = "counts"  # a member of the report of every node that has deltas
 FETCH_SECONDS_MAX: Final = 2.0
 
 
@@ -31,7 +31,7 @@ def answer(sources: Sources, request: Request) -> None:
 
 
 async def fetch(view: ClusterView, sinks: Sinks) -> None:
-    """Take the news of every storage node that answers."""
+    """Take the deltas of every storage node that answers."""
 
     async def of(node_id: str) -> None:
         asked = view.links.request(node_id, 0, OperationCode.USAGE, 0, b"", FETCH_SECONDS_MAX)
@@ -47,6 +47,6 @@ async def bring(
     """A gateway's part, forever."""
     while True:
         await asyncio.sleep(ROUND_SECONDS)
-        if is_there() and (news := sources.drain()):
+        if is_there() and (deltas := sources.drain()):
             with contextlib.suppress(DynamoDBError):
-                await tell(news)
+                await tell(deltas)

@@ -1,8 +1,8 @@
-"""Two weeks of all processes' samples, by minute, beside the catalog (`past_format.py`).
+"""Stores two weeks of all processes' samples by minute, beside the catalog (`past_format.py`).
 
 A sample counts for the minute in which it arrives. That minute is in memory, and is stored when it
 is over: in slices, without a sync, and only while the store is not behind. So a crash loses the
-last minute or two, and writes of items never wait for figures.
+last minute or two, and writes of items never wait for metrics.
 Invariants: a point is in memory or in the store, never in both; memory and disk are bounded; hours
 are removed by their number and size, never by their age, so a clock that jumps empties nothing.
 """

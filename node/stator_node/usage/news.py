@@ -1,7 +1,7 @@
-"""News: what a process has counted since it last told, as lists of JSON by topic.
+"""Deltas: what a process has counted since its last report, as lists of JSON by topic.
 
-Each process has `Sources`; the one with the catalog has `Sinks` too. Invariant: news is told at
-most once. A lost message or process loses a few seconds of figures, and none is counted twice.
+Each process has `Sources`; the one with the catalog has `Sinks` too. Invariant: deltas is told at
+most once. A lost message or process loses a few seconds of metrics, and none is counted twice.
 """
 
 from __future__ import annotations
@@ -44,15 +44,15 @@ class Sources:
         self.add(SAMPLES, lambda: map(samples.to_json, drain()))
 
     def drain(self) -> News:
-        news: News = {}
+        deltas: News = {}
         for topic, drain in self._drains:
             if told := list(drain()):
-                news.setdefault(topic, []).extend(told)
-        return news
+                deltas.setdefault(topic, []).extend(told)
+        return deltas
 
 
 class Sinks:
-    """Everything that keeps news. A topic that nobody keeps is of a later release."""
+    """Everything that keeps deltas. A topic that nobody keeps is of a later release."""
 
     def __init__(self) -> None:
         self._takers: list[tuple[str, Callable[[list[Any]], None]]] = []
@@ -64,13 +64,13 @@ class Sinks:
     def add_samples(self, take: Callable[[list[Sample]], None]) -> None:
         self.add(SAMPLES, lambda told: take([samples.from_json(each) for each in told]))
 
-    def take(self, news: News) -> None:
+    def take(self, deltas: News) -> None:
         """Of many samples, all but the first wait for `settle`."""
-        told, most = news.get(SAMPLES), SAMPLES_AT_ONCE
+        told, most = deltas.get(SAMPLES), SAMPLES_AT_ONCE
         if isinstance(told, list) and len(told) > most:
             self._waiting.extend(told[at : at + most] for at in range(most, len(told), most))
-            news = news | {SAMPLES: told[:most]}
-        self._hand_out(news)
+            deltas = deltas | {SAMPLES: told[:most]}
+        self._hand_out(deltas)
 
     def take_waiting(self) -> bool:
         """Some of the samples that wait. False: there are none."""
@@ -83,10 +83,10 @@ class Sinks:
         while self.take_waiting():  # noqa: ASYNC110  # It works, and lets others in between.
             await asyncio.sleep(0)
 
-    def _hand_out(self, news: News) -> None:
+    def _hand_out(self, deltas: News) -> None:
         for topic, take in self._takers:
-            if topic in news:
+            if topic in deltas:
                 try:
-                    take(news[topic])
-                except Exception:  # Figures must not end the process that keeps the tables.
+                    take(deltas[topic])
+                except Exception:  # Metrics must not end the process that keeps the tables.
                     logger.exception("news of %s was not taken", topic)

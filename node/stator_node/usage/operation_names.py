@@ -1,4 +1,4 @@
-"""The operations of `commands/oversight.py` by name, which gateways pass to their supervisor.
+"""The names of the monitoring and capacity operations, which gateways pass to their supervisor.
 
 Names alone, so that a gateway imports nothing of what answers them.
 """

@@ -1,4 +1,4 @@
-"""Durable settings beside the catalog, such as alarms and scaling policies.
+"""Stores settings durably beside the catalog, such as alarms and scaling policies.
 
     KIND/NAME   in the family "meta", in the item format: {"version": 1, "record": JSON}
 

@@ -1,4 +1,4 @@
-"""The rounds in which the supervisor shares out units, by `stator_core.throttling.sharing`.
+"""Distributes capacity units among storage nodes in rounds, by `stator_core.throttling.sharing`.
 
 A round asks every storage node for its claims and at once tells each its shares. While a node is
 silent for a moment nobody gets new shares, since it may still spend its own. After that its part
@@ -48,7 +48,7 @@ class Sharing:
         self._view = view
         self._clock = clock
         self._ledger = Ledger()
-        self._heard: dict[str, float] = {}  # when each node last answered
+        self._received: dict[str, float] = {}  # when each node last answered
         self._rests_among: dict[str, int | None] = {}  # as each node said last
 
     async def run(self) -> None:
@@ -62,8 +62,8 @@ class Sharing:
         now = self._clock.monotonic()
         claims = {node: own for node, own in zip(nodes, answers, strict=True) if own is not None}
         self._ledger.book(claims, now)
-        self._heard |= dict.fromkeys(claims, now)
-        silent = [at for node, at in self._heard.items() if node not in claims]
+        self._received |= dict.fromkeys(claims, now)
+        silent = [at for node, at in self._received.items() if node not in claims]
         if any(now - at < SILENT_SECONDS_MAX for at in silent):
             return
 
@@ -76,7 +76,7 @@ class Sharing:
         await asyncio.gather(*(self._tell(n, shares.get(n, {}), len(claims)) for n in claims))
 
     async def _claims(self, node: str) -> dict[BucketName, Claim] | None:
-        is_new = orjson.dumps(node not in self._heard)
+        is_new = orjson.dumps(node not in self._received)
         if (told := await self._ask(node, OperationCode.CLAIM_UNITS, is_new)) is None:
             return None
         self._rests_among[node], rows = orjson.loads(told)

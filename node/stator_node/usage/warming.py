@@ -1,4 +1,4 @@
-"""Raises the warm throughput of on-demand tables after a busy minute, and tells what each is given.
+"""Raises the warm throughput of on-demand tables after a busy minute, and reports allowances.
 
 A sink of samples where the catalog is. What it decides is `stator_core.throttling.peaks`.
 """

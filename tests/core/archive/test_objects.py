@@ -35,8 +35,11 @@ def test_a_base():
     assert objects.encode_base(name, slices) == summed(name, b'\1\0\0\0\x15[["s","01","02",3,4]]')
 
 
-def test_a_line_and_a_pin_are_read_under_their_names():
-    line, pin = Line("o/T", music(), 5, 35), Pin("p", Moment("o/T", 7), 6, music(), {"a": 1}, 9)
+def test_a_timeline_and_a_retained_point_are_read_under_their_names():
+    timeline, point = (
+        Line("o/T", music(), 5, 35),
+        Pin("p", Moment("o/T", 7), 6, music(), {"a": 1}, 9),
+    )
 
-    assert objects.read_line("lines/o/T", objects.encode_line(line)) == line
-    assert objects.read_pin("pins/o/p", objects.encode_pin(pin)) == pin
+    assert objects.read_line("lines/o/T", objects.encode_line(timeline)) == timeline
+    assert objects.read_pin("pins/o/p", objects.encode_pin(point)) == point

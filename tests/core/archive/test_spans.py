@@ -65,7 +65,7 @@ def test_a_parent_vouches_for_nothing_of_its_child():
     assert spans.covers(halves, 10, 20, 19) == [(0, 4, 10, 20, 19), (4, 8, 10, 15, 0)]
 
 
-def test_a_line_is_stored_as_a_tag_which_older_code_hands_on():
+def test_a_timeline_is_stored_as_a_tag_which_older_code_hands_on():
     stored = table.to_json(ARCHIVED)
     assert stored == table.to_json(MUSIC.table) | {"tags": [["aws:archive", "7 owner/line"]]}
     assert table.from_json(stored) == ARCHIVED

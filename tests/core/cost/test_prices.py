@@ -37,7 +37,7 @@ def test_marks_and_line_ends_change_nothing(encoding, end):
         ('region = "us-east-1"', 'region = "\\u001b[2J"', "a short name"),
     ],
 )
-def test_a_mistake_is_told_with_its_line(right, wrong, cause):
+def test_a_mistake_is_reported_with_its_line(right, wrong, cause):
     line = TEXT.splitlines().index(right) + 1
 
     with pytest.raises(BadPrices, match=f"^line {line}: ") as raised:

@@ -39,9 +39,9 @@ def test_the_keys_of_a_table_and_its_indexes_are_named_as_they_were_written(item
     table, named = switched_on(active(body)), []
 
     for subject in subjects_of(table):
-        tally = Tally(subject)
-        tally.see(keys.layout(table, subject.index).key(item), True, 1, False)
-        for (_, grain), (key,) in counts(tally).items():
+        counter = Tally(subject)
+        counter.see(keys.layout(table, subject.index).key(item), True, 1, False)
+        for (_, grain), (key,) in counts(counter).items():
             found = subject.key_of(grain, key)
             assert found.items() <= item.items()
             named.append(" ".join(found))
@@ -50,32 +50,32 @@ def test_the_keys_of_a_table_and_its_indexes_are_named_as_they_were_written(item
 
 
 def test_a_query_counts_for_its_partition_key_alone():
-    tally, (prefix, _) = Tally(SONGS), keys.partition_bounds(MUSIC, {"S": "a"})
-    tally.see(prefix, False, 8, False)
-    tally.see(stored("a"), False, 0.5, False)
+    counter, (prefix, _) = Tally(SONGS), keys.partition_bounds(MUSIC, {"S": "a"})
+    counter.see(prefix, False, 8, False)
+    counter.see(stored("a"), False, 0.5, False)
 
-    assert counts(tally) == {
+    assert counts(counter) == {
         ("read", "partition"): {prefix: 8.5},
         ("read", "item"): {stored("a"): 0.5},
     }
-    assert counts(tally) == {}
+    assert counts(counter) == {}
 
 
 def test_in_the_mode_of_throttled_keys_nothing_else_is_counted():
-    tally = Tally(subjects_of(switched_on(MUSIC, THROTTLED_KEYS))[0])
-    tally.see(stored("a"), True, 5, False)
-    tally.see(stored("b"), True, 0, True)
+    counter = Tally(subjects_of(switched_on(MUSIC, THROTTLED_KEYS))[0])
+    counter.see(stored("a"), True, 5, False)
+    counter.see(stored("b"), True, 0, True)
 
-    found = counts(tally)
+    found = counts(counter)
 
     assert found.keys() == {("throttled", "partition"), ("throttled", "item")}
     assert found["throttled", "item"] == {stored("b"): 1}
 
 
-def test_what_is_told_is_what_older_and_newer_processes_read():
-    tally = Tally(SONGS)
-    tally.see(stored("a"), True, 2, False)
-    told = tally.drain()[0]
+def test_what_is_reported_is_what_older_and_newer_processes_read():
+    counter = Tally(SONGS)
+    counter.see(stored("a"), True, 2, False)
+    told = counter.drain()[0]
     said = orjson.loads(orjson.dumps(to_json(told)))
     setting = [1, "ACCESSED_AND_THROTTLED_KEYS", 1000]
 

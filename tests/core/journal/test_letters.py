@@ -1,4 +1,4 @@
-"""The bytes between the members of a journal."""
+"""The bytes between the members of a cross-Region log."""
 
 import pytest
 

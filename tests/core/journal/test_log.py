@@ -1,4 +1,4 @@
-"""A journal's log as records."""
+"""A cross-Region log's log as records."""
 
 import pytest
 

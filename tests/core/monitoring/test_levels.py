@@ -41,7 +41,7 @@ def test_tables_indexes_and_the_account_have_their_levels():
     }
 
 
-def test_a_level_is_told_once_in_five_minutes_and_when_it_changes():
+def test_a_level_is_reported_once_in_five_minutes_and_when_it_changes():
     levels, raised = Levels(), MUSIC.changed(throughput=Throughput(3_000, 798))
     first = told(levels, 0, MUSIC)
 
@@ -52,7 +52,7 @@ def test_a_level_is_told_once_in_five_minutes_and_when_it_changes():
     assert told(levels, 600) == {}
 
 
-def test_many_tables_are_told_in_several_rounds():
+def test_many_tables_are_reported_in_several_rounds():
     levels, tables = Levels(), [CAPPED.changed(name=f"t{n}") for n in range(TABLES_AT_ONCE + 3)]
 
     rounds = [told(levels, now, *tables) for now in (0, 5, 10)]

@@ -47,7 +47,7 @@ def test_a_hot_key_holds_up_no_other_and_no_scan() -> None:
     assert budget.short_of(HOT, 1.0) is None
 
 
-def test_provisioned_tables_share_the_accounts_quota_which_is_told_first() -> None:
+def test_provisioned_tables_share_the_accounts_quota_which_is_reported_first() -> None:
     account = Bucket(OF_ACCOUNT[True], 1.0, inf, 0.0)
     busy, small = budget_of(40_000, account=account), budget_of(1, account=account)
     small.spend(HOT, 1_000, 0.0)

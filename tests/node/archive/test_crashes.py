@@ -54,11 +54,11 @@ def door_to(archive):
 
 async def back_up_and_judge(it, doom):
     await doom.through(lambda: it.keeper.set_recovery(it.table, 1))
-    line = it.window.line
+    timeline = it.window.line
     await doom.through(lambda: it.put("ad", "second"), lambda: it.backup("b"))
-    pinned = dict(it.items)
+    retained = dict(it.items)
     await doom.through(lambda: it.put("be", "third"), it.check_history)
-    assert (await it.restored(it.keeper.pins["b"].moment), it.window.line) == (pinned, line)
+    assert (await it.restored(it.keeper.pins["b"].moment), it.window.line) == (retained, timeline)
 
 
 def test_one_process_restores_exactly_and_leaves_nothing():

@@ -1,4 +1,4 @@
-"""Lines, windows, pins, bases and removal, in one process."""
+"""Timelines, windows, retained points, bases and removal, in one process."""
 
 from __future__ import annotations
 
@@ -47,24 +47,24 @@ def test_an_idle_table_writes_only_its_claim_and_its_window_follows_the_clock():
         await asyncio.sleep(120)
         assert (unclaimed(it), len(it.names("claims/"))) == (before, 1)
         assert it.now() - it.window.latest <= stamp_at(1000)
-        it.keeper.pin("p", it.table, Moment(it.window.line, it.window.latest), {})
+        it.keeper.retain("p", it.table, Moment(it.window.line, it.window.latest), {})
         assert await it.restored((await it.keeper.until_whole("p")).moment) == it.items
 
     run(story())
 
 
-def test_a_backup_without_recovery_ends_its_line_and_leaves_nothing_when_it_goes():
+def test_a_backup_without_recovery_ends_its_timeline_and_leaves_nothing_when_it_goes():
     async def story():
         it = await music(days=0)
         foreign = it.archive.objects["pins/other/b"] = b"theirs"
         it.store_is_away()
-        pin = await it.keeper.pin_now("b", it.table, {"n": 1})
+        point = await it.keeper.pin_now("b", it.table, {"n": 1})
         await it.put("az", "later")
         await restart(it)
         it.store_is_away(False)
         assert (await it.backup("b")).note == {"n": 1}
         await asyncio.sleep(2)
-        assert await it.restored(pin.moment) == dict.fromkeys("abc", "first")
+        assert await it.restored(point.moment) == dict.fromkeys("abc", "first")
         assert (it.table.is_plain, it.window, feed(it)) == (True, None, [])
         it.keeper.unpin("b")
         await restart(it)
@@ -145,10 +145,10 @@ def test_a_feed_past_its_bound_is_given_up_and_the_window_says_so(hours, free_by
     run(story())
 
 
-def test_what_has_left_the_window_goes_unless_a_pin_needs_it():
+def test_what_has_left_the_window_goes_unless_a_retained_point_needs_it():
     async def story():
         it = await music(days=1)
-        pin = await it.backup("b")
+        point = await it.backup("b")
         for step in range(8):
             await it.put("ab", str(step))
             await hours_pass(13)
@@ -156,7 +156,7 @@ def test_what_has_left_the_window_goes_unless_a_pin_needs_it():
         it.history = [each for each in it.history if each[0].stamp >= it.now() - DAY]
         await it.check_history()
         assert (await it.restored(Moment(gone.line, it.window.earliest)))["a"] == "6"
-        assert await it.restored(pin.moment) == dict.fromkeys("abc", "first")
+        assert await it.restored(point.moment) == dict.fromkeys("abc", "first")
         with pytest.raises(NotRestorable):
             await it.restored(gone)
         first = it.names("/bases/")[0]
@@ -227,19 +227,19 @@ def test_a_folder_put_back_from_a_copy_keeps_later_backups_and_mixes_no_historie
         for step in range(4):
             await it.put("az", str(step))
             await hours_pass(hours)
-        pin, pinned = await it.backup("b"), it.items
+        point, retained = await it.backup("b"), it.items
         await it.process.crash()
         it = start_copy()
         await asyncio.sleep(8)
-        assert it.window.earliest > pin.moment.stamp
+        assert it.window.earliest > point.moment.stamp
         assert await it.restored((await it.backup("c")).moment) == items
         await hours_pass(50)
-        assert await it.restored(it.keeper.pins["b"].moment) == pinned
+        assert await it.restored(it.keeper.pins["b"].moment) == retained
 
     run(story())
 
 
-def test_an_archive_that_is_empty_at_the_start_gets_a_new_line():
+def test_an_archive_that_is_empty_at_the_start_gets_a_new_timeline():
     async def story():
         it = await music()
         await asyncio.sleep(3)
@@ -268,9 +268,9 @@ def test_a_stream_shows_only_its_view_though_the_feed_has_both_images(view, imag
         (shard,) = (await call("DescribeStream", StreamArn=arn))["StreamDescription"]["Shards"]
         start = {"ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
         page = await call("GetRecords", **await call("GetShardIterator", StreamArn=arn, **start))
-        with_line, without = (each["dynamodb"] for each in page["Records"][3:])
-        assert [name for name in with_line if name.endswith("Image")] == images
-        assert (with_line["Keys"], with_line["SizeBytes"]) == (
+        with_timeline, without = (each["dynamodb"] for each in page["Records"][3:])
+        assert [name for name in with_timeline if name.endswith("Image")] == images
+        assert (with_timeline["Keys"], with_timeline["SizeBytes"]) == (
             without["Keys"],
             without["SizeBytes"],
         )

@@ -56,12 +56,12 @@ class LongLine(MemoryBucket):
 
 
 @pytest.mark.parametrize("day", [1, 34])
-def test_a_moment_of_a_long_line_lists_a_few_pages(day):
+def test_a_moment_of_a_long_timeline_lists_a_few_pages(day):
     store, stamp = LongLine(day * DAY), day * DAY + 30 * STEP
     assert run(Reader(store).whole_at(Moment(LINE, stamp))) == stamp
 
 
-def test_removing_an_hour_of_a_long_line_lists_little_more_than_that_hour():
+def test_removing_an_hour_of_a_long_timeline_lists_little_more_than_that_hour():
     store = LongLine(HOUR + 1)
     run(remove_unneeded(store, LINE, [(HOUR + 1, needs.FOREVER)], HOUR))
     assert store.deleted == {(p, stamp) for p in (1, 2) for stamp in range(0, HOUR, STEP)}

@@ -48,12 +48,12 @@ class History:
 
     def _segment(self, partition, start, end, after, until):
         own = [c for c in self.changes if start <= hash_of(c.item_key) < end and c.stamp > after]
-        vouched = min([until, *(c.commit_time - 1 for c in own if c.stamp > until)])
+        watermark = min([until, *(c.commit_time - 1 for c in own if c.stamp > until)])
         keyed = [(change_format.change_key(partition, c.stamp), c) for c in own if c.stamp <= until]
         records = [(key, change_format.encode(key, *c[1:])) for key, c in keyed]
         name, cover = (
             objects.segment_name(LINE, partition, after),
-            Cover(start, end, after, until, vouched),
+            Cover(start, end, after, until, watermark),
         )
         self.store.objects[name] = objects.encode_segment(name, [cover], records)
 
@@ -77,7 +77,7 @@ class History:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_every_moment_is_as_it_was_and_stays_so_while_it_is_pinned(seed):
+def test_every_moment_is_as_it_was_and_stays_so_while_it_is_retained(seed):
     async def story():
         for time in range(6, END + 1):
             history = History(seed)
@@ -106,8 +106,8 @@ def test_what_changed_between_two_moments(tmp_path):
 
 def test_a_damaged_segment_and_a_missing_one_are_named_and_end_the_window():
     history, name = History(1), objects.segment_name(LINE, 1, 50)
-    reader, line = Reader(history.store), Line(LINE, music(), 6, 35)
-    assert run(reader.window(line)).latest == END
+    reader, timeline = Reader(history.store), Line(LINE, music(), 6, 35)
+    assert run(reader.window(timeline)).latest == END
 
     history.store.objects[name] += b"x"
     with pytest.raises(NotRestorable, match=f"{name} is damaged"):
@@ -118,6 +118,6 @@ def test_a_damaged_segment_and_a_missing_one_are_named_and_end_the_window():
     with pytest.raises(NotRestorable, match="no base for that time"):
         run(history.read(5))
 
-    latest = run(reader.window(line)).latest
+    latest = run(reader.window(timeline)).latest
     assert 42 < latest <= 50
     assert run(history.read(latest)) == history.at(latest)

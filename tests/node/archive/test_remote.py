@@ -82,8 +82,8 @@ async def test_while_the_store_is_away_writes_go_on_and_nothing_is_frozen(cluste
     await it.put(KEYS, "late")
     assert not await freeze(cluster)
     assert it.keeper.status()["tables"]["Music"]["lag_seconds"] > 10
-    figures = page(cluster.leader().node.archivers.families())
-    assert "stator_archive_lag_seconds 11." in figures
+    metrics = page(cluster.leader().node.archivers.families())
+    assert "stator_archive_lag_seconds 11." in metrics
     it.store_is_away(False)
     await it.check_history()
     await it.put("a", "its sibling is idle")
@@ -126,15 +126,17 @@ async def test_a_backup_has_all_of_a_transaction_that_was_just_answered(cluster,
 
 
 @on_a_cluster
-async def test_a_supervisor_whose_record_is_lost_finds_pins_and_lines_again(cluster, it):
-    pin = await it.backup("b")
+async def test_a_supervisor_whose_record_is_lost_finds_retained_points_and_timelines_again(
+    cluster, it
+):
+    point = await it.backup("b")
     await cluster.until(lambda: cluster.view.tables["Music"].is_plain)
     it.store_is_away()
     await cluster.lose_record()
     with pytest.raises(ServiceUnavailable, match="being read"):
         await cluster.execute("ListBackups")
     it.store_is_away(False)
-    await cluster.until(lambda: it.keeper.pins == {"b": pin})
+    await cluster.until(lambda: it.keeper.pins == {"b": point})
     await it.keeper.set_recovery(it.table, 7)
     await it.put("a", "second")
     await asyncio.sleep(1)
@@ -143,11 +145,11 @@ async def test_a_supervisor_whose_record_is_lost_finds_pins_and_lines_again(clus
     await it.put("b", "third")
     await it.check_history()
     assert it.window._replace(latest=0) == window._replace(latest=0)
-    assert await it.restored(pin.moment) == dict.fromkeys(KEYS, "first")
+    assert await it.restored(point.moment) == dict.fromkeys(KEYS, "first")
 
 
 @on_a_cluster
-async def test_no_line_is_opened_while_an_older_node_is_there(cluster, it):
+async def test_no_timeline_is_opened_while_an_older_node_is_there(cluster, it):
     del cluster.pods[0].node.requests.reported[ARCHIVE]
     await asyncio.sleep(0.5)
     with pytest.raises(ServiceUnavailable, match="older version"):
@@ -175,7 +177,7 @@ async def test_a_table_that_has_lost_its_quorum_has_the_window_of_the_store(clus
         await pod.kill()
     await cluster.begin_supervisor_anew()
     await asyncio.sleep(12)
-    it.keeper.pin("p", it.table, Moment(it.window.line, it.window.latest), {})
+    it.keeper.retain("p", it.table, Moment(it.window.line, it.window.latest), {})
     assert await it.restored((await it.backup("p")).moment) == it.items
 
 
@@ -187,20 +189,20 @@ async def test_a_store_that_overwrites_is_named(cluster, it):
 
 
 @on_a_cluster
-async def test_a_cut_vouches_only_below_a_lock_even_one_in_flight(cluster, it):
+async def test_a_checkpoint_vouches_only_below_a_lock_even_one_in_flight(cluster, it):
     await it.keeper.set_recovery(it.table, 35)
     host = cluster.leader().node.host
     hosted, prepared_at = host.partitions[1], host.stamps.next(0)
     key = hosted.state.item_bounds()[0]
     lock = Lock(key, Attempt(bytes(16), key), prepared_at, Effect.NONE)
     hosted.commit.stage_together([lock_write(lock)])
-    cut = await HostedFeed(host, hosted, it.window.line).cut(0)
-    assert cut.vouched == prepared_at - 1 < cut.stamp
+    checkpoint = await HostedFeed(host, hosted, it.window.line).checkpoint(0)
+    assert checkpoint.vouched == prepared_at - 1 < checkpoint.stamp
 
 
 @pytest.mark.long
 @on_a_cluster
-async def test_without_a_keeper_an_idle_sibling_cuts_once_a_minute(cluster, it):
+async def test_without_an_archive_manager_an_idle_sibling_checkpoints_once_a_minute(cluster, it):
     await split(cluster)
     await it.keeper.set_recovery(it.table, 35)
     await asyncio.sleep(5)

@@ -30,7 +30,7 @@ def test_one_that_needs_nothing_removes_nothing_until_the_other_is_gone(order):
     async def story():
         it, other = (await side_by_side())[::order]
         await it.put("a", "second")
-        own, line = await it.backup("own"), it.window.line
+        own, timeline = await it.backup("own"), it.window.line
         other.keeper.unpin("both")
         await other.keeper.set_recovery(other.table, 0)
         await minutes_pass(2)
@@ -41,7 +41,7 @@ def test_one_that_needs_nothing_removes_nothing_until_the_other_is_gone(order):
         for each in (it, other):
             assert "give it another archive" in each.keeper.status()["trouble"]["message"]
             assert 'reason="ArchiveShared"' in page(each.keeper.families())
-        assert (it.window.line, len(it.names("pins/"))) == (line, 2)
+        assert (it.window.line, len(it.names("pins/"))) == (timeline, 2)
         assert await it.restored(it.keeper.pins["both"].moment) == dict.fromkeys("abc", "first")
 
         await it.backup("last")
@@ -50,9 +50,9 @@ def test_one_that_needs_nothing_removes_nothing_until_the_other_is_gone(order):
             await hours_pass(1)
         assert other.keeper.status()["trouble"] is None
         assert sorted(other.keeper.pins) == ["last", "own"]
-        for pin in (own, other.keeper.pins["last"]):
-            assert await other.restored(pin.moment) == it.items
-            other.keeper.unpin(pin.name)
+        for point in (own, other.keeper.pins["last"]):
+            assert await other.restored(point.moment) == it.items
+            other.keeper.unpin(point.name)
         for _ in range(3):
             await hours_pass(1)
         assert it.archive.objects == {}
@@ -88,7 +88,7 @@ def test_hours_without_the_store_do_not_count_as_hours_alone():
     run(story())
 
 
-def test_an_old_copy_puts_no_base_into_a_line_that_has_gone_on():
+def test_an_old_copy_puts_no_base_into_a_timeline_that_has_gone_on():
     async def slow_segments(verb, name):
         await asyncio.sleep(3 if verb == "get" and "/changes/" in name else 0)
 

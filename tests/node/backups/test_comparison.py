@@ -40,9 +40,9 @@ def test_a_copy_differs_where_it_has_what_the_source_had_neither_then_nor_since(
         before = {each: then if each == name else 9 for each in "abc"}
         if now == then:
             del before[name]
-        tally = run(compared(others | {name: now}, others | {name: copy}, before))
+        counts = run(compared(others | {name: now}, others | {name: copy}, before))
 
         is_wrong = copy not in (then, now)
-        assert tally.differing == (tally.source != tally.restored) == is_wrong
-        assert tally.items == 2 + bool(copy)
-        assert tally.written_since == (now not in (then, copy))
+        assert counts.differing == (counts.source != counts.restored) == is_wrong
+        assert counts.items == 2 + bool(copy)
+        assert counts.written_since == (now not in (then, copy))

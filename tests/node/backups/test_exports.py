@@ -141,7 +141,7 @@ def test_a_damaged_archive_is_named_and_gives_no_manifest():
         assert not any("manifest" in each for each in harbour.bucket.objects)
 
 
-def test_a_pin_without_its_job_is_let_go():
+def test_a_retained_point_without_its_job_is_let_go():
     @in_a_harbour
     async def _(harbour):
         await fill(harbour)

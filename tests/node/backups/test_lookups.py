@@ -21,11 +21,11 @@ def test_the_next_request_gets_the_result_once_unless_it_is_old():
 
     async def main():
         lookups = Lookups()
-        for wanted, pauses in ((1, (0, 30)), (3, (30 + KEPT_SECONDS, 30))):
+        for desired, pauses in ((1, (0, 30)), (3, (30 + KEPT_SECONDS, 30))):
             for pause in pauses:
                 with pytest.raises(ServiceUnavailable):
                     await lookups.result(look)
                 await asyncio.sleep(pause)
-            assert await lookups.result(look) == wanted
+            assert await lookups.result(look) == desired
 
     virtual_time.run(main())

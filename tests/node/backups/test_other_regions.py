@@ -67,8 +67,8 @@ def test_another_regions_table_is_restored_here_and_not_its_namesake(regions, op
     admin.surely(operation, SourceTableArn=source, TargetTableName=f"at-{operation}", **LATEST)
 
     assert items_of(admin, f"at-{operation}") == THEIRS
-    pins = there.server.folder / "data" / "archive" / "pins"
-    wait_for(lambda: pins.is_dir() and not list(pins.rglob("region-*")), "the source's release")
+    points = there.server.folder / "data" / "archive" / "pins"
+    wait_for(lambda: points.is_dir() and not list(points.rglob("region-*")), "the source's release")
 
 
 def test_a_restore_from_another_region_goes_on_after_a_kill(tmp_path):

@@ -40,7 +40,7 @@ async def test_a_dry_run_judges_and_makes_nothing(music):
 
 
 @with_music
-async def test_a_store_that_is_away_is_told_with_the_lag(music):
+async def test_a_store_that_is_away_is_reported_with_the_lag(music):
     music.archive.before = away
     await music.call("PutItem", TableName="Music", Item=item())
     await asyncio.sleep(30)

@@ -107,9 +107,9 @@ async def test_a_key_that_its_own_cluster_has_lost_is_named_before_anything_is_m
 
 @with_music
 async def test_a_store_that_is_away_or_silent_refuses_no_restore_of_its_own_cluster(music):
-    for trouble in (away, lambda *_: asyncio.sleep(20)):
+    for problem in (away, lambda *_: asyncio.sleep(20)):
         for operation, source in own_restores(music):
-            music.archive.before, name = trouble, f"Copy{len(music.tables)}"
+            music.archive.before, name = problem, f"Copy{len(music.tables)}"
             async with asyncio.timeout(3):
                 await music.call(operation, TargetTableName=name, **source)
             music.archive.before = at_once

@@ -54,7 +54,7 @@ async def test_it_expires_after_35_days_but_a_clock_that_jumps_destroys_nothing(
     await music.until(lambda: not music.tables)
     (last,) = await system_backups(music)
     assert round(last["BackupExpiryDateTime"] - last["BackupCreationDateTime"]) == 35 * 86_400
-    clock, pins = music.process.clock, music.process.keeper.pins
+    clock, points = music.process.clock, music.process.keeper.pins
 
     clock.now = lambda: last["BackupExpiryDateTime"]
     await asyncio.sleep(3_600)
@@ -65,7 +65,7 @@ async def test_it_expires_after_35_days_but_a_clock_that_jumps_destroys_nothing(
 
     clock.now = lambda: last["BackupExpiryDateTime"]
     await asyncio.sleep(25 * 3_600)
-    assert [pin.note["backup"]["BackupDetails"]["BackupArn"] for pin in pins.values()] == [
+    assert [point.note["backup"]["BackupDetails"]["BackupArn"] for point in points.values()] == [
         music.arn
     ]
 

@@ -20,11 +20,11 @@ def test_answers_and_errors_arrive_as_they_were_given():
         raise ConditionalCheckFailedException("no", Item={"a": {"S": "b"}})
 
     async def story():
-        async with open_border() as border:
-            assert await border.calls.ask("us", border.endpoint, {"a": 1}) == {"eu": {"a": 1}}
-            border.handle = refuse
+        async with open_border() as link:
+            assert await link.calls.ask("us", link.endpoint, {"a": 1}) == {"eu": {"a": 1}}
+            link.handle = refuse
             with pytest.raises(ConditionalCheckFailedException, match="no") as raised:
-                await border.send()
+                await link.send()
             assert raised.value.members == {"Item": {"a": {"S": "b"}}}
 
     run(story())
@@ -32,39 +32,39 @@ def test_answers_and_errors_arrive_as_they_were_given():
 
 def test_a_region_that_is_away_is_said_at_once_and_found_again():
     async def story():
-        async with open_border() as border:
-            await border.port.stop()
-            error = await border.failure()
+        async with open_border() as link:
+            await link.port.stop()
+            error = await link.failure()
             assert (error.reason, error.was_sent, now() < 0.1) == ("Unreachable", False, True)
             assert error.body()["__type"].endswith("#ServiceUnavailable")
-            assert f"Region us at {border.endpoint}" in error.message
-            await border.port.start(HOST, border.number)
+            assert f"Region us at {link.endpoint}" in error.message
+            await link.port.start(HOST, link.number)
             await asyncio.sleep(3)
-            assert await border.send() == b"{}"
+            assert await link.send() == b"{}"
 
     run(story())
 
 
 def test_the_next_gateway_behind_an_address_takes_over_without_an_error():
     async def story():
-        async with open_border() as border:
-            await border.send()
-            await border.port.stop()
-            await border.port.start(HOST, border.number)
+        async with open_border() as link:
+            await link.send()
+            await link.port.stop()
+            await link.port.start(HOST, link.number)
             await asyncio.sleep(0.01)
-            assert await border.send() == b"{}"
+            assert await link.send() == b"{}"
 
     run(story())
 
 
 def test_a_slow_answer_is_given_up_and_not_asked_for_again():
     async def story():
-        async with open_border() as border:
-            border.handle = border.stall
-            error = await border.failure()
+        async with open_border() as link:
+            link.handle = link.stall
+            error = await link.failure()
             assert (error.reason, error.was_sent) == ("Unreachable", True)
             assert now() == pytest.approx(ANSWER_SECONDS, abs=0.5)
-            assert len(border.taken) == 1
+            assert len(link.taken) == 1
 
     run(story())
 
@@ -79,14 +79,14 @@ def test_a_link_holds_over_a_long_way(round_trip):
     async def story():
         async def relay(reader, writer):
             connections.append(writer)
-            far_reader, far_writer = await asyncio.open_connection(HOST, border.number)
+            far_reader, far_writer = await asyncio.open_connection(HOST, link.number)
             await asyncio.gather(pass_on(reader, far_writer), pass_on(far_reader, writer))
 
         connections = []
-        async with open_border() as border:
+        async with open_border() as link:
             await asyncio.start_server(relay, HOST, 1)
             for _ in range(10):
-                assert await border.calls.ask("us", f"{HOST}:1", {}) == {"eu": {}}
+                assert await link.calls.ask("us", f"{HOST}:1", {}) == {"eu": {}}
             assert len(connections) == 1
 
     run(story())
@@ -110,10 +110,10 @@ def test_rubbish_is_a_bad_answer(status, body):
             request.answer(status, body)
 
     async def story():
-        async with open_border() as border:
+        async with open_border() as link:
             await FrameServer(hello_of("us"), Rubbish()).start(HOST, 1)
-            border.number = 1
-            error = await border.failure()
+            link.number = 1
+            error = await link.failure()
             assert (error.reason, error.was_sent) == ("BadAnswer", True)
 
     run(story())
@@ -122,9 +122,9 @@ def test_rubbish_is_a_bad_answer(status, body):
 @pytest.mark.parametrize("region, said", [("asia", "is of Region us"), ("eu", "this very Region")])
 def test_another_region_than_the_one_meant_gets_nothing(region, said):
     async def story():
-        async with open_border() as border:
-            error = await border.failure(region=region)
-            assert (error.reason, border.taken) == ("WrongRegion", [])
+        async with open_border() as link:
+            error = await link.failure(region=region)
+            assert (error.reason, link.taken) == ("WrongRegion", [])
             assert said in error.message
 
     run(story())
@@ -132,24 +132,24 @@ def test_another_region_than_the_one_meant_gets_nothing(region, said):
 
 def test_nothing_is_sent_plainly_to_a_host_that_is_not_private():
     async def story():
-        async with open_border() as border:
-            border.calls = RegionCalls("eu", LoopClock(), is_private=lambda host: False)
-            assert "need --region-tls" in (await border.failure()).message
+        async with open_border() as link:
+            link.calls = RegionCalls("eu", LoopClock(), is_private=lambda host: False)
+            assert "need --region-tls" in (await link.failure()).message
             with pytest.raises(RegionUnreachable, match="is no HOST:PORT"):
-                await border.calls.ask("us", HOST, {})
+                await link.calls.ask("us", HOST, {})
 
     run(story())
 
 
 def test_an_unused_link_closes_and_is_made_again():
     async def story():
-        async with open_border() as border:
+        async with open_border() as link:
             before = asyncio.all_tasks()
-            await border.send()
+            await link.send()
             await asyncio.sleep(UNUSED_SECONDS + 1)
             assert asyncio.all_tasks() > before
             await asyncio.sleep(UNUSED_SECONDS)
             assert asyncio.all_tasks() == before
-            assert await border.send() == b"{}"
+            assert await link.send() == b"{}"
 
     run(story())

@@ -41,8 +41,8 @@ def door_of_eu(border, known_to_us=("eu",)):
 )
 def test_the_signature_chooses_the_region_and_other_names_stay_here(signed, place, account):
     async def story():
-        async with open_border() as border:
-            answer = await door_of_eu(border)(signed, a=1)
+        async with open_border() as link:
+            answer = await door_of_eu(link)(signed, a=1)
             assert Caller(**answer.pop("caller")) == Caller("key", account, place, "door:1", "call")
             assert answer == {"place": place, "PutItem": {"a": 1}}
 
@@ -67,8 +67,8 @@ def test_an_error_of_another_service_comes_back_with_its_code_and_status():
         raise ServiceError("ResourceNotFound", "no alarm", "Code", 404)
 
     async def story():
-        async with open_border() as border:
-            put, border.handle = door_of_eu(border), refuse
+        async with open_border() as link:
+            put, link.handle = door_of_eu(link), refuse
             with pytest.raises(ServiceError, match="no alarm") as raised:
                 await put("us")
             assert (raised.value.code, raised.value.status) == ("Code", 404)
@@ -78,37 +78,37 @@ def test_an_error_of_another_service_comes_back_with_its_code_and_status():
 
 def test_a_write_whose_link_breaks_gets_500_and_is_not_sent_again():
     async def story():
-        async with open_border() as border:
-            put, border.handle = door_of_eu(border), border.stall
+        async with open_border() as link:
+            put, link.handle = door_of_eu(link), link.stall
             writing = asyncio.create_task(put("us"))
             await asyncio.sleep(1)
-            await border.port.stop()
+            await link.port.stop()
             with pytest.raises(errors.InternalServerError, match="may or may not"):
                 await writing
             with pytest.raises(errors.ServiceUnavailable):
                 await put("us")
-            await border.port.start(HOST, border.number)
+            await link.port.start(HOST, link.number)
             await asyncio.sleep(20)
-            assert len(border.taken) == 1
+            assert len(link.taken) == 1
 
     run(story())
 
 
 def test_a_region_serves_only_the_clients_of_those_that_its_flag_names():
     async def story():
-        async with open_border() as border:
+        async with open_border() as link:
             with pytest.raises(errors.AccessDeniedException, match="do not name eu"):
-                await door_of_eu(border, known_to_us=())("us")
+                await door_of_eu(link, known_to_us=())("us")
 
     run(story())
 
 
 def test_what_cannot_be_written_or_read_is_refused():
     async def story():
-        async with open_border() as border:
+        async with open_border() as link:
             with pytest.raises(errors.ValidationException, match="Nesting"):
-                await door_of_eu(border)("us", a=orjson.loads("[" * 300 + "]" * 300))
+                await door_of_eu(link)("us", a=orjson.loads("[" * 300 + "]" * 300))
             with pytest.raises(errors.ValidationException, match="cannot be read"):
-                await border.send(b'{"operation":1}', call=Call.CLIENT)
+                await link.send(b'{"operation":1}', call=Call.CLIENT)
 
     run(story())

@@ -17,23 +17,23 @@ from support.virtual_hosts import run
 @pytest.mark.parametrize("size, most", [(0, 256), (13 << 20, 4)])
 def test_what_is_under_way_is_bounded_and_messages_still_pass(size, most):
     async def story():
-        async with open_border() as border:
+        async with open_border() as link:
             released, body, sent = asyncio.Event(), bytes(size), []
 
             async def hold(sender, body):
                 await released.wait()
                 return b"{}"
 
-            border.handle = hold
+            link.handle = hold
             while len(sent) < most:
-                sent.append(asyncio.create_task(border.send(body)))
-                await frame_peers.until(lambda: len(border.taken) == len(sent))
-            error = await border.failure(body=body)
+                sent.append(asyncio.create_task(link.send(body)))
+                await frame_peers.until(lambda: len(link.taken) == len(sent))
+            error = await link.failure(body=body)
             assert "busy" in error.message and not error.was_sent
-            assert await border.calls.ask("us", border.endpoint, {}) == {"eu": {}}
+            assert await link.calls.ask("us", link.endpoint, {}) == {"eu": {}}
             released.set()
             await asyncio.gather(*sent)
-            assert await border.send(body) == b"{}"
+            assert await link.send(body) == b"{}"
 
     run(story())
 
@@ -41,10 +41,10 @@ def test_what_is_under_way_is_bounded_and_messages_still_pass(size, most):
 @pytest.mark.parametrize("call", [Call.MESSAGE, Call.CLIENT + 1])
 def test_a_call_that_cannot_be_read_is_refused_and_the_link_goes_on(call):
     async def story():
-        async with open_border() as border:
+        async with open_border() as link:
             with pytest.raises(ValidationException):
-                await border.send(b"[", call=call)
-            assert await border.send() == b"{}"
+                await link.send(b"[", call=call)
+            assert await link.send() == b"{}"
 
     run(story())
 
@@ -66,11 +66,11 @@ def test_certificates_are_checked_both_ways(
     region_folder(tmp_path / side, name, Authority(tmp_path, "odd") if is_stranger else ours, ours)
 
     async def story():
-        async with open_border(*folders) as border:
-            error = await border.failure()
+        async with open_border(*folders) as link:
+            error = await link.failure()
             assert said in error.message
-            assert (error.reason, border.taken) == (reason, [])
-            assert f"Region us at {border.endpoint}" in caplog.text
+            assert (error.reason, link.taken) == (reason, [])
+            assert f"Region us at {link.endpoint}" in caplog.text
 
     frame_peers.run(story())
 
@@ -81,15 +81,15 @@ def test_files_that_come_late_or_are_replaced_are_taken_up_on_both_sides(tmp_pat
     eu, us = tmp_path / "eu", region_folder(tmp_path / "us", "us", first)
 
     async def story():
-        async with open_border(eu, us) as border:
-            assert "ca.crt" in (await border.failure()).message
+        async with open_border(eu, us) as link:
+            assert "ca.crt" in (await link.failure()).message
             region_folder(eu, "eu", second)
-            assert "verify failed" in (await border.failure()).message
+            assert "verify failed" in (await link.failure()).message
             region_folder(eu, "eu", third)
             region_folder(us, "us", third)
-            while not border.taken:
+            while not link.taken:
                 await asyncio.sleep(0.1)
                 with contextlib.suppress(RegionUnreachable):
-                    await border.send()
+                    await link.send()
 
     frame_peers.run(story())

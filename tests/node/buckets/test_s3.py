@@ -120,11 +120,13 @@ def test_a_locked_bucket_of_another_region_is_written_and_read(s3, elsewhere):
 
 
 def test_only_the_prefix_is_listed_and_its_odd_keys_are_read(s3):
-    wanted = {key: key.encode() for key in ("in/a", "in/a//b", "in/a b+%2F?#", "in/a\x01", "in/a/")}
-    s3.objects |= {**wanted, "in//other": b"x", "in/b/../c": b"x", "/top": b"top"}
+    desired = {
+        key: key.encode() for key in ("in/a", "in/a//b", "in/a b+%2F?#", "in/a\x01", "in/a/")
+    }
+    s3.objects |= {**desired, "in//other": b"x", "in/b/../c": b"x", "/top": b"top"}
     bucket = s3.store.bucket("imports")
 
-    assert asyncio.run(contents(bucket, "in/a")) == wanted
+    assert asyncio.run(contents(bucket, "in/a")) == desired
     assert s3.prefixes == {"in/a"}
     assert asyncio.run(contents(bucket, "/")) == {"/top": b"top"}
     with pytest.raises(AccessRefused, match=r"'in/b/\.\./c' has a part"):

@@ -1,4 +1,4 @@
-"""What was sealed opens under its name alone, and not after any change."""
+"""What was encrypted opens under its name alone, and not after any change."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ GOLDEN = bytes.fromhex(
 )
 
 
-def test_version_1_opens_and_each_seal_is_another():
+def test_version_1_opens_and_each_encrypt_is_another():
     again = seal("a/b", b"item", KEYS)
 
     assert unseal("a/b", GOLDEN, KEYS) == unseal("a/b", again, KEYS) == b"item"

@@ -1,4 +1,4 @@
-"""Estimates from a real history: the time that counts, pages, prices and figures."""
+"""Estimates from a real history: the time that counts, pages, prices and metrics."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ ONE_WRITE_A_SECOND = 730 * 3_600 * 0.625 / 1e6  # dollars a month
 
 
 class Watched:
-    """A node whose figures are taken while `run` is awaited."""
+    """A node whose metrics are taken while `run` is awaited."""
 
     def __init__(self, prices=None):
         self.node = node = Node()
@@ -107,7 +107,7 @@ def test_many_tables_come_in_pages_and_let_others_run_between_them():
     virtual_time.run(main())
 
 
-def test_figures_follow_the_price_file_and_a_bad_one_is_told(tmp_path, caplog):
+def test_metrics_follow_the_price_file_and_a_bad_one_is_reported(tmp_path, caplog):
     file = tmp_path / "prices.toml"
     file.write_text(SHIPPED.read_text().replace("0.625", "1.25"))
 

@@ -231,8 +231,8 @@ def test_a_kms_takes_over_from_a_file_fails_for_a_while_and_is_followed_by_anoth
     flags += (f"--archive-keys={key}-archive",)
 
     def wraps_all(version):
-        wanted = [version] * (zones + (zones > 1)), [version] * zones
-        wait_for(lambda: (versions(server), versions(server, "orders")) == wanted or None, version)
+        desired = [version] * (zones + (zones > 1)), [version] * zones
+        wait_for(lambda: (versions(server), versions(server, "orders")) == desired or None, version)
 
     with running_kms(Azure) as old, running_kms(Azure) as new, ExitStack() as stack:
         orders, new_orders = (Azure(Path(f"{it.socket}.orders")).start() for it in (old, new))

@@ -36,7 +36,7 @@ def test_each_folder_that_is_behind_is_named():
     assert facts(dict.fromkeys(map(str, range(300))))["left"][10:] == ["and 290 more"]
 
 
-def test_the_figures_of_a_folder():
+def test_the_metrics_of_a_folder():
     found = families(DONE | {"stage": "purging", "away": {"orders": "no file"}})
     samples = {each.name.removeprefix("stator_encryption_"): each.samples for each in found}
 

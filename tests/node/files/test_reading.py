@@ -17,7 +17,7 @@ PACK = {"GZIP": gzip.compress, "ZSTD": zstandard.compress}
 
 
 @pytest.mark.parametrize("compression", PACK)
-def test_joined_files_are_read_whole_and_a_cut_is_told(compression):
+def test_joined_files_are_read_whole_and_a_cut_is_reported(compression):
     packed = PACK[compression](PIP)
 
     assert read(packed * 2 + b"\0\0", JSON, compression) == [boat("Pip")] * 2

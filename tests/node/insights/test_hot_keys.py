@@ -1,4 +1,4 @@
-"""News of several processes becomes one answer, and figures that show no key."""
+"""Deltas of several processes becomes one answer, and metrics that show no key."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ from support.insight_tables import MUSIC, stored
 from support.one_node import CALLER
 
 
-def test_the_news_of_two_nodes_is_added_up_and_its_figures_end_with_the_traffic():
+def test_the_deltas_of_two_nodes_is_added_up_and_its_metrics_end_with_the_traffic():
     nodes, clock = [Tallies(), Tallies()], ManualClock()
-    for tallies, others in zip(nodes, "bc", strict=True):
+    for counters, others in zip(nodes, "bc", strict=True):
         for key in ("a", "a", "a", others):
-            tallies.watcher_of(MUSIC)(None, stored(key), False, 1, False)
+            counters.watcher_of(MUSIC)(None, stored(key), False, 1, False)
 
     async def gather():
-        for tallies in nodes:
-            hot.take(orjson.loads(orjson.dumps(tallies.drain())))
+        for counters in nodes:
+            hot.take(orjson.loads(orjson.dumps(counters.drain())))
 
     async def shares():
         await hot.figure()

@@ -1,4 +1,4 @@
-"""The setting outlives a crash, and no restore, other Region or wish takes it over or away."""
+"""The setting outlives a crash, and no restore, other Region or spec takes it over or away."""
 
 from __future__ import annotations
 

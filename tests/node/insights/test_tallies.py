@@ -1,4 +1,4 @@
-"""Watchers exist only where insights are on, and a round's news is bounded."""
+"""Watchers exist only where insights are on, and a round's deltas is bounded."""
 
 from __future__ import annotations
 
@@ -19,33 +19,33 @@ def totals(tallies):
 
 
 def test_only_what_has_insights_is_watched():
-    tallies = Tallies()
-    watch = tallies.watcher_of(MUSIC.changed(insights=(BY_A.insight,)))
+    counters = Tallies()
+    watch = counters.watcher_of(MUSIC.changed(insights=(BY_A.insight,)))
 
     watch(None, stored("a"), True, 1, False)
     watch("by-a", ENTRY, True, 2, False)
 
-    assert tallies.watcher_of(MUSIC.changed(insights=())) is None
-    assert totals(tallies) == {BY_A.index.identifier: 2}
-    assert tallies.drain() == []
+    assert counters.watcher_of(MUSIC.changed(insights=())) is None
+    assert totals(counters) == {BY_A.index.identifier: 2}
+    assert counters.drain() == []
 
 
 def test_another_change_of_the_table_loses_no_count():
-    tallies = Tallies()
+    counters = Tallies()
     for table in (MUSIC, MUSIC.changed(deletion_protection=True)):
-        tallies.watcher_of(table)(None, stored("a"), False, 1, False)
+        counters.watcher_of(table)(None, stored("a"), False, 1, False)
 
-    assert totals(tallies) == {MUSIC.identifier: 2}
+    assert totals(counters) == {MUSIC.identifier: 2}
 
 
 def test_what_does_not_fit_a_round_comes_in_the_next():
-    tallies, long = Tallies(), [stored(f"{number:2000}") for number in range(100)]
+    counters, long = Tallies(), [stored(f"{number:2000}") for number in range(100)]
     for number in range(5):
         table = MUSIC.changed(identifier=number, insights=(Insight(number, ALL_KEYS, 0),))
-        watch = tallies.watcher_of(table)
+        watch = counters.watcher_of(table)
         for key in long:
             watch(None, key, False, 1, False)
     fitting = -(-NEWS_BYTES_MAX // (2 * sum(map(len, long))))
 
-    assert list(totals(tallies)) == [*range(fitting)] != [*range(5)]
-    assert list(totals(tallies)) == [*range(fitting, 5)]
+    assert list(totals(counters)) == [*range(fitting)] != [*range(5)]
+    assert list(totals(counters)) == [*range(fitting, 5)]

@@ -52,9 +52,9 @@ async def test_shared_settings_are_copied_and_follow_and_others_do_not(west, eas
         provisioned(3, 4),
     ):
         await east.call("UpdateTable", **change)
-        wanted = settings_of(east.table)
+        desired = settings_of(east.table)
         await alike(west, east)
-        assert settings_of(west.table) == wanted
+        assert settings_of(west.table) == desired
     assert "BillingModeSummary" not in await west.shown()
     assert (west.table.tags, west.table.deletion_protection) == ((("k", "v"),), True)
     assert (east.table.tags, east.table.deletion_protection) == ((), False)

@@ -50,7 +50,7 @@ async def test_rubbish_changes_nothing_and_news_is_handed_on(west, east):
 
 
 @in_regions
-async def test_what_a_region_lacks_is_told_once_a_minute(west, east):
+async def test_what_a_region_lacks_is_reported_once_a_minute(west, east):
     await linked(west, east)
     east.cut = {"west"}
     await west.put("b")

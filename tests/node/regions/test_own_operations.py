@@ -72,6 +72,6 @@ async def test_a_strong_table_shows_its_log_and_is_given_up_by_name(west, east, 
     assert re.search(r"STRONG LEADER WITNESS KEPT Music (west|east|south) south \d+$", text)
     assert "Name it with --table" in (await command(west, capsys, "give-up east"))[1]
     west.cut = {"east", "south"}
-    for words, code in (("east", 0), ("south", 1), ("south --accept-loss", 0)):
-        assert (await command(west, capsys, f"give-up {words} --table Music"))[0] == code
+    for messages, code in (("east", 0), ("south", 1), ("south --accept-loss", 0)):
+        assert (await command(west, capsys, f"give-up {messages} --table Music"))[0] == code
     await together(west)

@@ -87,7 +87,7 @@ async def test_what_a_global_table_refuses(west, east, south):
     await south.create()
     await east.call("UpdateTable", DeletionProtectionEnabled=True)
     reads = {"ProvisionedThroughputOverride": {"ReadCapacityUnits": 1}}
-    for call, words in (
+    for call, messages in (
         (west.change("Create", "east"), "already existed as tables."),
         (west.change("Create", "south"), "a the new replica of table with name: \u2018Music\u2019"),
         (west.change("Create", "moon"), "following regions: [west, east, south]"),
@@ -102,7 +102,7 @@ async def test_what_a_global_table_refuses(west, east, south):
     ):
         said = await refusal(call)
         assert said.startswith("ValidationException")
-        assert words in said
+        assert messages in said
     west.cut = {"east"}
     assert await refusal(west.change("Delete", "east")) == "ServiceUnavailable: east is away"
     await together(west, east)

@@ -1,4 +1,4 @@
-"""What UpdateTable and wishes make of a strong table, and what is refused."""
+"""What UpdateTable and specs make of a strong table, and what is refused."""
 
 import asyncio
 
@@ -29,8 +29,8 @@ INDEX = {
 
 
 def want(region, **members):
-    wish = {"Regions": [{"Name": each} for each in region.world], "Witness": "south"}
-    return region.tables.want({"TableName": "Music", "Consistency": "STRONG"} | wish | members)
+    spec = {"Regions": [{"Name": each} for each in region.world], "Witness": "south"}
+    return region.tables.want({"TableName": "Music", "Consistency": "STRONG"} | spec | members)
 
 
 @in_regions
@@ -42,7 +42,7 @@ async def test_three_replicas_from_beginning_to_end(west, east, south):
     put, get = {"TableName": "Music", "Item": item("b")}, {"TableName": "Music", "Key": key("a")}
     insert = {"Statement": "INSERT INTO Music VALUE {'pk': 'b', 'sk': 'b'}"}
     await south.call("UpdateTable", DeletionProtectionEnabled=True)
-    for call, words in (
+    for call, messages in (
         (east.call("UpdateTimeToLive", **EXPIRY), "Time To Live is not supported"),
         (east.call("TransactWriteItems", TransactItems=[{"Put": put}]), "Transactions are not"),
         (east.call("TransactGetItems", TransactItems=[{"Get": get}]), "Transactions are not"),
@@ -54,7 +54,7 @@ async def test_three_replicas_from_beginning_to_end(west, east, south):
         (east.call("UpdateTable", DisassociationProtectionEnabled=False), "Disassociation is not"),
         (change_strong("Delete", east, (west, south)), "Cannot delete table Music in region south"),
     ):
-        assert (await refusal(call)).startswith(f"ValidationException: {words}")
+        assert (await refusal(call)).startswith(f"ValidationException: {messages}")
     await south.call("UpdateTable", DeletionProtectionEnabled=False)
     await west.put("b")
 
@@ -125,7 +125,7 @@ async def test_what_cannot_become_strong_stays_as_it_was(west, east, south):
 
 
 @in_regions
-async def test_three_equal_wishes_join_empty_tables(west, east, south):
+async def test_three_equal_specs_join_empty_tables(west, east, south):
     for each in (west, east):
         await each.create()
         want(each)

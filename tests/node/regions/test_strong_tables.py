@@ -141,7 +141,7 @@ async def test_deletions_are_forgotten_by_the_day_and_a_copy_says_what_it_is(wes
 
 
 @in_regions
-async def test_a_follower_that_has_campaigned_in_vain_shows_no_trouble_later(west, east, south):
+async def test_a_follower_that_has_campaigned_in_vain_shows_no_problem_later(west, east, south):
     await strongly_linked(west, east, south)
     west.cut = {"east", "south"}
     await asyncio.sleep(10)

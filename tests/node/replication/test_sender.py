@@ -161,7 +161,7 @@ async def test_a_clock_far_ahead_neither_freezes_an_item_nor_moves_the_other_clo
 
 
 @between_two
-async def test_a_backlog_is_told_and_outlives_a_crash_and_the_streams_day(west, east):
+async def test_a_backlog_is_reported_and_outlives_a_crash_and_the_streams_day(west, east):
     cut(west)
     for number in range(600):
         await west.write(str(number), "v")
@@ -178,7 +178,7 @@ async def test_a_backlog_is_told_and_outlives_a_crash_and_the_streams_day(west, 
 
 
 @between_two
-async def test_how_long_a_change_took_is_told_once(west, east):
+async def test_how_long_a_change_took_is_reported_once(west, east):
     await settled(west, east)
     cut(west)
     await west.write("a", "v")
@@ -234,10 +234,10 @@ async def test_a_pause_on_one_side_holds_both_ways(west, east):
 @between_two
 async def test_a_forgotten_tombstone_does_not_come_back(west, east):
     await west.write("old", None)
-    border = west.node.commit.stamps.last + 1
+    link = west.node.commit.stamps.last + 1
     await west.write("new", None)
     await settled(west, east)
-    west.link(forgets_before=border)
+    west.link(forgets_before=link)
     await forgetting.sweep(west.plane._source(west.table.identifier))
     east.link(round=1)
     await settled(west, east)

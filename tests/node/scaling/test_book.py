@@ -49,8 +49,11 @@ def test_the_stored_bytes_are_pinned_and_outlive_a_power_cut():
         scaling.book.keep(INDEX_WRITES, TARGET, [ACTIVITY])
         assert stored(scaling) == GOLDEN
 
-        book = (await crashed(scaling)).book
-        assert (list(book.targets()), list(book.activities())) == ([TARGET], [(1, ACTIVITY)])
+        target_store = (await crashed(scaling)).book
+        assert (list(target_store.targets()), list(target_store.activities())) == (
+            [TARGET],
+            [(1, ACTIVITY)],
+        )
 
     run(main())
 

@@ -45,15 +45,15 @@ async def rested(kept):
 def test_scaling_changes_the_object_and_applying_the_manifest_again_takes_no_units_away():
     async def scene(kept):
         scaling = kept.supervisor.scaling
-        wish = {"write": between(5, targetValue=70, schedules=[RAISING])}
-        await applied(kept, **PROVISIONED, autoScaling=wish)
+        spec = {"write": between(5, targetValue=70, schedules=[RAISING])}
+        await applied(kept, **PROVISIONED, autoScaling=spec)
         assert kept.object()["spec"]["provisionedThroughput"] == UNITS | {"writeCapacityUnits": 40}
         said = "auto scaling sets the units for writes of the table"
         assert kept.condition("AutoScaling") == ("True", "Scaled", said)
 
-        wish["write"]["scaleInCooldown"] = 60
+        spec["write"]["scaleInCooldown"] = 60
         more_reads = {"provisionedThroughput": UNITS | {"readCapacityUnits": 7}}
-        await applied(kept, **PROVISIONED | more_reads, autoScaling=wish)
+        await applied(kept, **PROVISIONED | more_reads, autoScaling=spec)
         assert (scaling.units(READS), scaling.units(OWN_WRITES)) == (7, 40)
         assert scaling.told() == ["min capacity to 40", "write capacity units to 40"]
         assert scaling.book.target(OWN_WRITES).minimum == 40
@@ -67,22 +67,22 @@ def test_scaling_changes_the_object_and_applying_the_manifest_again_takes_no_uni
     play(scene)
 
 
-def test_units_that_are_left_out_begin_at_the_minimums_and_an_index_keeps_its_wish():
+def test_units_that_are_left_out_begin_at_the_minimums_and_an_index_keeps_its_spec():
     async def scene(kept):
         kept.put_table()
         definitions = kept.object()["spec"]["attributeDefinitions"]
-        wish = {"read": between(2), "write": between(3, schedules=[RAISING])}
+        spec = {"read": between(2), "write": between(3, schedules=[RAISING])}
         await applied(
             kept,
             billingMode="PROVISIONED",
             autoScaling={"read": between(6), "write": between(7)},
             attributeDefinitions=[*definitions, {"attributeName": "a", "attributeType": "S"}],
-            globalSecondaryIndexes=[index("by-a", ("a", "HASH")) | {"autoScaling": wish}],
+            globalSecondaryIndexes=[index("by-a", ("a", "HASH")) | {"autoScaling": spec}],
         )
 
         scaling, (shown,) = kept.supervisor.scaling, kept.object()["spec"]["globalSecondaryIndexes"]
         assert [scaling.units(each) for each in (READS, OWN_WRITES, BY_A)] == [6, 7, 40]
-        assert shown["autoScaling"] == wish
+        assert shown["autoScaling"] == spec
         assert shown["provisionedThroughput"] == {"readCapacityUnits": 2, "writeCapacityUnits": 40}
 
     play(scene)
@@ -133,7 +133,7 @@ def test_a_retained_table_goes_on_being_scaled_under_its_next_object():
     play(scene)
 
 
-def test_what_cannot_be_kept_is_a_condition_and_an_event_and_the_last_good_wish_stays():
+def test_what_cannot_be_kept_is_a_condition_and_an_event_and_the_last_good_spec_stays():
     async def scene(kept):
         await applied(kept, autoScaling={"write": between(5)})
         assert kept.condition("AutoScaling")[:2] == ("False", "NotProvisioned")

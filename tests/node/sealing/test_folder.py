@@ -52,7 +52,7 @@ def plain_folder(path: Path) -> None:
 
 
 async def serve(path: Path, source: KeyFile, turns: int | None = None, *, queued=False) -> str:
-    """Until it is brought over, or for so many milliseconds. Returns the stage."""
+    """Until it is migrated, or for so many milliseconds. Returns the stage."""
     with DataFolder(path, create=True, now=0) as folder:
         encryption = Encryption(folder, source)
         below = RocksItemStore(
@@ -93,7 +93,7 @@ def sealed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, KeyFile]:
     return home / "data", KeyFile(home / "key")
 
 
-def test_a_bring_over_leaves_nothing_plain_and_all_items(sealed) -> None:
+def test_a_migration_leaves_nothing_plain_and_all_items(sealed) -> None:
     path, source = sealed
 
     assert files_showing(path, VALUE, PARTITION_KEY) == []
@@ -101,7 +101,7 @@ def test_a_bring_over_leaves_nothing_plain_and_all_items(sealed) -> None:
     assert verified(path, source) == (0, f"{path}: 1 tables, 300 items, 0 index entries; sound\n")
 
 
-def test_a_pod_goes_on_with_a_bring_over_that_was_broken_off(tmp_path: Path) -> None:
+def test_a_pod_goes_on_with_a_migration_that_was_broken_off(tmp_path: Path) -> None:
     plain_folder(tmp_path / "data")
     source = key_file(tmp_path / "key")
 
@@ -137,7 +137,7 @@ def test_a_key_that_cannot_be_read_leaves_a_plain_folder_plain(tmp_path: Path) -
         assert not folder.is_encrypted
 
 
-def test_a_folder_whose_own_ring_is_gone_gets_no_new_one(tmp_path: Path) -> None:
+def test_a_folder_whose_own_key_set_is_gone_gets_no_new_one(tmp_path: Path) -> None:
     source = key_file(tmp_path / "key")
     with DataFolder(tmp_path / "data", create=True, now=0) as folder:
         Encryption(folder, source)
@@ -156,7 +156,7 @@ def test_verify_says_what_it_can_without_the_key(sealed, tmp_path: Path) -> None
     assert (code, "cannot be opened with this key" in said, "damaged" in said) == (1, True, False)
 
 
-def test_verify_finds_a_value_that_is_not_as_it_was_sealed(tmp_path: Path) -> None:
+def test_verify_finds_a_value_that_is_not_as_it_was_encrypted(tmp_path: Path) -> None:
     plain_folder(tmp_path / "data")
     source = key_file(tmp_path / "key")
     asyncio.run(serve(tmp_path / "data", source))

@@ -36,7 +36,7 @@ def test_the_stored_bytes_stay_readable(path):
 
 
 def test_no_beginning_of_a_rotated_file_unwraps_before_the_old_key_is_whole(path):
-    """The steward wraps anew only what it can unwrap, so a torn file never becomes the key."""
+    """The key manager wraps anew only what it can unwrap, so a torn file never becomes the key."""
     source = KeyFile(path)
     old, text = source.wrap("", SECRET), f"{NEW.hex()}\n{OLD.hex()}"
     for length in range(len(text)):

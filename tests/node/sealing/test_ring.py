@@ -151,11 +151,11 @@ def test_a_data_key_gives_way_to_another_and_still_opens(monkeypatch: pytest.Mon
     monkeypatch.setattr(ring, "SEALS_MAX", 3)
     sealing = ring.Ring(3, bytes(32))
 
-    sealed = [sealing.seal(b"value", b"place") for _ in range(7)]
+    encrypted = [sealing.seal(b"value", b"place") for _ in range(7)]
 
-    assert len({each[: ring.NONCE_AT] for each in sealed}) == 3
-    assert len({each[ring.NONCE_AT : ring.TEXT_AT] for each in sealed}) == 7
-    assert {ring.Ring(3, bytes(32)).open(each, b"place") for each in sealed} == {b"value"}
+    assert len({each[: ring.NONCE_AT] for each in encrypted}) == 3
+    assert len({each[ring.NONCE_AT : ring.TEXT_AT] for each in encrypted}) == 7
+    assert {ring.Ring(3, bytes(32)).open(each, b"place") for each in encrypted} == {b"value"}
 
 
 def test_a_scratch_file_sorts_changes_alike_and_shows_none(tmp_path: Path) -> None:

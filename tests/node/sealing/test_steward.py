@@ -1,4 +1,4 @@
-"""Keys rotate, are changed, go and come back, and nothing that they have sealed is lost."""
+"""Keys rotate, are changed, go and come back, and nothing that they have encrypted is lost."""
 
 from __future__ import annotations
 
@@ -177,7 +177,7 @@ def test_a_deleted_table_s_keys_go_with_its_last_entry_once_that_is_durable(fami
     assert folder.start().store.get_from(family, key) == b"back"
 
 
-def test_a_bring_over_passes_over_a_locked_table_and_comes_back_to_it() -> None:
+def test_a_migration_passes_over_a_locked_table_and_comes_back_to_it() -> None:
     folder = Folder(is_plain=True)
     folder.store.write(WRITES[:1], sync=True)
     folder.below.write([("items", OWN_KEY + b"more", b"item")], sync=True)
@@ -199,7 +199,7 @@ def test_a_bring_over_passes_over_a_locked_table_and_comes_back_to_it() -> None:
 
 
 class SealedPods:
-    """The pods of a small cluster, each with a sealed store and a steward."""
+    """The pods of a small cluster, each with an encrypted store and a key manager."""
 
     def __init__(self, cluster: SmallCluster) -> None:
         self.cluster = cluster
@@ -231,7 +231,7 @@ class SealedPods:
 def test_replicas_wait_for_their_key_and_are_not_rebuilt(caplog) -> None:
     async def story() -> None:
         cluster = SmallCluster()
-        sealed, pods = SealedPods(cluster), cluster.pods
+        encrypted, pods = SealedPods(cluster), cluster.pods
         async with cluster:
             for name in ("Own", "Usual"):
                 await cluster.create_table(name)
@@ -240,29 +240,29 @@ def test_replicas_wait_for_their_key_and_are_not_rebuilt(caplog) -> None:
                 lambda: all(it.partitions[1].state.table.key_name == "own" for it in pods)
             )
             await put(cluster, "Own", "a")
-            await sealed.move_key(*pods, is_away=False)
+            await encrypted.move_key(*pods, is_away=False)
 
             leader = cluster.leader()
-            await sealed.move_key(leader, is_away=True)  # From one node: the others serve.
+            await encrypted.move_key(leader, is_away=True)  # From one node: the others serve.
             assert await names(cluster, "Own") == {"a"}
-            await sealed.restart(leader)
+            await encrypted.restart(leader)
             await put(cluster, "Own", "b")
             assert leader.partitions[1].stopped
             assert await names(cluster, "Own") == {"a", "b"}
 
-            await sealed.move_key(*pods, is_away=True)
+            await encrypted.move_key(*pods, is_away=True)
             await is_refused(cluster)
-            await sealed.restart(*pods)
+            await encrypted.restart(*pods)
             await is_refused(cluster)
             await asyncio.sleep(5)
 
-            await sealed.move_key(*pods, is_away=False)
+            await encrypted.move_key(*pods, is_away=False)
             await put(cluster, "Own", "c")
             assert await names(cluster, "Own") == {"a", "b", "c"}
             await cluster.until(lambda: len({it.partitions[1].log.applied for it in pods}) == 1)
 
-            await sealed.move_key(leader, is_away=True)
-            await sealed.restart(leader)
+            await encrypted.move_key(leader, is_away=True)
+            await encrypted.restart(leader)
             await cluster.execute("DeleteTable", TableName="Own")
             await cluster.until(lambda: not any(1 in it.partitions for it in pods))
             for pod in pods:

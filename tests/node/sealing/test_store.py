@@ -1,4 +1,4 @@
-"""A sealed store answers as a plain one does: also amid a bring-over, and after a power cut."""
+"""An encrypted store answers as a plain one does: also amid a migration, and after a power cut."""
 
 from __future__ import annotations
 
@@ -107,53 +107,53 @@ def test_it_answers_as_a_plain_store(seed: int, is_brought_over: bool, steps: li
     first = some_writes(chance, 400)
     plain.write(first, sync=True)
     (below if is_brought_over else sealing(below)).write(first, sync=True)
-    sealed, held = sealing(below), []
+    encrypted, held = sealing(below), []
     for step in steps:
         if step == "write":
             writes, sync = some_writes(chance, 20), chance.random() < 0.5
-            for each in (sealed, plain):
+            for each in (encrypted, plain):
                 each.write(writes, sync=sync)
-        elif step == "move" and sealed.plain:
-            sealed.move()
+        elif step == "move" and encrypted.plain:
+            encrypted.move()
         elif step == "range":
             deleted = some_range(chance)
-            for each in (sealed, plain):
+            for each in (encrypted, plain):
                 each.delete_range(*deleted)
                 each.sync()
         elif step == "cut":
             below.lose_power()
             plain.lose_power()
-            sealed = sealing(below)
+            encrypted = sealing(below)
         elif step == "hold":
             walked = some_range(chance)
-            held.append((sealed.cursor(*walked), plain.cursor(*walked)))
+            held.append((encrypted.cursor(*walked), plain.cursor(*walked)))
         for _ in range(3):
-            compare(sealed, plain, chance)
+            compare(encrypted, plain, chance)
 
-    assert content(sealed) == content(plain)
+    assert content(encrypted) == content(plain)
     assert all([*ours] == [*theirs] for ours, theirs in held)
 
 
-def test_a_power_cut_after_any_batch_of_a_bring_over_loses_nothing() -> None:
+def test_a_power_cut_after_any_batch_of_a_migration_loses_nothing() -> None:
     writes = [(family, key, b"value " + key) for family, key in KEYS]
     for kept in itertools.count():
         below, sealing = MemoryItemStore(), Sealing()
         below.write(writes, sync=True)
-        before, sealed = content(below), sealing(below)
+        before, encrypted = content(below), sealing(below)
         for _ in range(kept):
-            sealed.move()
-        was_last = not sealed.plain
+            encrypted.move()
+        was_last = not encrypted.plain
         below.sync()
-        while sealed.plain:
-            sealed.move()
+        while encrypted.plain:
+            encrypted.move()
 
         below.lose_power()
-        sealed = sealing(below)
+        encrypted = sealing(below)
 
-        assert content(sealed) == before
-        while sealed.plain:
-            assert sealed.move()
-        assert content(sealed) == before
+        assert content(encrypted) == before
+        while encrypted.plain:
+            assert encrypted.move()
+        assert content(encrypted) == before
         assert not any(below.cursor(family, b"", SEALED).take(1) for family in FAMILIES)
         if was_last:
             break
@@ -163,14 +163,14 @@ def test_a_power_cut_after_any_batch_of_a_bring_over_loses_nothing() -> None:
 def test_moves_that_a_reopening_has_undone_are_made_again() -> None:
     below = MemoryItemStore()
     below.write([("items", IN_ITEMS[0], b"value")], sync=True)
-    sealed = Sealing()(below)
-    sealed.move()
+    encrypted = Sealing()(below)
+    encrypted.move()
 
     below.lose_power()
-    sealed.reopen()
+    encrypted.reopen()
 
-    assert sealed.get(IN_ITEMS[0]) == b"value"
-    assert sealed.plain_tables() == [1]
+    assert encrypted.get(IN_ITEMS[0]) == b"value"
+    assert encrypted.plain_tables() == [1]
 
 
 def test_it_answers_alike_over_the_queue_of_a_pod(tmp_path: Path) -> None:
@@ -180,37 +180,37 @@ def test_it_answers_alike_over_the_queue_of_a_pod(tmp_path: Path) -> None:
     first = some_writes(chance, 400)
     for each in (below, plain):
         each.write(first, sync=False)
-    sealed = Sealing()(below)
+    encrypted = Sealing()(below)
     for _ in range(7):
         with below._turn:  # As while a sync is under way: all of this is queued.
             for _ in range(4):
                 writes, deleted = some_writes(chance, 30), some_range(chance)
-                for each in (sealed, plain):
+                for each in (encrypted, plain):
                     each.write(writes, sync=False)
                     if deleted[0] in ("items", "indexes", "expiries") and len(deleted[1]) > 9:
                         each.delete_range(*deleted)
-                if sealed.plain:
-                    sealed.move()
+                if encrypted.plain:
+                    encrypted.move()
                 for _ in range(12):
-                    compare(sealed, plain, chance)
+                    compare(encrypted, plain, chance)
         below.sync()
         for _ in range(40):
-            compare(sealed, plain, chance)
+            compare(encrypted, plain, chance)
 
-    assert not sealed.plain
-    assert all(sealed.get_from(*each) == plain.get_from(*each) for each in KEYS)
-    sealed.close()
+    assert not encrypted.plain
+    assert all(encrypted.get_from(*each) == plain.get_from(*each) for each in KEYS)
+    encrypted.close()
 
 
 def test_partition_keys_of_one_hash_keep_their_order(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(places, "xxh3_64_digest", lambda _: bytes(8))
     keys = [bytes(12) + b"%d\0\1%02d" % (key, at) for key in range(9) for at in range(20)]
-    sealed = Sealing()(MemoryItemStore())
+    encrypted = Sealing()(MemoryItemStore())
 
-    sealed.write([("items", key, b"") for key in keys], sync=False)
+    encrypted.write([("items", key, b"") for key in keys], sync=False)
 
-    assert [key for key, _ in sealed.cursor("items", keys[7], keys[-7])] == keys[7:-7]
-    assert [key for key, _ in sealed.cursor("items", b"", END, reverse=True)] == keys[::-1]
+    assert [key for key, _ in encrypted.cursor("items", keys[7], keys[-7])] == keys[7:-7]
+    assert [key for key, _ in encrypted.cursor("items", b"", END, reverse=True)] == keys[::-1]
 
 
 @pytest.mark.parametrize("hashed", [(S,), (N,), (B,), (N, S), (S, B, N, R)])
@@ -225,7 +225,7 @@ def test_the_partition_key_is_found_without_a_descriptor(hashed: tuple, index: i
 
 def test_values_and_partition_keys_do_not_show_below() -> None:
     below, key = MemoryItemStore(), TABLE.key(ITEMS[3])
-    below.write([("items", IN_ITEMS[-1], b"")], sync=True)  # So it is amid a bring-over.
+    below.write([("items", IN_ITEMS[-1], b"")], sync=True)  # So it is amid a migration.
     heads = {"items": b"", "expiries": bytes(16), "transactions": b"lock/"}
     writes = [(family, head + key, b"hidden") for family, head in heads.items()]
     writes += [("indexes", LOCAL[0].key(ITEMS[3]), b"hidden"), ("meta", b"job/1", b"hidden")]
@@ -240,24 +240,24 @@ def test_values_and_partition_keys_do_not_show_below() -> None:
 @pytest.mark.parametrize("family, error", [("items", StorageDamaged), ("log", LogDamaged)])
 def test_a_value_that_is_changed_or_misplaced_is_damaged(family: str, error: type) -> None:
     below, (one, other) = MemoryItemStore(), keys_of(TABLE)[:2]
-    sealed = Sealing()(below)
-    sealed.write([(family, one, b"1"), (family, other, b"2")], sync=True)
+    encrypted = Sealing()(below)
+    encrypted.write([(family, one, b"1"), (family, other, b"2")], sync=True)
     (stored, value), (_, others) = below.cursor(family, b"", END)
     flipped = [value[:at] + bytes([value[at] ^ 1]) + value[at + 1 :] for at in range(len(value))]
 
     for wrong in (others, b"", value[:20], *flipped):
         below.write([(family, stored, wrong)], sync=False)
         with pytest.raises(error):
-            sealed.get_from(family, one)
+            encrypted.get_from(family, one)
 
 
 def test_a_walk_that_has_met_damage_does_not_seem_to_end() -> None:
     below = MemoryItemStore()
-    sealed = Sealing()(below)
-    sealed.write([("items", IN_ITEMS[0], b"1")], sync=True)
+    encrypted = Sealing()(below)
+    encrypted.write([("items", IN_ITEMS[0], b"1")], sync=True)
     ((stored, value),) = below.cursor("items", b"", END)
     below.write([("items", stored[:25] + b"?" + stored[26:], value)], sync=True)
-    cursor = sealed.cursor("items", b"", END)
+    cursor = encrypted.cursor("items", b"", END)
 
     for _ in range(2):
         with pytest.raises(StorageFailed, match="is not what was sealed"):

@@ -27,22 +27,22 @@ def check_a_batch_reads_a_megabyte_of_a_partition_key(server):
         "wide", AttributeDefinitions=attributes(pk="S", sk="S"), KeySchema=keys("pk", "sk")
     )
     client = server.client()
-    wanted = [{"pk": {"S": pk}, "sk": {"S": sk}} for pk, sk in ("a1", "a2", "a3", "b1")]
+    desired = [{"pk": {"S": pk}, "sk": {"S": sk}} for pk, sk in ("a1", "a2", "a3", "b1")]
 
     def is_put(key):
         with contextlib.suppress(client.exceptions.ThrottlingException):
             return surely(client.put_item, TableName="wide", Item=key | {"v": {"S": "v" * 360_000}})
 
-    for key in wanted:
+    for key in desired:
         wait_for(lambda key=key: is_put(key), "a write that is not throttled")
     settings = {"ProjectionExpression": "pk, sk", "ConsistentRead": True}
 
-    first = surely(client.batch_get_item, RequestItems={"wide": {"Keys": wanted, **settings}})
+    first = surely(client.batch_get_item, RequestItems={"wide": {"Keys": desired, **settings}})
 
-    assert first["Responses"]["wide"] == [*wanted[:2], wanted[3]]
-    assert first["UnprocessedKeys"] == {"wide": {"Keys": [wanted[2]], **settings}}
+    assert first["Responses"]["wide"] == [*desired[:2], desired[3]]
+    assert first["UnprocessedKeys"] == {"wide": {"Keys": [desired[2]], **settings}}
     rest = surely(client.batch_get_item, RequestItems=first["UnprocessedKeys"])
-    assert (rest["Responses"], rest["UnprocessedKeys"]) == ({"wide": [wanted[2]]}, {})
+    assert (rest["Responses"], rest["UnprocessedKeys"]) == ({"wide": [desired[2]]}, {})
 
 
 def test_a_batch_reads_a_megabyte_of_a_partition_key(server):

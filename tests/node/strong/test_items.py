@@ -1,4 +1,4 @@
-"""Three processes whose descriptors name one journal, and nobody who steers."""
+"""Three processes whose descriptors name one cross-Region log, and nobody who steers."""
 
 import asyncio
 
@@ -171,7 +171,7 @@ async def test_the_first_seal_ends_it_everywhere(west, east, south):
 
 
 @in_regions
-async def test_a_batch_does_not_pass_the_journal_by(west, east, south):
+async def test_a_batch_does_not_pass_the_cross_region_log_by(west, east, south):
     await strong(west, east, south)
     head = batches.Head("Music", "west", west.table.table_id, east.table.table_id)
     with pytest.raises(ResourceNotFoundException, match="journal alone"):

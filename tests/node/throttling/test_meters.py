@@ -231,14 +231,14 @@ async def test_a_batch_hands_back_the_keys_of_a_throttled_table_and_fails_if_tha
     await served.create(create_body(TableName="Other"))
     await served.split(TABLE)
     await use_up_reads(served)
-    wanted = {"Keys": [key(name) for name in NAMES], "ConsistentRead": True}
+    desired = {"Keys": [key(name) for name in NAMES], "ConsistentRead": True}
 
-    both = {TABLE: wanted, "Other": {"Keys": [key()]}}
+    both = {TABLE: desired, "Other": {"Keys": [key()]}}
     answer = await served.call("BatchGetItem", RequestItems=both)
 
     answer["UnprocessedKeys"][TABLE]["Keys"].sort(key=str)
-    assert answer == {"Responses": {TABLE: [], "Other": []}, "UnprocessedKeys": {TABLE: wanted}}
-    refused = await reason_of(served.call("BatchGetItem", RequestItems={TABLE: wanted}))
+    assert answer == {"Responses": {TABLE: [], "Other": []}, "UnprocessedKeys": {TABLE: desired}}
+    refused = await reason_of(served.call("BatchGetItem", RequestItems={TABLE: desired}))
     assert refused[0] == "TableReadProvisionedThroughputExceeded"
 
 

@@ -1,4 +1,4 @@
-"""News is told once, and one sink's trouble is no other's."""
+"""Deltas is told once, and one sink's problem is no other's."""
 
 import orjson
 
@@ -32,7 +32,7 @@ def test_many_samples_are_taken_a_slice_at_a_time() -> None:
     assert taken == [SAMPLES_AT_ONCE, SAMPLES_AT_ONCE, 1]
 
 
-def test_news_that_cannot_be_read_or_is_unknown_spoils_no_other(caplog) -> None:
+def test_deltas_that_cannot_be_read_or_is_unknown_spoils_no_other(caplog) -> None:
     sinks, taken = Sinks(), []
     sinks.add_samples(taken.extend)
     sinks.add("keys", taken.extend)
