@@ -25,32 +25,32 @@ def pods(tmp_path: Path) -> Iterator[Pods]:
 
 def test_tables_of_clients_are_objects_and_objects_are_tables_of_clients(pods: Pods) -> None:
     client = client_of(pods.start_gateway())
-    with Keeper(pods.operator_port) as keeper:
+    with Keeper(pods.operator_port) as operator:
         create_music(client)
         put(client, "a")
-        assert keeper.objects["Music"]["table"]["TableName"] == "Music"
+        assert operator.objects["Music"]["table"]["TableName"] == "Music"
 
-        wanted = keeper.objects["Music"]
+        wanted = operator.objects["Music"]
         wanted["generation"] += 1
         wanted["table"]["DeletionProtectionEnabled"] = True
-        keeper.put("Music")
+        operator.put("Music")
         wait_for(lambda: _protected(client) or None, "the object's wish is carried out")
 
         client.update_table(TableName="Music", DeletionProtectionEnabled=False)
-        assert not keeper.objects["Music"]["table"].get("DeletionProtectionEnabled")
+        assert not operator.objects["Music"]["table"].get("DeletionProtectionEnabled")
         assert has(client, "a")
         client.delete_table(TableName="Music")
-        assert keeper.objects == {}
+        assert operator.objects == {}
         wait_for(lambda: True if client.list_tables()["TableNames"] == [] else None, "it is gone")
     client.close()
 
 
 def test_a_wish_outlives_the_supervisor_that_was_told_of_it(pods: Pods) -> None:
     client = client_of(pods.start_gateway())
-    with Keeper(pods.operator_port) as keeper:
+    with Keeper(pods.operator_port) as operator:
         create_music(client)
         surely(put, client, "a")
-        wanted = keeper.objects["Music"]
+        wanted = operator.objects["Music"]
     index = {
         "IndexName": "by-pk",
         "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
@@ -61,7 +61,7 @@ def test_a_wish_outlives_the_supervisor_that_was_told_of_it(pods: Pods) -> None:
         "GlobalSecondaryIndexes": [index],
         "Tags": [{"Key": "team", "Value": "records"}],
     }
-    keeper.put("Music")
+    operator.put("Music")
     pods.supervisor.kill()
     pods.start_supervisor("--tables-by-operator")
 
@@ -71,7 +71,7 @@ def test_a_wish_outlives_the_supervisor_that_was_told_of_it(pods: Pods) -> None:
         return True if states == ["ACTIVE"] else None
 
     wait_for(is_done, "the index that was wanted is there")
-    entry = keeper.ask("GET", "tables/Music")
+    entry = operator.ask("GET", "tables/Music")
     assert entry["object"] == {"uid": "uid of Music", "generation": 2, "deleting": False}
     assert entry["table"]["Tags"] == [{"Key": "team", "Value": "records"}]
     client.close()

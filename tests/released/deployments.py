@@ -237,10 +237,10 @@ class Pool(Replicated):
         return self.data / zone
 
     def keeping_tables(self):
-        keeper = Keeper(self.pods.operator_port)
+        operator = Keeper(self.pods.operator_port)
         for each in self.wishes():
-            keeper.objects[each["name"]] = {"generation": each["object"]["generation"]}
-        return keeper
+            operator.objects[each["name"]] = {"generation": each["object"]["generation"]}
+        return operator
 
     def wishes(self):
         """The tables that objects have asked for, as the operator is told of them."""

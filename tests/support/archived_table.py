@@ -1,4 +1,4 @@
-"""The table Music on a `Node` or a `SmallCluster`, and what it held when, to judge its archive."""
+"""The table Music on a `Node` or a `SmallCluster`, and what it held when, to check its archive."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The twins that an encrypted store needs in memory: a shelf, and a source whose keys a test moves."""
+"""In-memory fakes for an encrypted store: key files, and a source whose keys a test controls."""
 
 from __future__ import annotations
 

@@ -16,7 +16,8 @@ from stator_core.keys.key_format import HASH_SPACE
 class Cover(NamedTuple):
     """The segment has every change to the hashes [start, end) with after < stamp <= until.
 
-    No later change to them has a commit time up to `vouched`: it lies below every open lock.
+    No later change to them has a commit time up to `vouched`, the *watermark*: it lies below every
+    open lock.
     """
 
     start: int

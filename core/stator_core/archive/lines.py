@@ -30,7 +30,7 @@ class Window(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """`table` as it was last. Its window begins at `earliest`; `days` 0: only retained points keep it."""
+    """`table` as it was last. The window begins at `earliest`. `days` 0: retained points only."""
 
     name: str
     table: Table

@@ -1,11 +1,11 @@
 """The names and formats of archive objects, version 1, before compression and encryption.
 
-Golden bytes in tests/core/archive/test_objects.py retained point the layout: DO NOT CHANGE IT, make
+Golden bytes in tests/core/archive/test_objects.py pin the layout: DO NOT CHANGE IT, make
 a version 2.
 
     lines/LINE                          a `Line`
     pins/OWNER/NAME                     a `Pin`
-    claims/OWNER/RUN-COUNT              empty: a keeper of this owner runs
+    claims/OWNER/RUN-COUNT              empty: an archive manager of this owner runs
     data/LINE/changes/PARTITION-AFTER   a segment: its `Cover`s, and records of the feed
     data/LINE/bases/BEGAN-ENDED         a base: its `Slice`s. Written when they all are there
     data/LINE/slices/BEGAN/NAME         stored items, in the order of their keys

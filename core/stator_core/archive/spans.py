@@ -49,7 +49,7 @@ def remaining(spans: Spans, cursor: int) -> Spans:
 
 
 def covers(spans: Spans, after: int, until: int, vouched: int) -> list[Cover]:
-    """Of a segment. It vouches for nothing that was split off: the locks went with it."""
+    """Of a segment. What was split off gets no watermark: the locks went with it."""
     return [
         Cover(start, end, begins, min(ends, until), vouched if until <= ends else 0)
         for start, end, ends, since, begins in _owed(spans, after)

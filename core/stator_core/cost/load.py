@@ -14,7 +14,7 @@ MINUTE: Final = 60
 HOUR: Final = 3_600
 TARGET_PERCENT: Final = 70  # what AWS's console proposes for auto scaling
 JITTER_SECONDS: Final = 1.0
-RESUMING_SECONDS: Final = 15.0  # until every process has told what it had kept
+RESUMING_SECONDS: Final = 15.0  # until every process has reported what it had kept
 
 Span = tuple[float, float]
 
@@ -42,7 +42,7 @@ class Load(NamedTuple):
 
 
 def spans_of(minutes: Iterable[tuple[int, float]], start: float, now: float) -> list[Span]:
-    """From the seconds that each minute was told of, oldest first. Spans that touch are joined."""
+    """From the seconds reported for each minute, oldest first. Spans that touch are joined."""
     spans: list[Span] = []
     for minute, seconds in minutes:
         ends = min(minute + MINUTE, now)

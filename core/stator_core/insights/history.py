@@ -1,8 +1,8 @@
 """The sketches of all processes, merged by minute, for a day and within a bound of memory.
 
-In: what counters tell, and when. Out: the sketches of a span of time. A setting is part of the key,
-so insights that are switched off and on again begin empty. Invariant: it holds no more than
-`bytes_max`; the oldest minutes go first.
+In: what key counters report, and when. Out: the sketches of a span of time. A setting is part of
+the key, so insights that are switched off and on again begin empty. Invariant: it holds no more
+than `bytes_max`; the oldest minutes go first.
 """
 
 from __future__ import annotations
@@ -32,8 +32,8 @@ class History:
         self._ages: deque[tuple[int, Line]] = deque()  # in the order of their making
         self.bytes = 0
 
-    def take(self, told: Told, now: float) -> None:
-        line, minute = (told.insight, told.measure, told.grain), int(now // MINUTE) * MINUTE
+    def take(self, delta: Told, now: float) -> None:
+        line, minute = (delta.insight, delta.measure, delta.grain), int(now // MINUTE) * MINUTE
         minutes = self._lines.setdefault(line, {})
         sketch = minutes.get(minute)
         if sketch is None:
@@ -41,7 +41,7 @@ class History:
             self._ages.append((minute, line))
         else:
             self.bytes -= _bytes_of(sketch)
-        sketch.merge(told.sketch)
+        sketch.merge(delta.sketch)
         sketch.trim()
         self.bytes += _bytes_of(sketch)
         self.forget(now)

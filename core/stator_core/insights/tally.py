@@ -102,20 +102,20 @@ class Tally:
         """What it has seen since it was last asked."""
         grains: dict[Grain, dict[Measure, Sketch[bytes]]]
         grains = {"partition": self._partitions, "item": self._items}
-        told = []
+        deltas = []
         for grain, sketches in grains.items():
             for measure, sketch in sketches.items():
                 sketch.trim()
-                told.append(Told(self._insight, measure, grain, sketch))
+                deltas.append(Told(self._insight, measure, grain, sketch))
             sketches.clear()
-        return told
+        return deltas
 
 
-def to_json(told: Told) -> list[Any]:
-    insight, sketch = told.insight, told.sketch
+def to_json(delta: Told) -> list[Any]:
+    insight, sketch = delta.insight, delta.sketch
     counts = {b2a_base64(key, newline=False).decode(): n for key, n in sketch.counts.items()}
     setting = [insight.identifier, insight.mode, insight.since]
-    return [setting, told.measure, told.grain, sketch.total, sketch.error, counts]
+    return [setting, delta.measure, delta.grain, sketch.total, sketch.error, counts]
 
 
 def from_json(said: list[Any]) -> Told | None:

@@ -1,13 +1,13 @@
 """The wire format of messages between the members of a cross-Region log, version 1.
 
-    letter  0x81 | head length u16 | head, JSON | notes
-    note    type u8 | length u32 | a Raft message, an ask or a reply
-    ask     kind u8 | based on u64 | stamp u64 | origin u8 | life u32 | number u64 | term u64
+    message 0x81 | head length u16 | head, JSON | notes
+    note    type u8 | length u32 | a Raft message, a request or a reply
+    request kind u8 | based on u64 | stamp u64 | origin u8 | life u32 | number u64 | term u64
             | key length u16 | key | item, JSON
     reply   life u32 | number u64 | index u64
 
-Integers are big-endian. The first byte tells a message from a batch, whose road it takes. An ask is
-also the data of its log entry, so DO NOT CHANGE IT. The head may get members.
+Integers are big-endian. The first byte tells a message from a batch, which uses the same call. A
+request is also the data of its log entry, so DO NOT CHANGE IT. The head may get members.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Kind(IntEnum):
 class Ask(NamedTuple):
     """A write holds if its item was not written after the index that it is `based_on`.
 
-    `origin`, `life` and `number` name the ask. Only the leader of `term` takes it.
+    `origin`, `life` and `number` name the request. Only the leader of `term` takes it.
     """
 
     kind: Kind
@@ -121,7 +121,7 @@ def decode(data: bytes) -> tuple[Head, list[Note]]:
 
 
 def admitted(table: Table | None, head: Head) -> Table:
-    """Raises ResourceNotFoundException unless this table hears that sender now."""
+    """Raises ResourceNotFoundException unless this table accepts that sender now."""
     if not (table and table.replication and table.strong and table.strong.group == head.group):
         raise ResourceNotFoundException("The replica does not exist in this Region")
     peer = table.replication.peer(head.source_region)

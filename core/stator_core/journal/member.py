@@ -51,7 +51,7 @@ class Outcome(NamedTuple):
 
 
 class Unapplied(NamedTuple):
-    """`own` are the numbers of this life's asks among the writes."""
+    """`own` are the numbers of this incarnation's requests among the writes."""
 
     writes: list[Write]
     own: list[int]

@@ -1,6 +1,6 @@
 """The gauges that follow from the catalog: tables' provisioned units, and the account's quotas.
 
-Each is told once in five minutes, as CloudWatch has them, and at once when it changes.
+Each is reported once in five minutes, as CloudWatch has them, and at once when it changes.
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ class Member(NamedTuple):
     state: State = State.INVITED
 
 
-_TOLD = itemgetter(*Member._fields[1:-1])
+_STORED_FIELDS = itemgetter(*Member._fields[1:-1])
 
 
 class Agreement:
@@ -105,8 +105,8 @@ class Agreement:
                 raise ValueError("a member cannot be read")
 
     def member(self, key: str) -> Member:
-        told = self.facts[f"member:{key}"][2]
-        return Member._make((key, *_TOLD(told), State(self.version(f"state:{key}"))))
+        fields = self.facts[f"member:{key}"][2]
+        return Member._make((key, *_STORED_FIELDS(fields), State(self.version(f"state:{key}"))))
 
     @property
     def me(self) -> Member:
@@ -141,8 +141,8 @@ class Agreement:
         return self.version(f"state:{key}") == State.GONE
 
     def add(self, member: Member) -> None:
-        told = {name: getattr(member, name) for name in Member._fields[1:-1]}
-        self.facts[f"member:{member.key}"] = [0, "", told]
+        fields = {name: getattr(member, name) for name in Member._fields[1:-1]}
+        self.facts[f"member:{member.key}"] = [0, "", fields]
         self.move(member.key, member.state)
 
     def move(self, key: str, state: State) -> None:

@@ -33,7 +33,7 @@ def form_of(table: Table) -> dict[str, Any]:
 
 
 def likeness_of(table: Table) -> dict[str, Any]:
-    """What two tables must have in common to join, by the words for it."""
+    """What two tables must have in common to join, by description."""
     indexes = {each.name: _index(each) for each in table.global_indexes}
     return form_of(table) | {"global indexes": indexes, "times to live": table.expires_by}
 

@@ -24,8 +24,8 @@ from stator_core.tables.table import Table
 
 
 def group_of(agreement: Agreement) -> Strong:
-    told = agreement.get("strong")
-    return Strong(told["group"], tuple(told["regions"]), told["witness"])
+    fact = agreement.get("strong")
+    return Strong(fact["group"], tuple(fact["regions"]), fact["witness"])
 
 
 def is_witness(agreement: Agreement) -> bool:

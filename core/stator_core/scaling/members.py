@@ -155,8 +155,8 @@ def tracking_of(name: str, members: Members) -> Tracking:
 
 
 def tracking_members(tracking: Tracking) -> Members:
-    told = tracking.percent, tracking.in_cooldown, tracking.out_cooldown, tracking.never_in
-    return present(dict(zip(TRACKING_MEMBERS, told, strict=True)))
+    values = tracking.percent, tracking.in_cooldown, tracking.out_cooldown, tracking.never_in
+    return present(dict(zip(TRACKING_MEMBERS, values, strict=True)))
 
 
 def present(members: Members) -> Members:

@@ -56,9 +56,9 @@ def is_said(agreement: Agreement, key: Key) -> bool:
 def said(agreement: Agreement, key: Key, member: str) -> Setting | None:
     """What cannot be read, or kept, counts as nothing."""
     try:
-        told = agreement.get(_name(key, member))
-        tracking = told["tracking"] and Tracking(**told["tracking"])
-        setting = Setting(told["minimum"], told["maximum"], tracking or None)
+        fact = agreement.get(_name(key, member))
+        tracking = fact["tracking"] and Tracking(**fact["tracking"])
+        setting = Setting(fact["minimum"], fact["maximum"], tracking or None)
         if tracking and not all(map(isinstance, asdict(tracking).values(), _TRACKING_TYPES)):
             return None
         setting.check(key)
@@ -81,8 +81,8 @@ def inherited(agreement: Agreement, key: Key) -> Setting | None:
 def offer(agreement: Agreement, key: Key, change: Change | None, now: float) -> None:
     """Tell the others whether this Region's policy would lower the write units."""
     is_calm = change is not None and change.by_policy and change.units < change.before
-    told = [change.before, change.units] if change and is_calm else None
-    agreement.put(f"calm:{key.index}:{agreement.own}", told, now)
+    fact = [change.before, change.units] if change and is_calm else None
+    agreement.put(f"calm:{key.index}:{agreement.own}", fact, now)
 
 
 def agreed(agreement: Agreement, key: Key, change: Change, now: float) -> Change | None:

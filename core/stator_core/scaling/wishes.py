@@ -1,7 +1,7 @@
 """Parses the auto scaling spec of a `Table` object, and derives its targets.
 
-In: `AutoScaling` of a spec: {"Read": WISH, "Write": WISH} for the table, and likewise for each
-global index. A WISH is the object's own members with a capital first letter. Invariant: a spec is
+In: `AutoScaling` of a spec: {"Read": SPEC, "Write": SPEC} for the table, and likewise for each
+global index. A SPEC is the object's own members with a capital first letter. Invariant: a spec is
 applied when it changes, never again, so it does not undo what its schedules or other Regions did.
 """
 

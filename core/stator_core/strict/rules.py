@@ -1,6 +1,6 @@
 """The two sets of rules: `EASY` by default, and `STRICT` with `stator local --strict`.
 
-The life of tables holds one of the two. What can be decided at the server is the node's `strict/`.
+`TableLife` holds one of the two. What can be decided at the gateway is the node's `strict/`.
 """
 
 from __future__ import annotations

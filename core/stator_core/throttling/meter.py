@@ -77,7 +77,7 @@ class Meter:
             self.take(self.reads, key, capacity.read_units(_size(stored), is_consistent))
 
     def evaluate(self, table: Table, request: WriteRequest, view: View, stamp: int) -> Evaluation:
-        """`evaluate_write`, admitted and charged. Throttling is told before a false condition.
+        """`evaluate_write`, admitted and charged. Throttling is reported before a false condition.
 
         An index holds a write up only if it would change.
         """

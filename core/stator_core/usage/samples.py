@@ -75,7 +75,7 @@ def to_json(sample: Sample) -> list[Any]:
     return [metric, dict(dimensions), *point]
 
 
-def from_json(told: list[Any]) -> Sample:
+def from_json(encoded: list[Any]) -> Sample:
     """Raises ValueError, TypeError for what is no sample."""
-    metric, dimensions, number, total, least, most, buckets = told
+    metric, dimensions, number, total, least, most, buckets = encoded
     return series(metric, **dimensions), Point(number, total, least, most, tuple(buckets))

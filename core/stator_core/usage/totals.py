@@ -16,7 +16,9 @@ from stator_core.exposition import Buckets, Family, Reading
 from stator_core.usage.by_table import OTHER, ByTable
 from stator_core.usage.samples import LATENCY_MILLISECONDS, Point, Sample, Series
 
-LEVEL_SECONDS: Final = 360.0  # a level that is not told again is over; some come every five minutes
+LEVEL_SECONDS: Final = (
+    360.0  # a level that is not reported again is over; some come every five minutes
+)
 _LEVEL = re.compile(
     "Provisioned|OnDemandMax|Account|MaxProvisioned|OnlineIndexPercentage|Pending|Replication"
 )
@@ -30,7 +32,7 @@ class Totals:
     """Times are seconds of a clock that never goes back."""
 
     def __init__(self) -> None:
-        # Apart, because levels are told of idle tables too, which would then keep their places.
+        # Apart, because idle tables report levels too, and would then keep their places.
         self._amounts: ByTable[Kept] = ByTable(dict)
         self._levels: ByTable[Kept] = ByTable(dict)
         self._of_account: Kept = {}

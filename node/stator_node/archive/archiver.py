@@ -30,7 +30,7 @@ from stator_node.pending import rest
 logger = logging.getLogger(__name__)
 
 SEGMENT_SECONDS = 2.0
-# Without an archive manager nobody says that siblings have moved, so idle partitions checkpoint this often.
+# Idle partitions checkpoint this often if no archive manager reports their siblings' progress.
 ALONE_SECONDS = 60.0
 LATE_SECONDS = 10.0  # from then on, what waits is counted
 WAITING_SECONDS_MAX = 3 * 86_400.0
@@ -64,7 +64,7 @@ class Feed(Protocol):
 
 
 class Archiver:
-    """`room` bounds how many segments the process holds at once."""
+    """`slots` limits how many segments the process holds at once."""
 
     def __init__(
         self,
@@ -104,7 +104,7 @@ class Archiver:
             self._problems.present.pop(self._work, None)
 
     def progress(self, request: Wish, *, is_too_large: bool) -> Progress:
-        """Hear the archive manager, and answer. Raises StorageFailed."""
+        """Take the archive manager's request, and answer. Raises StorageFailed."""
         feed, problem = self.feed, self._problems.present.get(self._work)
         self._asked_at = self._clock.monotonic()
         self._desired = max(self._desired, *request)
@@ -160,7 +160,7 @@ class Archiver:
         ):
             held, self._checkpoint_at = feed.held(), began
             checkpoint = await feed.checkpoint(self._desired)
-            # What a predecessor stored last may be news to the siblings, too.
+            # What a predecessor stored last may be unknown to the siblings, too.
             has_update = bool(self._oldest()) or not self._watermark
             while feed.cursor() < checkpoint.stamp and (
                 has_update or checkpoint.vouched > self._watermark_now()
@@ -174,7 +174,7 @@ class Archiver:
         self._caught_up_at = began
 
     async def _write_segment(self, checkpoint: Cut) -> bool:
-        """True: it reaches the checkpoint, and vouches."""
+        """True: it reaches the checkpoint, and advances the watermark."""
         feed = self.feed
         after, owed = feed.cursor(), feed.spans()
         changes = self._changes(after, checkpoint.stamp)

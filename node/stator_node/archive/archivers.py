@@ -45,14 +45,14 @@ class Archivers:
         return archiver
 
     def progress(self, wishes: dict[str, Wish]) -> list[Progress]:
-        led, told = self._led(), []
+        led, reports = self._led(), []
         waiting = [each.waiting_bytes for each in led]
         too_large = max(waiting) if any(waiting) and sum(waiting) > self._free_bytes() else None
         for each in led:
             request = wishes.get(each.feed.line, Wish())
             with suppress(StorageFailed):  # The archiver meets it too, and says so.
-                told.append(each.progress(request, is_too_large=each.waiting_bytes == too_large))
-        return told
+                reports.append(each.progress(request, is_too_large=each.waiting_bytes == too_large))
+        return reports
 
     def families(self) -> Iterator[Family]:
         led = self._led()

@@ -96,16 +96,16 @@ class VeiledItems(ChangedItems):
             self._database.executescript(_BEGIN_ENCRYPTED)
 
     def note(self, changes: Iterable[Change]) -> None:
-        seal = self._cipher.seal
+        encrypt = self._cipher.encrypt
         rows = (
-            (*self._encrypted(c.item_key), c.stamp, seal(c.before), c.stamp, seal(c.after))
+            (*self._encrypted(c.item_key), c.stamp, encrypt(c.before), c.stamp, encrypt(c.after))
             for c in changes
         )
         with _as_os_error():
             self._database.executemany(_NOTE_ENCRYPTED, rows)
 
     def between(self, start: bytes, end: bytes) -> Iterator[Changed]:
-        bounds, opened = (*self._encrypted(start), *self._encrypted(end)), self._cipher.open
+        bounds, opened = (*self._encrypted(start), *self._encrypted(end)), self._cipher.decrypt
         with _as_os_error():
             for key, old, new, stamp in self._database.execute(_BETWEEN_ENCRYPTED, bounds):
                 yield Changed(opened(bytes.fromhex(key)), opened(old), opened(new), stamp)
@@ -116,7 +116,7 @@ class VeiledItems(ChangedItems):
     def _compare(self, one: str, other: str) -> int:
         left, right = (
             self._cipher.decrypt(bytes.fromhex(one)),
-            self._cipher.open(bytes.fromhex(other)),
+            self._cipher.decrypt(bytes.fromhex(other)),
         )
         return (left > right) - (left < right)
 

@@ -55,7 +55,7 @@ class HostedFeed:
 
     async def checkpoint(self, above: int) -> Cut:
         if self._state().frozen_for is not None:
-            # No barrier passes, and none is needed. Its heir will vouch.
+            # No barrier passes, and none is needed. Its heir will advance the watermark.
             bounds = change_format.feed_bounds(self.partition_id, self.cursor())
             last = self.commit.store.cursor("changes", *bounds, reverse=True).take(1)
             return Cut(change_format.stamp_of(last[0][0]) if last else self.cursor(), 0)

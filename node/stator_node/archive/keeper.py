@@ -1,9 +1,9 @@
 """The archive manager: opens and ends timelines, and retains points in time on them.
 
-A table's descriptor names the timeline that it feeds. Each round hears the partitions, and tells
-them how far to checkpoint; what touches the store is in `line_work.py`. Invariants: a timeline is
-on record before a descriptor names it; a timeline is fed for as long as recovery is on or a
-retained point waits for it, unless its feed must be given up.
+A table's descriptor names the timeline that it feeds. Each round reads the partitions' progress,
+and tells them how far to checkpoint; what touches the store is in `line_work.py`. Invariants: a
+timeline is on record before a descriptor names it; a timeline is fed for as long as recovery is on
+or a retained point waits for it, unless its feed must be given up.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ class Keeper:
         self._works: dict[str, LineWork] = {}
         self._held: list[str] = []  # timelines that a request is busy with
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
-        self._told_problem: Trouble | None = None
+        self._reported_problem: Trouble | None = None
 
     # `keeping.Keeping`.
 
@@ -131,7 +131,7 @@ class Keeper:
 
     def status(self) -> dict[str, Any]:
         return {
-            "trouble": next(iter(self._shared.troubles.present.values()), self._told_problem),
+            "trouble": next(iter(self._shared.troubles.present.values()), self._reported_problem),
             "tables": {
                 table.name: {"lag_seconds": round(work.lag_seconds, 3)}
                 for table in self._catalog.tables.values()
@@ -155,7 +155,7 @@ class Keeper:
         return present
 
     def _is_lost(self) -> bool:
-        """Whether there was an owner before this record, whose timelines and retained points are not in it yet."""
+        """Whether an earlier owner's timelines and retained points are not yet in this record."""
         if not self._record.owner:
             timelines = (each.archive_line for each in self._catalog.tables.values())
             named = next(filter(None, timelines), "").partition("/")[0]
@@ -248,7 +248,7 @@ class Keeper:
         else:
             self._tasks.start(self._check_foreign(point))
 
-    # What time brings.
+    # Background work.
 
     async def run(self) -> None:
         """Until cancelled."""
@@ -294,35 +294,37 @@ class Keeper:
                 self._open(table)  # The record was lost before the store had the timeline.
         timelines = (each.archive_line for each in self._catalog.tables.values())
         works = [self._work(timeline) for timeline in timelines if timeline is not None]
-        wishes = {each.name: each.wish() for each in works}
-        told = await self._partitions.progress(self._record.owner, wishes)
-        self._told_problem = next((each.trouble for each in told if each.trouble), None)
+        requests = {each.name: each.wish() for each in works}
+        reports = await self._partitions.progress(self._record.owner, requests)
+        self._reported_problem = next((each.trouble for each in reports if each.trouble), None)
         by_timeline = defaultdict(list)
-        for each in told:
+        for each in reports:
             by_timeline[each.line].append(each)
         for work in works:
             self._look_after(work, by_timeline[work.name])
         self._passes_on = not self._passes_on and any(
-            len(by_timeline[each.name]) > 1 and each.wish() != wishes[each.name] for each in works
+            len(by_timeline[each.name]) > 1 and each.wish() != requests[each.name] for each in works
         )
-        if self._told_problem is None and (self._passes_on or any(w.is_awaited() for w in works)):
+        if self._reported_problem is None and (
+            self._passes_on or any(w.is_awaited() for w in works)
+        ):
             return HURRIED_SECONDS
         return ROUND_SECONDS if works else IDLE_SECONDS
 
-    def _look_after(self, work: LineWork, told: list[Progress]) -> None:
+    def _look_after(self, work: LineWork, reports: list[Progress]) -> None:
         table, timeline = work.table(), work.name
         if table is None:
             return
         self._record.change_line(
             timeline, table=table.unarchived(), days=table.recovery_days, ended=0
         )
-        work.hear(told)
+        work.hear(reports)
         # The feed of a table that is being deleted grows no more, and its last backup needs it.
         if timeline in self._held or table.status == "DELETING":
             return
         if not table.recovery_days and not self._points.waiting_on(timeline):
             self._end(table, timeline)
-        elif work.kept.is_broken or any(each.gives_up for each in told):
+        elif work.kept.is_broken or any(each.gives_up for each in reports):
             self._give_up(table, timeline)
 
     async def _check_foreign(self, point: Pin) -> None:

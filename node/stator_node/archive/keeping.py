@@ -32,8 +32,7 @@ class Keeping(Protocol):
     async def pin_now(self, name: str, table: Table, note: dict[str, Any]) -> Pin:
         """Keep the table with all that was answered before this call, and nothing begun after it.
 
-        Recovery may be off, and the table DELETING. A name that is retained already gives that
-        retained point.
+        Recovery may be off, and the table DELETING. An existing name gives that point.
         """
 
     def retain(
@@ -42,7 +41,7 @@ class Keeping(Protocol):
         """Keep a moment from the window's beginning up to now; with `since`, all back to that."""
 
     async def until_whole(self, name: str) -> Pin:
-        """Wait until the store alone can give a retained point. Raises NotRestorable where it never will."""
+        """Wait until the store alone can restore it. Raises NotRestorable if it never will."""
 
     def failure_of(self, name: str) -> str | None:
         """Why a retained point will never be whole."""

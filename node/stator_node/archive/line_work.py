@@ -1,8 +1,8 @@
 """Maintains one timeline in the store: takes bases, completes retained points, removes old data.
 
 Driven by `keeper.py`, which brings the partitions' progress. Invariants: a window is shortened on
-record and in the store before anything of it is removed; it never begins beyond what the store
-vouches for.
+record and in the store before anything of it is removed; it never begins beyond the store's
+watermark.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ REQUESTS_AT_ONCE = 4
 
 @dataclass
 class Shared:
-    """What all timelines of an archive manager work with. `news` has it ask the partitions at once."""
+    """Shared by all timelines. Setting `news` has the archive manager poll partitions at once."""
 
     record: ArchiveRecord
     catalog: Catalog
@@ -100,24 +100,24 @@ class LineWork:
         return Wish(self._moved, max([self.kept.based, self.kept.earliest, *retained]))
 
     def is_awaited(self) -> bool:
-        """Whether somebody waits for the next word of its partitions."""
+        """Whether somebody waits for the next report of its partitions."""
         return self._watermark < self.wish().at_once and self.lag_seconds < 2 * RETRY_SECONDS
 
-    def hear(self, told: list[Progress]) -> None:
+    def hear(self, reports: list[Progress]) -> None:
         """What its partitions say; some may be missing. Raises StorageFailed."""
         kept, now = self.kept, self._shared.clock.monotonic()
         latest, watermark = reach(
-            [Cover(p.first, p.last + 1, 0, p.latest, p.vouched) for p in told], 0
+            [Cover(p.first, p.last + 1, 0, p.latest, p.vouched) for p in reports], 0
         )
         self._watermark = max(self._watermark, watermark)
         if latest:
             self._received_at, self._has_read_window = now, False
         if kept.whole_from:
             self.latest = max(self.latest, latest)
-        self.lag_seconds = max([now - self._received_at, *(each.lag_seconds for each in told)])
-        self._moved = max([self._moved, *(each.moved for each in told)])
-        self._weight += sum(each.size + each.segments * SEGMENT_WEIGHT for each in told)
-        if any(each.size for each in told):
+        self.lag_seconds = max([now - self._received_at, *(each.lag_seconds for each in reports)])
+        self._moved = max([self._moved, *(each.moved for each in reports)])
+        self._weight += sum(each.size + each.segments * SEGMENT_WEIGHT for each in reports)
+        if any(each.size for each in reports):
             self._record.change_line(self.name, has_changed=True)
         is_heavy = self._weight > max(kept.base_bytes, BASE_WEIGHT_MIN)
         is_old = kept.has_changed and self.latest - kept.based > DAY
@@ -231,7 +231,7 @@ class LineWork:
             await removal.remove_unneeded(shared.archive, self.name, needed, taken_from)
             return
         await removal.remove_line(shared.archive, self.name)
-        # Once more later: a partition that had not heard of the end may still have written.
+        # Once more later: a partition that did not know of the end may still have written.
         now = asyncio.get_running_loop().time()
         if self._emptied_at is None:
             self._emptied_at = now

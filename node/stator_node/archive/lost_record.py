@@ -22,7 +22,7 @@ async def find_all(record: ArchiveRecord, archive: Objects, now: int) -> None:
 
 
 async def find_pins(record: ArchiveRecord, archive: Objects, now: int) -> None:
-    """Those that the record has never heard of, with their timelines."""
+    """Those that the record does not know, with their timelines."""
     folder = f"{objects.PINS}{record.owner}/"
     for name, _ in await archive.listed(folder):
         if name[len(folder) :] not in record.pins and name not in record.unpinned:

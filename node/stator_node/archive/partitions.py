@@ -12,7 +12,7 @@ from stator_node.archive.troubles import Trouble
 class Cut(NamedTuple):
     """Every change of a partition up to `stamp` is applied, and every later one lies above it.
 
-    No later one has a commit time up to `vouched`.
+    No later one has a commit time up to `vouched`, the watermark.
     """
 
     stamp: int
@@ -20,7 +20,7 @@ class Cut(NamedTuple):
 
 
 class Wish(NamedTuple):
-    """Up to where the segments of a timeline should vouch, even those of idle partitions."""
+    """The watermark that a timeline's segments should reach, even those of idle partitions."""
 
     soon: int = 0
     at_once: int = 0
@@ -55,7 +55,7 @@ class Partitions(Protocol):
         """Have a table in DELETING take no more writes."""
 
     async def checkpoint(self, table: Table, above: int) -> Cut:
-        """Checkpoint all, once they feed its timeline: the greatest stamp, and the least that is vouched.
+        """Checkpoint all, once they feed its timeline: the greatest stamp and least watermark.
 
         Raises DynamoDBError.
         """

@@ -77,7 +77,7 @@ class Pins:
         return True
 
     async def sweep(self, now: int) -> bool:
-        """True: every copy in the store is of a retained point on record, and no other archive manager may need more.
+        """True: every copy in the store is on record, and no other archive manager needs more.
 
         Raises as `find_pins` does.
         """

@@ -1,6 +1,6 @@
 """The archive manager's durable state, in the family "meta" beside the catalog. Version 1.
 
-    archive/owner        the owner, and whether its lines and pins are still to be found
+    archive/owner        the owner, and whether timelines and retained points are still to be found
     archive/claims       the last claim of each recent run, and how long removal still waits
     archive/lines/LINE   a `KeptLine`
     archive/pins/NAME    a `Pin`, or the name of its copy in the store, which is to go

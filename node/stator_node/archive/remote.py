@@ -88,7 +88,9 @@ class RemotePartitions:
             for node in self._view.fresh()
             if wishes or node.report.get(ARCHIVE, owner) != owner
         ]
-        return [Progress(*each) for told in await asyncio.gather(*asked) for each in told or ()]
+        return [
+            Progress(*each) for reports in await asyncio.gather(*asked) for each in reports or ()
+        ]
 
     def stop(self) -> None:
         """The nodes go on by themselves."""

@@ -117,7 +117,7 @@ async def remove_unneeded(
 
 
 async def remove_line(archive: Objects, timeline: str) -> None:
-    """The timeline's own object goes last: by it, an archive manager whose record is lost finds the rest."""
+    """The timeline's own object goes last: after a lost record, it leads to the rest."""
     for folder in (objects.bases_of(timeline), objects.data_of(timeline)):
         names, after = Names(archive, folder), ""
         while found := (await names.after(after)).names:
@@ -141,7 +141,7 @@ async def _remove_slices(
 
 
 async def _remove_segments(archive: Objects, timeline: str, needed: list[needs.Stretch]) -> None:
-    """Leaps over what is needed. The last of a page is judged again, when its end is known."""
+    """Leaps over what is needed. The last of a page is checked again, when its end is known."""
     segments, place = Segments(archive, timeline), None
     undecided: list[needs.Segment] = []
     while found := (await segments.after(place))[0]:

@@ -105,7 +105,7 @@ class Filling:
         desired = {job.facts.get("table_id") for job in jobs.running()}
         for table in list(self._catalog.tables.values()):
             if table.is_being_filled and table.table_id not in desired:
-                # A rebuilt record may be a stale replica's word. A leader that serves refuses this.
+                # A rebuilt record may come from a stale replica. A leader that serves refuses this.
                 with contextlib.suppress(DynamoDBError):
                     if not table.partitions_on_creation or await self._sink.is_indexed(table):
                         logger.error("table %s is deleted: the job to fill it is gone", table.name)

@@ -1,7 +1,7 @@
 """Runs one attempt of an import: valid rows go to the table, invalid ones to the error log.
 
-Invariant: progress is saved only after the rows that it counts are written. The next go reads the
-current object from its start and passes over those rows, so each row counts once.
+Invariant: progress is saved only after the rows that it counts are written. The next attempt reads
+the current object from its start and passes over those rows, so each row counts once.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ class ImportRun:
         await self._save()
 
     async def _remaining(self) -> list[Listed]:
-        """Each go lists anew, and judges all that it will read before it reads any."""
+        """Each attempt lists anew, and authorizes all that it will read before it reads any."""
         bucket, prefix = self._source["S3Bucket"], self._source.get("S3KeyPrefix", "")
         check_allowed(self._requester.denial_of_listing(bucket, prefix))
         listed = await self._bucket.listed(prefix)
@@ -144,7 +144,7 @@ class ImportRun:
     async def _save(self) -> None:
         job = self._job
         if self._events:
-            # Named by its first error, so that the next go replaces it.
+            # Named by its first error, so that the next attempt replaces it.
             name = f"{LOGS}{job.name.rpartition('/')[2]}/{Progress.of(job).errors:06d}.json"
             try:
                 if denial := self._requester.denial("PutObject", self._source["S3Bucket"], name):

@@ -49,11 +49,11 @@ class RemoteSources:
 
     async def find(self, arn: str, seconds: float | None = None) -> Source | None:
         """Of a table's or a backup's ARN. None: there is no such Region. Raises DynamoDBError."""
-        told = await self._call(region_of(arn), call="find", arn=arn, seconds=seconds)
-        if told is None:
+        reply = await self._call(region_of(arn), call="find", arn=arn, seconds=seconds)
+        if reply is None:
             return None
-        of, moment = tables.from_json(told["table"]), Moment(*told["moment"])
-        return Source(of, moment, told["seconds"], told["backup_arn"], remote_arn=arn)
+        of, moment = tables.from_json(reply["table"]), Moment(*reply["moment"])
+        return Source(of, moment, reply["seconds"], reply["backup_arn"], remote_arn=arn)
 
     async def objects(self, arn: str, point: str, moment: Moment) -> RemoteObjects:
         """Once that Region has all of the source. Raises NotRestorable, StoreFailed."""
@@ -71,14 +71,14 @@ class RemoteSources:
         """Raises NotRestorable, StoreFailed."""
         region = region_of(arn)
         try:
-            told = await self._call(region, arn=arn, **asked)
+            reply = await self._call(region, arn=arn, **asked)
         except DynamoDBError as error:
             raise StoreFailed(f"the archive of Region {region} is away: {error}") from None
-        if told is None:
+        if reply is None:
             raise StoreFailed(f"Region {region} is no longer among the known Regions")
-        if "lost" in told:
-            raise NotRestorable(f"in Region {region}, {told['lost']}")
-        return told
+        if "lost" in reply:
+            raise NotRestorable(f"in Region {region}, {reply['lost']}")
+        return reply
 
     async def _call(self, region: str, **asked: Any) -> Members | None:
         answer = await self._ask(region, {MESSAGE: asked})
@@ -99,9 +99,9 @@ class RemoteObjects:
     async def get(self, name: str) -> bytes:
         content = bytearray()
         while True:
-            told = await self._read(call="get", name=name, offset=len(content))
-            content += base64.b64decode(told["part"])
-            if len(content) >= told["size"]:
+            reply = await self._read(call="get", name=name, offset=len(content))
+            content += base64.b64decode(reply["part"])
+            if len(content) >= reply["size"]:
                 return bytes(content)
 
     async def listed(self, prefix: str) -> list[Listed]:

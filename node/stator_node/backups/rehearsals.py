@@ -59,7 +59,7 @@ class Rehearsals:
         return {"StatorRehearse": self._answer, "StatorCancelRehearsal": self._cancel}
 
     async def clear_away(self) -> None:
-        """Scratch tables and retained points that are not in use, also where their job's record is lost."""
+        """Remove unused scratch tables and retained points, even if their job's record is lost."""
         for name, point in list(self._archive_manager.pins.items()):
             if KIND in point.note and point.note[KIND] != self._table_id:
                 self._archive_manager.unpin(name)
@@ -128,7 +128,7 @@ class Rehearsals:
             await self.clear_away()
 
     async def _watched(self, job: Job, work: asyncio.Task[None]) -> None:
-        """A restore would wait longer. Who rehearses wants to hear of it."""
+        """A restore would wait longer. A rehearsal should report the delay."""
         waited = 0
         try:
             while not work.done():

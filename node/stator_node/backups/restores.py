@@ -146,7 +146,7 @@ class Restores:
         return {"TableDescription": description(table)}
 
     def _retain(self, source: Source, name: str) -> str | None:
-        """The retained point that keeps a source. None: it is another cluster's."""
+        """Retain a source, and name the point. None: it is another cluster's."""
         archive_manager = self._context.keeper
         if source.remote_arn is not None:
             return None

@@ -81,7 +81,7 @@ class BackupService:
         scan: StreamOperation,
         scratch: Path | None = None,
     ) -> None:
-        """Before `life.resume`. `records` holds the catalog. `store` None: there is no archive."""
+        """Before `TableLife.resume`. `records` holds the catalog. `store` None: no archive."""
         self._lifecycle = lifecycle
         self._scan = scan
         self._requests = Tasks()

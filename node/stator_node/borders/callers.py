@@ -1,6 +1,6 @@
 """Passes a forwarded request's caller to the answering Region, for its resource policies.
 
-The Region of the server has judged it by the caller's own policies. So the stand-in that is made
+The forwarding Region has authorized it by the caller's own policies. So the stand-in that is made
 here is allowed everything, and only a Deny of the table can still refuse it.
 """
 

@@ -47,7 +47,7 @@ class Forwarding:
         self._is_strict = is_strict
         self.operations = executor.operations
         self._execute = executor.execute
-        self.arrive = executor.execute  # for what is forwarded here: the guard takes its place
+        self.arrive = executor.execute  # for what is forwarded here: the authorizer takes its place
         self.region = region
         self.others = frozenset(endpoints) - {region}
         self._account = account

@@ -21,7 +21,7 @@ Reason = Literal["Unreachable", "CertificateRefused", "WrongRegion", "BadAnswer"
 
 PATIENCE = 3  # times that between pods: six seconds to connect, four of silence
 SHOWN_CHARACTERS_MAX = 300
-# By the transport's words for the end of a connection. The first that is found counts.
+# By the transport's messages for the end of a connection. The first that is found counts.
 _REASONS: dict[str, Reason] = {
     WRONG_REGION: "WrongRegion",
     "refused: a certificate for": "WrongRegion",
@@ -61,7 +61,7 @@ class _Attempts(Complaints):
         self._handshake = ""
 
     def say(self, peer: str, reason: str) -> None:
-        if peer == self._host:  # A handshake, whose attempt then ends with less telling words.
+        if peer == self._host:  # A handshake, whose attempt then ends with a vaguer message.
             self._handshake = reason
         else:
             super().say(self._peer, self.failed(reason))

@@ -46,7 +46,7 @@ class _Server(FrameServer):
 
 
 class RegionPort:
-    """`take` gets batches, `hear` messages, and `serve` the requests of other Regions' clients."""
+    """`take` gets batches, `receive` messages, and `serve` forwarded client requests."""
 
     def __init__(self, region: str, take: Take, receive: Hear, serve: Take | None = None) -> None:
         self._region = region

@@ -18,7 +18,7 @@ from stator_node.buckets.bucket import AccessRefused
 from stator_node.buckets.settings import Place, StoreSettings
 
 Client = S3Store | GCSStore | AzureStore
-# By scheme: the client, how its credentials' names begin, and its word for the endpoint.
+# By scheme: the client, how its credentials' names begin, and its name for the endpoint.
 _CLOUDS: dict[str, tuple[Any, str, str]] = {
     "s3": (S3Store, "AWS_", "aws_endpoint"),
     "gs": (GCSStore, "GOOGLE_", "google_base_url"),

@@ -93,7 +93,7 @@ class Costs:
             try:
                 self._metrics = await self._computed()
             except (price_file.PricesRefused, StorageFailed) as error:
-                logger.error("there are no figures of cost: %s", error)
+                logger.error("there are no cost metrics: %s", error)
                 self._metrics = []
             await asyncio.sleep((self._worked - worked) * REST_FACTOR)
 

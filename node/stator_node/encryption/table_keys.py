@@ -29,7 +29,7 @@ logger = logging.getLogger(__name__)
 
 AWAY: Final = "key-away"
 ROUND_SECONDS: Final = 0.25
-STARTING_SECONDS: Final = 3.0  # Until all are heard, a key that was away has not come back.
+STARTING_SECONDS: Final = 3.0  # Until all have reported, a key that was away has not come back.
 NODES_MIN: Final = 2  # A table has three replicas, and goes on without one.
 
 

@@ -39,9 +39,9 @@ class HotKeys:
         self._shares: list[tuple[Labels, float]] = []
 
     def take(self, deltas: list[Any]) -> None:
-        for told in map(tally.from_json, deltas):
-            if told is not None:
-                self.history.take(told, self._clock.now())
+        for delta in map(tally.from_json, deltas):
+            if delta is not None:
+                self.history.take(delta, self._clock.now())
 
     def subjects(self, table_name: str | None = None) -> list[Subject]:
         """What has insights, by name. Raises ResourceNotFoundException."""

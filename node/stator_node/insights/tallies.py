@@ -1,6 +1,6 @@
 """Counts keys in a process that serves items: watches its meters, and produces deltas.
 
-Invariants: a table without insights has no watcher; a round's deltas is bounded, and what does not
+Invariants: a table without insights has no watcher; a round's deltas are bounded, and what does not
 fit is first in the next.
 """
 
@@ -28,12 +28,12 @@ def attach(meters: Meters, sources: Sources) -> None:
 
 class Tallies:
     def __init__(self) -> None:
-        self._untold: dict[str, Tally] = {}  # by setting, oldest first
+        self._unsent: dict[str, Tally] = {}  # by setting, oldest first
 
     def watcher_of(self, table: Table) -> Watcher | None:
         # A setting as text, because text keeps its hash.
         watched = {each.index_name: (repr(each.insight), each) for each in subjects_of(table)}
-        untold = self._untold
+        untold = self._unsent
 
         def watch(index: str | None, key: bytes, is_write: bool, units: float, held: bool) -> None:
             if (found := watched.get(index)) is not None:
@@ -47,10 +47,10 @@ class Tallies:
 
     def drain(self) -> list[Any]:
         deltas, room = [], NEWS_BYTES_MAX
-        for setting in list(self._untold):
-            for told in self._untold.pop(setting).drain():
-                deltas.append(tally.to_json(told))
-                room -= sum(map(len, told.sketch.counts))
+        for setting in list(self._unsent):
+            for delta in self._unsent.pop(setting).drain():
+                deltas.append(tally.to_json(delta))
+                room -= sum(map(len, delta.sketch.counts))
             if room <= 0:
                 break
         return deltas

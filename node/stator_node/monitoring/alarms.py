@@ -49,7 +49,7 @@ class Alarms:
         self._evaluating: asyncio.Task[None] | None = None
 
     def derive(self, source: Derived) -> None:
-        """Describe these too. They are judged when they are described, and cannot be changed."""
+        """Describe these too. They are evaluated when they are described, and cannot be changed."""
         self._sources.append(source)
 
     def resources(self, name: str) -> Iterator[Resource]:

@@ -40,9 +40,9 @@ class Controller:
 
     async def look(self) -> None:
         """Raises StorageFailed."""
-        context, told = self._context, defaultdict(list)
+        context, reports = self._context, defaultdict(list)
         for each in await context.replicating.progress() if any(context.replicas()) else ():
-            told[each.identifier].append(each)
+            reports[each.identifier].append(each)
         keys: set[str] = set()
         known = set(context.links)
         for table, agreement in context.replicas():
@@ -52,19 +52,19 @@ class Controller:
                 self._follow_settings(table, agreement)
                 self._strong.advance(table, agreement)
             else:
-                self._advance(table, agreement, told[table.identifier])
+                self._advance(table, agreement, reports[table.identifier])
             await asyncio.sleep(0)
         for key in known - keys:
             del context.links[key]
 
-    def _advance(self, table: Table, agreement: Agreement, told: list[Progress]) -> None:
+    def _advance(self, table: Table, agreement: Agreement, reports: list[Progress]) -> None:
         context, digest = self._context, agreement.digest()
         is_deleting = agreement.me.state is State.DELETING
         peers, received, delivered, completed = [], [], [], []
         for member in agreement.partners():
             peer, link = peer_of(table, member.region), context.links[member.key]
             assert peer is not None
-            before, state = link.state, link_state(told, table, peer)
+            before, state = link.state, link_state(reports, table, peer)
             link.state = state
             if state.is_filled and not (before and before.is_filled):
                 context.wake()

@@ -45,9 +45,9 @@ def look_of(table: Table) -> Look:
     )
 
 
-def read_look(told: Members | None) -> Look | None:
+def read_look(encoded: Members | None) -> Look | None:
     """Raises one of UNREADABLE."""
-    look = None if told is None else Look._make(told[name] for name in Look._fields)
+    look = None if encoded is None else Look._make(encoded[name] for name in Look._fields)
     if look and list(map(type, look)) != [str, bool, str, dict, dict]:
         raise ValueError("no table")
     return look

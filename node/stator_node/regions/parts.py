@@ -1,4 +1,4 @@
-"""The context that this package's modules share. Only descriptors are durable; peers resend the rest."""
+"""The context that these modules share. Only descriptors are durable; peers resend the rest."""
 
 from __future__ import annotations
 

@@ -33,7 +33,7 @@ from stator_node.tables.life import TableLife
 
 LOOK_SECONDS = 1.0
 SOON_SECONDS = 0.1  # between the looks in the second after a change
-BREATH_SECONDS = 0.02  # between two looks, however much news there is
+BREATH_SECONDS = 0.02  # between two looks, however many updates arrive
 
 
 class GlobalTables:
@@ -61,11 +61,11 @@ class GlobalTables:
         self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
         self.want = own.want
         self.listeners: dict[str, Listener] = {}  # of other features' messages, by their member
-        self._told_minute = 0
+        self._reported_minute = 0
         lifecycle.amend, lifecycle.follower = self._changes.amended, context.caller
 
     def change_by(self, operations: Mapping[str, StreamOperation]) -> None:
-        """Tables are changed through these, in place of those of `life`."""
+        """Tables are changed through these, in place of those of `TableLife`."""
         self._context.operations = operations
 
     def operations(self) -> dict[str, StreamOperation]:
@@ -117,15 +117,15 @@ class GlobalTables:
         yield Family("stator_replication_clock_skew_seconds", "gauge", said, skews)
 
     def samples(self) -> Iterator[Sample]:
-        """PendingReplicationCount, once a minute, of the links whose partitions have all told."""
+        """PendingReplicationCount, once a minute, of links whose partitions all reported."""
         context = self._context
-        if (minute := int(context.clock.now() // 60)) == self._told_minute:
+        if (minute := int(context.clock.now() // 60)) == self._reported_minute:
             return
         for table, agreement in context.replicas():
             for member in agreement.others():
                 link = context.links.get(member.key)
                 if link is not None and link.state is not None and link.state.is_heard:
-                    self._told_minute = minute
+                    self._reported_minute = minute
                     named = {"TableName": table.name, "ReceivingRegion": member.region}
                     yield series("PendingReplicationCount", **named), value(link.state.pending)
 

@@ -201,8 +201,8 @@ class StrongChanges:
                 raise ValidationException(
                     f"Unsupported Region(s) specified for {STRONG_TABLES}: [{region}]."
                 )
-            look, is_protected, terms, told = (answer["stand"][each] for each in Stand._fields)
-            problem = Trouble._make(map(str, told)) if told else None
+            look, is_protected, terms, reported = (answer["stand"][each] for each in Stand._fields)
+            problem = Trouble._make(map(str, reported)) if reported else None
             return Stand(joining.read_look(look), is_protected, terms, problem)
         except UNREADABLE:
             raise bad_answer(region) from None

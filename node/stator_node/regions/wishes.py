@@ -45,7 +45,7 @@ class Wishes:
         return []
 
     def missing(self, name: str) -> list[str]:
-        """The wanted Regions that are no members."""
+        """The desired Regions that are no members."""
         agreement = Agreement.of(self._context.tables.get(name))
         return [it for it in self.regions(name) if not (agreement and agreement.in_region(it))]
 
@@ -81,7 +81,7 @@ class Wishes:
                 "or give this cluster another name",
             )
         if here.members.items() & there.members.items():
-            return None  # One global table, and the news is on its way.
+            return None  # One global table, and the update is on its way.
         if _rank(region, there) < _rank(own, here):
             return joining.obstacle(there.likeness, here, own)
         if problem := joining.obstacle(here.likeness, there, region):

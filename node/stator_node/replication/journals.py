@@ -1,6 +1,6 @@
 """The client of a strong table's cross-Region log. `strong/seats.py` answers, in JSON.
 
-question u8 | group | the hash whose partition is asked u64 | an ask, or a message
+question u8 | group | the hash whose partition is asked u64 | a request, or a message
 """
 
 from __future__ import annotations

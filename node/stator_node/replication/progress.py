@@ -28,7 +28,7 @@ class Progress(NamedTuple):
 
 
 class LinkState(NamedTuple):
-    """A table's link to one peer. `is_heard`: every partition has told of the present round.
+    """A table's link to one peer. `is_heard`: every partition has reported on the present round.
 
     `is_filled`: the peer has all that was here when that round began, or something newer.
     `lag_seconds` is the age of the oldest of the `pending` changes.
@@ -99,8 +99,8 @@ class Replicating(Protocol):
         """Of the last hour, newest first. A process forgets them when it ends."""
 
 
-def link_state(told: Iterable[Progress], table: Table, peer: Peer) -> LinkState:
-    own = sorted(each for each in told if each[:2] == (table.identifier, peer.follower_name))
+def link_state(reports: Iterable[Progress], table: Table, peer: Peer) -> LinkState:
+    own = sorted(each for each in reports if each[:2] == (table.identifier, peer.follower_name))
     reached = 0
     for each in own:
         if each.first <= reached:

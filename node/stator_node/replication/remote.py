@@ -50,8 +50,8 @@ class ClusterReplication:
         return [Progress(*each) for each in await self._of_all(OperationCode.REPLICATION_PROGRESS)]
 
     async def conflicts(self, table: Table) -> list[Conflict]:
-        told = await self._of_all(OperationCode.REPLICATION_CONFLICTS, b"%d" % table.identifier)
-        return sorted(map(Conflict._make, told), key=lambda each: -each.time)[:CONFLICTS_MAX]
+        replies = await self._of_all(OperationCode.REPLICATION_CONFLICTS, b"%d" % table.identifier)
+        return sorted(map(Conflict._make, replies), key=lambda each: -each.time)[:CONFLICTS_MAX]
 
     async def _send(self, table: Table, place: int, body: bytes, once: bool) -> bytes:
         code = OperationCode.JOURNAL

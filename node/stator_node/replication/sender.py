@@ -94,8 +94,8 @@ class Sender:
     def progress(self) -> Progress:
         """While it `is_current`."""
         (start, end), reached = self.source.held(), self._reached
-        told = reached.filled is None, self._lag_seconds(), self._pending, self._problem
-        return Progress(self.source.table().identifier, reached.name, start, end - 1, *told)
+        status = reached.filled is None, self._lag_seconds(), self._pending, self._problem
+        return Progress(self.source.table().identifier, reached.name, start, end - 1, *status)
 
     async def run(self) -> None:
         pause, noted_at = RETRY_SECONDS_MIN, self._clock.monotonic()

@@ -48,10 +48,10 @@ class Senders:
     def families(self) -> Iterator[Family]:
         links: dict[tuple[str, str], tuple[float, float, int]] = {}
         for each in self._current():
-            link, told = (each.source.table().name, each.region), each.progress()
+            link, report = (each.source.table().name, each.region), each.progress()
             latency, lag, pending = links.get(link, (0.0, 0.0, 0))
-            lag = max(lag, told.lag_seconds)
-            links[link] = max(latency, each.latency), lag, pending + told.pending
+            lag = max(lag, report.lag_seconds)
+            links[link] = max(latency, each.latency), lag, pending + report.pending
         names = {
             "latency_seconds": "ReplicationLatency: how long the last change took to arrive",
             "lag_seconds": "age of the oldest change that a Region lacks",

@@ -20,11 +20,11 @@ class ObjectScaling:
         self._refusals: dict[str, str] = {}
 
     def on_released(self, listener: Callable[[str], None]) -> None:
-        """`listener` hears of each table that loses a target."""
+        """`listener` is called for each table that loses a target."""
         self._target_store.on_released = listener
 
     def want(self, desired: DesiredTable) -> DesiredTable:
-        """Make the targets of a table that exists. Returns what is left to want of the table.
+        """Make the targets of a table that exists. Returns the rest of the table's spec.
 
         Raises StorageFailed.
         """

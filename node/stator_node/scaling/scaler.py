@@ -1,7 +1,7 @@
 """The auto scaling loop: fires due actions, reads recent usage, and requests the desired units.
 
 A table is looked at when a minute ends, when an action is due, and when it or a target changes.
-Invariant: a change is on record before UpdateTable hears of it, so a crash loses no cooldown.
+Invariant: a change is on record before UpdateTable is called, so a crash loses no cooldown.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Seen:
 
     watch: Watch
     reading: Reading = field(default_factory=Reading)
-    failure: str | None = None  # the last one, which is not said again
+    failure: str | None = None  # the last one, which is not logged again
     rests_until: float = 0.0  # monotonic
 
 

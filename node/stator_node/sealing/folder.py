@@ -1,7 +1,7 @@
 """Opens an encrypted data folder: its data keys, its store, and the key manager's tasks.
 
-A folder becomes one in this order, and may stop anywhere: its own key set is shelved, FORMAT says
-2, entries are encrypted, the plain ones are purged, and the shelf says that it is whole.
+A folder becomes one in this order, and may stop anywhere: its own key set is stored, FORMAT says
+2, entries are encrypted, the plain ones are purged, and `keys/whole` is written.
 """
 
 from __future__ import annotations

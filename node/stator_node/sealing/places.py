@@ -1,10 +1,10 @@
 """The layout of stored keys in plaintext and encrypted form. Version 1.
 
-    plain    head | table u32 | hash u64 | partition key | rest
-    sealed   SEALED | head | table u32 | hash u64 | token | rest
+    plain     head | table u32 | hash u64 | partition key | rest
+    encrypted `SEALED` | head | table u32 | hash u64 | token | rest
 
 Table and hash are the *anchor*. The head is empty for items and index entries, the partition and
-second of an expiry entry, and the kind of a lock or tombstone. Other keys only get SEALED before
+second of an expiry entry, and the kind of a lock or tombstone. Other keys only get `SEALED` before
 them. No plain key begins so: encrypted and plain entries lie apart while a folder is migrated.
 
 No descriptor is needed to find the partition key: it is the shortest run of components that has

@@ -3,11 +3,11 @@
 All follow from one secret by HKDF-SHA256. Golden bytes in tests/node/sealing/test_ring.py pin the
 layout: DO NOT CHANGE IT, make a version 2.
 
-    a value   version u8 | ring u32 | generation, 8 bytes | nonce, 12 bytes | AES-256-GCM
+    a value   version u8 | key set u32 | generation, 8 bytes | nonce, 12 bytes | AES-256-GCM
     a token   length u16 | AES-256-SIV of the version and a partition key
 
-A generation names a data key. It is drawn anew at each start and after SEALS_MAX values, so no
-count is stored. A value is bound to its family and key, and a token to its table and hash.
+A generation names a data key. It is drawn anew at each start and after ENCRYPTIONS_MAX values, so
+no count is stored. A value is bound to its family and key, and a token to its table and hash.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 VERSION: Final = b"\x01"
 SECRET_BYTES: Final = 32
 FOLDER_RING: Final = 2**32 - 1  # of what is no table's; no table has this identifier
-SEALS_MAX: Final = 2**28  # random nonces allow 2**32
+ENCRYPTIONS_MAX: Final = 2**28  # random nonces allow 2**32
 NONCE_AT: Final = 13  # what comes before names the data key
 TEXT_AT: Final = 25
 
@@ -53,7 +53,7 @@ class Ring:
 
     def encrypt(self, value: bytes, place: bytes) -> bytes:
         if not self._encryptions_left:
-            self._name, self._encryptions_left = self._opening + self._chance(8), SEALS_MAX
+            self._name, self._encryptions_left = self._opening + self._chance(8), ENCRYPTIONS_MAX
             self._ciphers[self._name] = AESGCM(self._derived(self._name, 32))
         self._encryptions_left -= 1
         name, nonce = self._name, self._chance(TEXT_AT - NONCE_AT)

@@ -31,7 +31,7 @@ from stator_node.storage.folder import FolderRefused
 
 class Rings:
     def __init__(self, key_files: Shelf, source: KeySource, chance: Chance = os.urandom) -> None:
-        """Open what can be opened; an empty shelf gets the folder's key set. It waits for the source.
+        """Open what can be opened, or create a new folder's key set. Waits for the source.
 
         Raises KeyRefused for the default key, FolderRefused and StorageFailed.
         """

@@ -164,7 +164,7 @@ class Steward:
             await asked.check(key_record.key, key_record.wrapped)
 
     async def _wrap(self, number: int, desired: str | None, asked: _Asked) -> None:
-        """Have the newest version of the wanted key wrap a key set. Raises KeyRefused."""
+        """Have the newest version of the desired key wrap a key set. Raises KeyRefused."""
         key_sets, version = (
             self._key_sets,
             None if desired is None else await asked.version(desired),
@@ -232,11 +232,11 @@ class Steward:
                     logger.error("encrypting the folder waits: %s", error)
                 await asyncio.sleep(RETRY_SECONDS)
         if store.moved:
-            logger.info("the folder is encrypted: %d entries were brought over", store.moved)
+            logger.info("the folder is encrypted: %d entries were migrated", store.moved)
 
 
 class _Asked:
-    """One round's questions: the source hears each once, however many key sets have it."""
+    """One round's questions: the source is asked each once, however many key sets have it."""
 
     def __init__(self, source: KeySource) -> None:
         self._source = source

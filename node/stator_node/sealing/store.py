@@ -101,7 +101,7 @@ class SealedStore:
         return b"" if family in self._passed_over else self.plain.get(family, SEALED)
 
     def _beginnings(self, family: Family, space: bytes, size: int) -> Iterator[int]:
-        """The numbers that the plain, or the encrypted, keys begin with. A damaged block ends them."""
+        """The numbers that the plain or encrypted keys begin with. A damaged block ends them."""
         start, end = (space, _END) if space else (self._plain_from(family), SEALED)
         try:
             while start < end and (found := self._store.cursor(family, start, end).take(1)):

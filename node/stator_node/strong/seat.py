@@ -1,8 +1,8 @@
 """Runs a member of a cross-Region log while this process leads the table's first partition.
 
 The partition's next leader starts the member again from its records, like after a crash.
-Invariant: nothing leaves a turn before the lead is confirmed, so a Region never speaks with two
-voices.
+Invariant: nothing leaves a turn before the lead is confirmed, so a Region never has two active
+members.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class Seat:
         self._deliver = deliver
         self._clock = clock
         self._tasks = Tasks()
-        self._posts = {
+        self._outboxes = {
             region: Post(partial(self._carry, region), self._tasks)
             for region in table.strong.regions
         }
@@ -113,8 +113,8 @@ class Seat:
     def state(self) -> JournalState:
         mark, member = self._log.mark if self._log else Mark(), self._member
         leader = member.leader if member else None
-        # A follower writes to its leader alone: what failed towards the third is old news.
-        used = self._posts if leader in (None, self._region) else (leader,)
+        # A follower writes to its leader alone: what failed towards the third is outdated.
+        used = self._outboxes if leader in (None, self._region) else (leader,)
         return JournalState(
             leader,
             mark.last - mark.dropped,
@@ -122,7 +122,7 @@ class Seat:
             mark.is_lost,
             {
                 to: outbox.trouble
-                for to, outbox in self._posts.items()
+                for to, outbox in self._outboxes.items()
                 if outbox.trouble and to in used
             },
         )
@@ -146,7 +146,7 @@ class Seat:
         self._table()
         now, received, self._messages = self._now(), self._messages, []
         self._wakeup.clear()
-        for region, outbox in self._posts.items():
+        for region, outbox in self._outboxes.items():
             if outbox.has_lost:
                 outbox.has_lost = False
                 member.unreachable(now, region)
@@ -189,7 +189,7 @@ class Seat:
 
     def _send(self, notes: Iterable[tuple[int, Note]]) -> None:
         for receiver, note in notes:
-            self._posts[self.strong.regions[receiver - 1]].send(note)
+            self._outboxes[self.strong.regions[receiver - 1]].send(note)
 
     async def _carry(self, region: str, notes: list[bytes]) -> None:
         replication, member = self._table().replication, self._present()

@@ -78,12 +78,12 @@ class Seats:
         except (DynamoDBError, Damaged, StorageFailed) as error:
             with suppress(NotLeading):
                 member.source.table()
-                logger.error("the journal of %s has stopped here: %r", member.name, error)
+                logger.error("the cross-Region log of %s has stopped here: %r", member.name, error)
                 if isinstance(error, Damaged | StorageDamaged):
                     member.source.repair()
                 await asyncio.sleep(FAILED_SECONDS)
         except Exception:
-            logger.exception("the journal of %s has stopped here", member.name)
+            logger.exception("the cross-Region log of %s has stopped here", member.name)
             await asyncio.sleep(FAILED_SECONDS)
         finally:
             del self._running[member.source.partition_id]

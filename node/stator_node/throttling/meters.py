@@ -129,7 +129,7 @@ def _labels(meter: Meter, budget: Budget) -> dict[str, str]:
 
 
 def _events(meter: Meter) -> Counter[Series]:
-    """Since the meter began. CloudWatch hears of no throttling that did not happen."""
+    """Since the meter began. CloudWatch gets no throttling that did not happen."""
     name, counts = meter.table.name, Counter[Series]()
     if meter.failed_conditions:
         counts[samples.of_table("ConditionalCheckFailedRequests", name)] = meter.failed_conditions

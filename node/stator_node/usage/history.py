@@ -62,19 +62,19 @@ class History:
             for key, stored in store.cursor("meta", SIZES, end_of(SIZES)):
                 self._sizes[past_format.hour_of_size(key)] = _number(key, stored, "bytes")
         except StorageDamaged as error:
-            logger.error("stored figures are passed over: %s", error)
+            logger.error("stored metrics are passed over: %s", error)
 
     @property
     def stored_bytes(self) -> int:
         return sum(self._sizes.values())
 
-    def take(self, told: list[Any]) -> None:
+    def take(self, encoded: list[Any]) -> None:
         """Samples as JSON, which can be read at once."""
         minute = self._minute()
         points = self._unstored.setdefault(minute, {})
         if len(self._unstored) > self._bounds.unstored_minutes + 1:
             self.dropped += len(self._unstored.pop(next(iter(self._unstored))))
-        for each in told:
+        for each in encoded:
             try:
                 series, point = samples.from_json(each)
                 if not isfinite(point.total + point.least + point.most):
@@ -97,9 +97,9 @@ class History:
             if self._is_list_stale:
                 await self._unlist_removed()
         except StorageDamaged as error:
-            logger.error("stored figures cannot be read: %s", error)
+            logger.error("stored metrics cannot be read: %s", error)
         except StorageFailed as error:
-            logger.warning("figures are not stored: %s", error)
+            logger.warning("metrics are not stored: %s", error)
             self._storage_failed(error)
 
     def close(self) -> None:
@@ -108,7 +108,7 @@ class History:
             while self._store_some(None):
                 pass
         except StorageFailed as error:
-            logger.warning("the last figures are not stored: %s", error)
+            logger.warning("the last metrics are not stored: %s", error)
 
     def minutes(self, series: Series, start: float, end: float) -> list[tuple[int, Point]]:
         name = past_format.name_of(series)
@@ -157,7 +157,7 @@ class History:
             stored = self._store.get_from("meta", key)
             found = [] if stored is None else past_format.minutes_of(key, stored)
         except (Damaged, StorageDamaged) as error:
-            logger.warning("an hour of figures is passed over: %s", error)
+            logger.warning("an hour of metrics is passed over: %s", error)
             return []
         return [(hour * HOUR + minute * MINUTE, point) for minute, point in found]
 
@@ -238,5 +238,5 @@ def _number(key: bytes, stored: bytes, member: str) -> int:
     try:
         return past_format.number_of(key, stored, member)
     except Damaged as error:
-        logger.warning("a record of figures is passed over: %s", error)
+        logger.warning("a record of metrics is passed over: %s", error)
         return 0

@@ -1,6 +1,6 @@
 """Deltas: what a process has counted since its last report, as lists of JSON by topic.
 
-Each process has `Sources`; the one with the catalog has `Sinks` too. Invariant: deltas is told at
+Each process has `Sources`; the one with the catalog has `Sinks` too. Invariant: a delta is sent at
 most once. A lost message or process loses a few seconds of metrics, and none is counted twice.
 """
 
@@ -46,8 +46,8 @@ class Sources:
     def drain(self) -> News:
         deltas: News = {}
         for topic, drain in self._drains:
-            if told := list(drain()):
-                deltas.setdefault(topic, []).extend(told)
+            if encoded := list(drain()):
+                deltas.setdefault(topic, []).extend(encoded)
         return deltas
 
 
@@ -62,14 +62,14 @@ class Sinks:
         self._takers.append((topic, take))
 
     def add_samples(self, take: Callable[[list[Sample]], None]) -> None:
-        self.add(SAMPLES, lambda told: take([samples.from_json(each) for each in told]))
+        self.add(SAMPLES, lambda encoded: take([samples.from_json(each) for each in encoded]))
 
     def take(self, deltas: News) -> None:
         """Of many samples, all but the first wait for `settle`."""
-        told, most = deltas.get(SAMPLES), SAMPLES_AT_ONCE
-        if isinstance(told, list) and len(told) > most:
-            self._waiting.extend(told[at : at + most] for at in range(most, len(told), most))
-            deltas = deltas | {SAMPLES: told[:most]}
+        encoded, most = deltas.get(SAMPLES), SAMPLES_AT_ONCE
+        if isinstance(encoded, list) and len(encoded) > most:
+            self._waiting.extend(encoded[at : at + most] for at in range(most, len(encoded), most))
+            deltas = deltas | {SAMPLES: encoded[:most]}
         self._hand_out(deltas)
 
     def take_waiting(self) -> bool:
@@ -89,4 +89,4 @@ class Sinks:
                 try:
                     take(deltas[topic])
                 except Exception:  # Metrics must not end the process that keeps the tables.
-                    logger.exception("news of %s was not taken", topic)
+                    logger.exception("the deltas of %s were dropped", topic)

@@ -1,4 +1,4 @@
-"""A cross-Region log's log as records."""
+"""A cross-Region log, stored as records."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A partition key's ceiling, the account's quota, and the order in which limits are told."""
+"""A partition key's ceiling, the account's quota, and the order in which limits are reported."""
 
 from math import inf
 

@@ -53,7 +53,7 @@ def test_a_level_is_its_last_value_until_nobody_tells_it():
     assert Figures(totals.families(TABLES, LEVEL_SECONDS + 1)).of(name) is None
 
 
-def test_a_deleted_table_goes_and_late_deltas_does_not_bring_it_back():
+def test_a_deleted_table_goes_and_late_deltas_do_not_bring_it_back():
     totals, sample = Totals(), (of_table("ConsumedReadCapacityUnits", "Music"), value(1))
     totals.take([sample], TABLES, 0)
     assert list(totals.families(set(), 0)) == []

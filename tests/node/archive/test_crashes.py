@@ -1,4 +1,4 @@
-"""One story, told again with a crash before and after each of its requests to the store."""
+"""One scenario, repeated with a crash before and after each of its requests to the store."""
 
 import asyncio
 import itertools

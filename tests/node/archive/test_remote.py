@@ -189,7 +189,7 @@ async def test_a_store_that_overwrites_is_named(cluster, it):
 
 
 @on_a_cluster
-async def test_a_checkpoint_vouches_only_below_a_lock_even_one_in_flight(cluster, it):
+async def test_a_checkpoints_watermark_is_below_a_lock_even_one_in_flight(cluster, it):
     await it.keeper.set_recovery(it.table, 35)
     host = cluster.leader().node.host
     hosted, prepared_at = host.partitions[1], host.stamps.next(0)

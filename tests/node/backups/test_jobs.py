@@ -1,4 +1,4 @@
-"""The records of jobs: after a power checkpoint, a bug, damage and ninety days."""
+"""The records of jobs: after a power cut, a bug, damage and ninety days."""
 
 from __future__ import annotations
 

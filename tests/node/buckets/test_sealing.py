@@ -14,7 +14,7 @@ GOLDEN = bytes.fromhex(
 )
 
 
-def test_version_1_opens_and_each_encrypt_is_another():
+def test_version_1_opens_and_each_ciphertext_is_another():
     again = seal("a/b", b"item", KEYS)
 
     assert unseal("a/b", GOLDEN, KEYS) == unseal("a/b", again, KEYS) == b"item"

@@ -1,4 +1,4 @@
-"""Deltas of several processes becomes one answer, and metrics that show no key."""
+"""Deltas of several processes become one answer, and metrics that show no key."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from support.insight_tables import MUSIC, stored
 from support.one_node import CALLER
 
 
-def test_the_deltas_of_two_nodes_is_added_up_and_its_metrics_end_with_the_traffic():
+def test_the_deltas_of_two_nodes_are_added_up_and_their_metrics_end_with_the_traffic():
     nodes, clock = [Tallies(), Tallies()], ManualClock()
     for counters, others in zip(nodes, "bc", strict=True):
         for key in ("a", "a", "a", others):

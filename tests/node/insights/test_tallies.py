@@ -1,4 +1,4 @@
-"""Watchers exist only where insights are on, and a round's deltas is bounded."""
+"""Watchers exist only where insights are on, and a round's deltas are bounded."""
 
 from __future__ import annotations
 

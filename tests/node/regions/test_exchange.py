@@ -1,4 +1,4 @@
-"""Peers that are slow, wrong, newer or lost are said, and harm nobody."""
+"""Peers that are slow, wrong, newer or lost are reported, and harm nobody."""
 
 import asyncio
 

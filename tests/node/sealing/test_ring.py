@@ -138,7 +138,7 @@ def test_golden_entries_are_read_and_written(tmp_path: Path) -> None:
     ] == golden
 
 
-def test_golden_line_of_a_shelf(tmp_path: Path) -> None:
+def test_golden_line_of_a_key_file(tmp_path: Path) -> None:
     FolderShelf(tmp_path).put(3, Shelved("own", Wrapped("v1", b"text")))
 
     assert (tmp_path / "keys" / "3").read_text() == (
@@ -148,14 +148,14 @@ def test_golden_line_of_a_shelf(tmp_path: Path) -> None:
 
 
 def test_a_data_key_gives_way_to_another_and_still_opens(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(ring, "SEALS_MAX", 3)
+    monkeypatch.setattr(ring, "ENCRYPTIONS_MAX", 3)
     sealing = ring.Ring(3, bytes(32))
 
-    encrypted = [sealing.seal(b"value", b"place") for _ in range(7)]
+    encrypted = [sealing.encrypt(b"value", b"place") for _ in range(7)]
 
     assert len({each[: ring.NONCE_AT] for each in encrypted}) == 3
     assert len({each[ring.NONCE_AT : ring.TEXT_AT] for each in encrypted}) == 7
-    assert {ring.Ring(3, bytes(32)).open(each, b"place") for each in encrypted} == {b"value"}
+    assert {ring.Ring(3, bytes(32)).decrypt(each, b"place") for each in encrypted} == {b"value"}
 
 
 def test_a_scratch_file_sorts_changes_alike_and_shows_none(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""Deltas is told once, and one sink's problem is no other's."""
+"""Deltas are sent once, and one sink's failure spoils no other."""
 
 import orjson
 
@@ -32,7 +32,7 @@ def test_many_samples_are_taken_a_slice_at_a_time() -> None:
     assert taken == [SAMPLES_AT_ONCE, SAMPLES_AT_ONCE, 1]
 
 
-def test_deltas_that_cannot_be_read_or_is_unknown_spoils_no_other(caplog) -> None:
+def test_deltas_that_cannot_be_read_or_are_unknown_spoil_no_others(caplog) -> None:
     sinks, taken = Sinks(), []
     sinks.add_samples(taken.extend)
     sinks.add("keys", taken.extend)
@@ -40,4 +40,4 @@ def test_deltas_that_cannot_be_read_or_is_unknown_spoils_no_other(caplog) -> Non
     sinks.take({"samples": [["rubbish"]], "of a later release": [1], "keys": [2]})
 
     assert taken == [2]
-    assert "news of samples was not taken" in caplog.text
+    assert "the deltas of samples were dropped" in caplog.text
