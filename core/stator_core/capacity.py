@@ -87,7 +87,7 @@ def _by_index(units: Mapping[str, float]) -> dict[str, dict[str, float]]:
 
 
 def merge_consumed(parts: Iterable[dict[str, Any]]) -> dict[str, Any]:
-    """One ConsumedCapacity out of several of one table: every figure is added up."""
+    """One ConsumedCapacity out of several of one table: every number is added up."""
     total: dict[str, Any] = {}
     for part in parts:
         _add(total, part)

@@ -1,6 +1,6 @@
-"""Every error that a client can be answered with: one class per DynamoDB error, one HTTP table.
+"""Every error that a client can get: one class per DynamoDB error, with its HTTP status.
 
-Raised anywhere in the core, caught only by the doors (`gateway/http/door.py`,
+Raised anywhere in the core, caught only by the servers (`gateway/http/door.py`,
 `gateway/grpc/door.py`), which write `body()` with `http_status`. On the wire, as DynamoDB answers,
 `__type` is a prefix, a `#` and the class name; some errors spell their text member `Message`, all
 others `message`.

@@ -1,7 +1,7 @@
-"""How a part tells its figures: counters, gauges and histograms, under Prometheus' names.
+"""The types of metrics: counters, gauges and histograms, under Prometheus' names.
 
 A part counts in plain numbers and makes families of them when asked. `sdk_metrics.py` takes them
-from there; this module imports nothing of the SDK, so telling figures costs no start-up time.
+from there; this module imports nothing of the SDK, so reporting metrics costs no start-up time.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ Reading = tuple[Labels, float | Buckets]
 
 @dataclass(frozen=True, slots=True)
 class Family:
-    """One figure under one name, for each set of labels. A counter's name ends in `_total`."""
+    """One metric under one name, for each set of labels. A counter's name ends in `_total`."""
 
     name: str
     type: Literal["counter", "gauge", "histogram"]
@@ -59,17 +59,17 @@ class Histogram:
 
 
 def one(value: float) -> list[tuple[Labels, float]]:
-    """The samples of a figure that there is once."""
+    """The samples of a metric that there is once."""
     return [({}, value)]
 
 
 def by(label: str, values: Mapping[str, float]) -> list[tuple[Labels, float]]:
-    """The samples of a figure that there is for each value of one label."""
+    """The samples of a metric that there is for each value of one label."""
     return [({label: name}, value) for name, value in sorted(values.items())]
 
 
 def taken(families: Iterable[Family], most: int | None = SERIES_MAX) -> list[Family]:
-    """The figures of this moment, for another thread to read: `most` series of each family."""
+    """The metrics of this moment, for another thread to read: `most` series of each family."""
     whole: dict[str, list[Reading]] = {}
     heads: dict[str, Family] = {}
     for family in families:

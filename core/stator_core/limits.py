@@ -1,8 +1,8 @@
-"""Every limit that DynamoDB states, once: the unit is in the name, the source in the heading.
+"""DynamoDB's limits, each defined once: the unit is in the name, the source in the heading.
 
-Read by all validation of the core and by the doors; nothing here depends on anything. Limits of our
-own (queue lengths, deadlines) stand with the shell that owns them. The relations at the end hold
-for any set of numbers that makes sense together.
+Read by all validation of the core and by the servers; nothing here depends on anything. Limits of
+our own (queue lengths, deadlines) stand with the shell that owns them. The relations at the end
+hold for any set of numbers that makes sense together.
 """
 
 from __future__ import annotations

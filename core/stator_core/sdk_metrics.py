@@ -1,4 +1,4 @@
-"""Families as OpenTelemetry's SDK takes them, and the page that its Prometheus exporter makes.
+"""Converts metric families for OpenTelemetry's SDK, and renders its Prometheus page.
 
 For pods and the operator alike. Importing this loads the SDK: a tenth of a second and 9 MB. The
 SDK has no observable histogram, and recording each request would cost a fifth of a GetItem, so

@@ -22,7 +22,7 @@ def named(service: str, *operations: str) -> tuple[str, ...]:
 
 
 class ServiceError(DynamoDBError):
-    """An error of another service. The door writes it in the envelope of the request's protocol.
+    """An error of another service. The server writes it in the envelope of the request's protocol.
 
     `shape` is its name in the service's model. `code` is what clients report, where that differs.
     """

@@ -1,4 +1,4 @@
-"""`stator` and `python -m stator_node`: from the command line to the wiring."""
+"""The entry point of `stator` and `python -m stator_node`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""An asynchronous Python client of Stator's gRPC door, shaped like boto3's low-level client.
+"""An asynchronous Python client of Stator's gRPC server, shaped like boto3's low-level client.
 
     async with Client("localhost:8001", tls=False) as client:
         await client.put_item(TableName="Music", Item={"Artist": {"S": "Acme"}, "Year": {"N": "1"}})

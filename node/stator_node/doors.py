@@ -1,7 +1,7 @@
-"""The doors to everything outside the core: Protocols with a real and an in-memory twin each.
+"""Interfaces to execution, disk and clock: Protocols, each with a real and an in-memory form.
 
-`Executor` stands between the two front doors (`gateway/http/door.py`, `gateway/grpc/door.py`) and
-the router; `ItemStore` between the replica and the disk (`storage/rocksdb.py`, `memory.py`);
+`Executor` stands between the two client servers (`gateway/http/door.py`, `gateway/grpc/door.py`)
+and the router; `ItemStore` between the replica and the disk (`storage/rocksdb.py`, `memory.py`);
 `Clock` between everybody and time (`clock.py`, `memory.py`).
 """
 
@@ -66,7 +66,7 @@ class Receipt:
 class Caller:
     """Who signed a request: the access key, and the account and Region that it acts in.
 
-    `endpoint` is the host and port by which the client reached this server; a door need tell it
+    `endpoint` is the host and port by which the client reached this server; it is needed
     for DescribeEndpoints only. `invocation` is the SDK's id of the call, where its repeats are to
     be answered once. `trace` is there if the request is traced.
     """
@@ -83,7 +83,7 @@ class Caller:
 
 
 class ScalingCaller(Caller):
-    """Auto scaling, which changes units as a client would. No door makes one."""
+    """Auto scaling, which changes units as a client would. No server makes one."""
 
     __slots__ = ()
 
@@ -173,7 +173,7 @@ class DiskStore(ItemStore, Protocol):
 
 
 class SeekingStore(DiskStore, Protocol):
-    """What a store that seals needs below it."""
+    """What an encrypted store needs below it."""
 
     def cursor(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False

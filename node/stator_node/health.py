@@ -1,12 +1,12 @@
-"""How a pod is, for whoever keeps it running: starting, catching up, serving, draining or fenced.
+"""A pod's health server: probes, the metrics page and draining.
 
 In: plain HTTP on a port of its own, from a kubelet's probes and from `commands/drain.py`. Out: 200
-or 503, and a word that says why.
+or 503, and the phase as the reason.
 
     GET  /started   200 once the pod has begun to serve
     GET  /alive     200 as long as its loop turns
     GET  /ready     200 while it serves, has caught up with its peers, and is not asked to go
-    GET  /metrics   its figures, as Prometheus reads them, once it serves
+    GET  /metrics   its metrics, as Prometheus reads them, once it serves
     POST /drain     from the pod itself only: 200 when everything has been handed over
 
 Wired by `node_process.py`. Invariants: a probe costs next to nothing, and nothing here changes
@@ -79,7 +79,7 @@ class Health:
         self.metrics.tell(figures)
 
     def tells(self, figures: Figures) -> None:
-        """Figures that were not there yet when it began."""
+        """Metrics that were not there yet when it began."""
         self.metrics.tell(figures)
 
     def has_caught_up(self) -> None:

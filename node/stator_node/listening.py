@@ -1,4 +1,4 @@
-"""Which addresses a host stands for, and one port that is served on all of them.
+"""Listens on one port at every address that a host name stands for.
 
 Used by every listener. `0.0.0.0` and `::` both mean every address, and `127.0.0.1`, `::1` and
 `localhost` all mean loopback, in IPv4 and IPv6. Invariant: a family that the machine lacks stops

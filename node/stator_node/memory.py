@@ -1,4 +1,4 @@
-"""The in-memory twins of the doors: an item store that forgets, and a clock that tests move.
+"""In-memory forms of the interfaces: an item store, and a clock that tests move.
 
 Used by tests and by the simulator; `MemoryItemStore` keeps the durable and the merely written state
 apart, so that `lose_power` shows what a crash would leave.

@@ -1,8 +1,8 @@
 """The clock of `--test-clock`: the machine's, moved forward by as much as a test asks.
 
-Moved through the HTTP door (`gateway/http/clock_door.py`), read by everything that lasts: time to
-live, the timestamps of writes and so the ages of streams, the times of tables. Not by the doors:
-signatures and the Date of answers are the client's affair and keep to the machine's clock. With
+Moved through the HTTP server (`gateway/http/clock_door.py`), read by everything that lasts: time to
+live, the timestamps of writes and so the ages of streams, the times of tables. Not by the servers:
+signatures and the Date of answers concern the client and keep to the machine's clock. With
 three zones each process has one, and those of the storage processes follow (`cluster/clock.py`).
 Invariant: it never goes back, as long as the machine's does not.
 """

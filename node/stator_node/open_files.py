@@ -1,11 +1,11 @@
-"""The limit on open files, shared out: connections must leave the database room for its next file.
+"""Limits connections so that the database always has file descriptors left.
 
 The kernel gives each new file the lowest number that is free, and the limit is one on that number.
-So nothing is counted: a door turns a connection away when the next numbers lie in the upper part.
+So nothing is counted: a server turns a connection away when the next numbers lie in the upper part.
 Of that part a quarter of the limit is gRPC's, which accepts in threads of its own and counts for
 itself; an eighth is the reserve, for the database, links to other pods, and probes.
 
-Asked by every listening door but the health port, which takes few and must answer in a crowd.
+Asked by every server but the health port, which takes few and must answer in a crowd.
 Invariant: clients alone never use up the open files.
 """
 
@@ -24,7 +24,7 @@ logger = logging.getLogger(__name__)
 WANTED = (1_048_576, 10_240)
 RESERVE_MIN = 64  # twice what the health port takes
 # The loop accepts one connection in a turn, and closes one that is turned away a few turns later.
-# With fewer numbers than these kept free, its number would pass for room, again and again.
+# With fewer numbers than these kept free, its number would pass for free capacity, again and again.
 FREE_MIN = 8
 
 
@@ -39,7 +39,7 @@ def raise_limit() -> None:
 
 
 def grpc_connections_max() -> int:
-    """The share of the gRPC door."""
+    """The share of the gRPC server."""
     return _limit() // 4
 
 
@@ -63,14 +63,14 @@ def has_room() -> bool:
 
 
 def guarded(context: ssl.SSLContext | None) -> ssl.SSLContext | None:
-    """Have a listening context ask for room: its door hears of nobody before the handshake ends."""
+    """Make a listening context check capacity: its server sees nobody before the handshake."""
     if context is not None and not issubclass(context.sslobject_class, _Guard):
         context.sslobject_class = type("Guarded", (_Guard, context.sslobject_class), {})
     return context
 
 
 class _Guard(ssl.SSLObject):
-    """The event loop begins the handshake as it accepts, whether or not the client says a word."""
+    """The event loop begins the handshake as it accepts, even if the client is silent."""
 
     _admitted = False
 

@@ -1,8 +1,8 @@
-"""A result that is not there yet: the hot path's one-shot cell.
+"""A lightweight future for the hot path: one result, one listener.
 
 An asyncio.Future defers every callback by one turn of the loop and costs microseconds; a write here
 is answered straight from the completion of its sync. Made by `replica.py` and `router.py`, listened
-to by the doors. Invariants: resolved once; one listener; a listener set late is called at once.
+to by the servers. Invariants: resolved once; one listener; a listener set late is called at once.
 """
 
 from __future__ import annotations
@@ -156,7 +156,7 @@ async def wait(pending: Pending[T]) -> T:
 
 
 async def rest(news: asyncio.Event, seconds: float) -> None:
-    """Wait so long, unless there is news since the last rest."""
+    """Wait so long, unless woken since the last rest."""
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(seconds):
             await news.wait()

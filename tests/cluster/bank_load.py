@@ -1,4 +1,4 @@
-"""The bank of `simulation/bank.py` on real processes: a thread for each client, and both judges."""
+"""The bank of `simulation/bank.py` on real processes: a thread per client, and both checkers."""
 
 from __future__ import annotations
 

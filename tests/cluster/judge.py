@@ -1,4 +1,4 @@
-"""The second judge of a history: porcupine, built once from the Go beside this file.
+"""The second checker of a history: porcupine, built once from the Go beside this file.
 
 `verdict(path)` is for the tests with real processes: our own search is not to be its own witness.
 The program is kept under its sources' hash in the cache folder, so that it is built again only
@@ -45,7 +45,7 @@ def go() -> str:
 
 
 def program() -> Path:
-    """The built judge. Raises NoGo, JudgeFailed."""
+    """The built checker. Raises NoGo, JudgeFailed."""
     sources = [SOURCE / "go.sum", *sorted(SOURCE.glob("*.go"))]
     digest = hashlib.sha256(b"".join(source.read_bytes() for source in sources)).hexdigest()[:16]
     built = CACHE / f"porcupine-{digest}" / "porcupine"
@@ -67,7 +67,7 @@ def program() -> Path:
 def verdict(history: Path, *, seconds: float = 60.0, transactions: bool = False) -> Verdict:
     """Judge a history file, with so long for each key. Raises NoGo, JudgeFailed.
 
-    `transactions`: it is of `simulation/serializability.py`, and all keys are judged together.
+    `transactions`: it is of `simulation/serializability.py`, and all keys are checked together.
     """
     command = [str(program()), "-timeout", f"{int(seconds * 1000)}ms"]
     command += [f"-transactions={transactions}", str(history)]

@@ -1,4 +1,4 @@
-"""Who keeps the `Table` objects for a supervisor with `--tables-by-operator`."""
+"""A fake operator that keeps `Table` objects for a supervisor with `--tables-by-operator`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The load of this folder's tests: six clients of `stator local --zones 3`, at both doors."""
+"""The load of this folder's tests: six clients of `stator local --zones 3`, by HTTP and gRPC."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ WRITE_MUCH_SECONDS = 60.0
 
 @contextmanager
 def under_load(zones: Zones, folder: Path, seed: int) -> Iterator[Load]:
-    """Clients at work; at the end their history is judged, and the replicas are compared."""
+    """Clients at work; at the end their history is checked, and the replicas are compared."""
     doors = [
         *(HttpDoor(lambda: f"127.0.0.1:{zones.port}") for _ in range(HTTP_CLIENTS)),
         *(GrpcDoor(lambda: f"127.0.0.1:{zones.grpc_port}") for _ in range(GRPC_CLIENTS)),

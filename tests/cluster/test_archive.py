@@ -239,7 +239,7 @@ def test_a_frozen_leaders_late_segment_counts_for_nothing(site):
     assert site.start("heir").restored("--table", TABLE) == stator.items
 
 
-def test_each_trouble_of_the_store_is_said_while_reads_and_writes_go_on(site, s3):
+def test_each_failure_of_the_store_is_said_while_reads_and_writes_go_on(site, s3):
     stator = site.start("troubled", bucket="late")
     stator.make_table()
     secret = stator.server.folder / "credentials" / "AWS_SECRET_ACCESS_KEY"

@@ -241,5 +241,5 @@ def test_another_cluster_at_that_port_is_told_of(zones: Zones, tmp_path: Path) -
 @pytest.mark.parametrize(
     "words", [["split"], ["transfer", "one", "zone-1"], ["split", "T", "--at", "xyz"], ["grow"]]
 )
-def test_wrong_words_end_with_two(tmp_path: Path, words: list[str]) -> None:
+def test_wrong_arguments_end_with_two(tmp_path: Path, words: list[str]) -> None:
     assert run(tmp_path, *words).returncode == 2

@@ -1,4 +1,4 @@
-"""Processes that stop for a while and wake with yesterday's news never pass it off as today's."""
+"""Processes that freeze for a while never answer from stale state when they wake."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a client says that it heard is what it may say: each door, with servers that fail it."""
+"""Each API client reports outcomes correctly, also with servers that fail it."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_what_was_sent_and_not_answered_is_unknown(kind: str) -> None:
 
 
 def heard_by_grpc(table: SmallTable) -> Heard:
-    """What the door hears of a server with that table, which ends soon."""
+    """What the client gets from a server with that table, which ends soon."""
 
     async def run() -> Heard:
         async with contextlib.AsyncExitStack() as server:

@@ -1,4 +1,4 @@
-"""Two judges that share no code say the same of the same histories."""
+"""Two checkers that share no code say the same of the same histories."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ SHAPES = [
 
 @pytest.fixture(scope="module", autouse=True)
 def porcupine() -> Path:
-    """The built judge; a machine without Go skips these tests and says so."""
+    """The built checker; a machine without Go skips these tests and says so."""
     try:
         return judge.program()
     except judge.NoGo as error:
@@ -34,7 +34,7 @@ def porcupine_of(operations: list[Operation], folder: Path) -> judge.Verdict:
 
 
 @pytest.mark.parametrize("wrong", [None, *WRONGS])
-def test_both_judges_agree(wrong: str | None, tmp_path: Path) -> None:
+def test_both_checkers_agree(wrong: str | None, tmp_path: Path) -> None:
     answers: Counter[str] = Counter()
     for names, processes in SHAPES:
         for seed in range(6):
@@ -56,7 +56,7 @@ def test_both_judges_agree(wrong: str | None, tmp_path: Path) -> None:
     assert set(answers) == expected
 
 
-def test_both_judges_agree_on_transactions(tmp_path: Path) -> None:
+def test_both_checkers_agree_on_transactions(tmp_path: Path) -> None:
     def answer(deeds: list[serializability.Deed]) -> str:
         serializability.write_deeds(tmp_path / "deeds.json", deeds)
         return judge.verdict(tmp_path / "deeds.json", transactions=True).answer
@@ -85,7 +85,7 @@ def test_porcupine_names_the_key(tmp_path: Path) -> None:
     ]
 
 
-def test_a_large_history_is_judged_in_seconds(tmp_path: Path) -> None:
+def test_a_large_history_is_checked_in_seconds(tmp_path: Path) -> None:
     made = history(5, operations=50_000, keys=50, processes=32, unknown=0.0)
 
     assert porcupine_of(made, tmp_path).answer == "linearizable"

@@ -1,4 +1,4 @@
-"""Slow disks and wrong wall clocks under judged load: nothing is lost, nothing stale is told."""
+"""Slow disks and wrong wall clocks under checked load: nothing is lost, nothing stale is told."""
 
 from __future__ import annotations
 

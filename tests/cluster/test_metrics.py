@@ -1,4 +1,4 @@
-"""Three zones on one machine: one page has every process' figures, and every process pushes."""
+"""Three zones on one machine: one page has every process' metrics, and every process pushes."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from support.figures import pushed, scraped
 from support.traces import SpanCollector
 
 
-def test_one_page_has_the_figures_of_all_and_each_pushes_its_own(tmp_path):
+def test_one_page_has_the_metrics_of_all_and_each_pushes_its_own(tmp_path):
     port = free_port()
     with SpanCollector() as collector:
         zones = Zones(tmp_path, f"--metrics-port={port}", f"--otlp-endpoint={collector.url}")

@@ -171,7 +171,7 @@ def test_pods_serve_without_certificates_and_link_with_right_ones(start_stator, 
     pending = lambda node: Figures(node.figures()).values_of("table", "stator_replication_pending")
     wait_for(lambda: {"Notes"} in map(pending, nodes) or None, "the figures of a link")
     assert f'"{EU}"' in pods.supervisor.figures()
-    for door in (eu, us):  # Each is asked for the figures of both Regions.
+    for door in (eu, us):  # Each is asked for the metrics of both Regions.
         for region, other in ((EU, US), (US, EU)):
             wait_for_figures_of_link(door.server.url, region, other)
 

@@ -68,7 +68,7 @@ def _a_policy_reaches(elsewhere: Connection, client: Any) -> None:
     wait_for(lambda: scan() is None or None, "its deletion there")
 
 
-def test_gateways_and_nodes_tell_their_figures(pods: Pods) -> None:
+def test_gateways_and_nodes_tell_their_metrics(pods: Pods) -> None:
     start(pods)
     gateway = pods.start_gateway()
     client = client_of(gateway)
@@ -102,7 +102,7 @@ def test_gateways_and_nodes_tell_their_figures(pods: Pods) -> None:
             cloudwatch.set_alarm_state(AlarmName="None", StateValue="OK", StateReason="a drill")
 
 
-def test_items_are_served_while_nobody_steers_by_a_new_gateway_too(pods: Pods) -> None:
+def test_items_are_served_without_a_supervisor_by_a_new_gateway_too(pods: Pods) -> None:
     supervisor, first = start(pods)
     client = client_of(first)
     create_music(client)
@@ -212,7 +212,7 @@ def test_a_fenced_node_ends_and_writes_go_on_without_it(pods: Pods) -> None:
     client.close()
 
 
-def test_nodes_that_come_back_elsewhere_find_each_other_while_nobody_steers(pods: Pods) -> None:
+def test_nodes_that_come_back_elsewhere_find_each_other_without_a_supervisor(pods: Pods) -> None:
     """As pods do that get other addresses, one after the other, with the supervisor gone."""
     supervisor, gateway = start(pods)
     client = client_of(gateway)

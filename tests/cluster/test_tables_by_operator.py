@@ -1,4 +1,4 @@
-"""`--tables-by-operator`, processes as pods are: boto3 here, and there who keeps the objects."""
+"""`--tables-by-operator` with separate processes, boto3 and a fake operator."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_tables_of_clients_are_objects_and_objects_are_tables_of_clients(pods: P
     client.close()
 
 
-def test_a_wish_outlives_the_supervisor_that_was_told_of_it(pods: Pods) -> None:
+def test_a_spec_outlives_the_supervisor_that_was_told_of_it(pods: Pods) -> None:
     client = client_of(pods.start_gateway())
     with Keeper(pods.operator_port) as operator:
         create_music(client)

@@ -1,7 +1,7 @@
 """Transactions and single operations stay strictly serializable while real processes fail.
 
-Two tables of two partitions each, so that any leader is home to some transactions and takes part in
-others. Clients use the cluster's own gateway, and a second one whose wires can be cut.
+Two tables of two partitions each, so that any leader is the primary of some transactions and takes
+part in others. Clients use the cluster's own gateway, and a second one whose wires can be cut.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from support.blackbox import boto3_client, free_port, wait_for, wait_until_activ
 GATEWAY = "gateway"
 ONCE = "--deduplicate-retries"
 AWAY_SECONDS = 2.0  # longer than a lock, or a silent leader, is waited for
-# A transaction's home is the partition of its least key, so the later table mostly takes part.
+# A transaction's primary is the partition of its least key, so the later table mostly takes part.
 HOME, PARTICIPANT = SPREAD.name, FOLLOWED.name
 
 
@@ -181,7 +181,7 @@ def test_a_token_outlives_its_gateway_its_leader_and_everybody(
 
     def assert_remembered(server) -> None:
         load.complete(server, call)
-        load.judge(server, tmp_path)  # To the judges all tries are one transaction.
+        load.judge(server, tmp_path)  # To the checkers all tries are one transaction.
         with closing(boto3_client(server.url, tries=5)) as client:
             mismatch = client.exceptions.IdempotentParameterMismatchException
             with pytest.raises(mismatch):

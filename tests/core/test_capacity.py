@@ -75,7 +75,7 @@ def test_nothing_is_told_unless_asked(mode) -> None:
     assert consumed("T", mode, 1.0, {}, {"g": 1.0}) is None
 
 
-def test_total_is_one_figure() -> None:
+def test_total_is_one_number() -> None:
     answer = consumed("T", "TOTAL", 1.0, {"l": 1.0}, {"g": 2.0})
 
     assert answer == {"TableName": "T", "CapacityUnits": 4.0}

@@ -1,4 +1,4 @@
-"""Figures are taken at one moment, and only so many of them."""
+"""Metrics are taken at one moment, and only so many of them."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""Limits are DynamoDB's: the figures that its quota page gives."""
+"""Limits are DynamoDB's: the numbers that its quota page gives."""
 
 from __future__ import annotations
 
 import stator_core.limits as limits
 
 
-def test_the_figures_are_those_of_the_quota_page() -> None:
+def test_the_numbers_are_those_of_the_quota_page() -> None:
     assert limits.ITEM_SIZE_BYTES_MAX == 400 * 1024
     assert limits.PAGE_BYTES_MAX == 1024**2
     assert limits.REQUEST_BYTES_MAX == 16 * 1024**2

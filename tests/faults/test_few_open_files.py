@@ -40,7 +40,7 @@ def server(tmp_path):
 
 
 def crowd(server, idle):
-    """More silent connections than the limit, at each door."""
+    """More silent connections than the limit, at each server."""
     for port in (server.port, server.grpc_port):
         for _ in range(LIMIT + 60):
             last = idle.enter_context(socket.create_connection(("127.0.0.1", port), 20))
@@ -54,7 +54,7 @@ def put(connection, number):
     return connection.call("PutItem", {"TableName": "Crowded", "Item": item}).status
 
 
-def test_idle_connections_at_both_doors_leave_room_for_new_logs(server):
+def test_idle_connections_at_both_servers_leave_room_for_new_logs(server):
     assert resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE) == (LIMIT, LIMIT)
     with closing(Connection(server.url)) as connection, ExitStack() as idle:
         assert put(connection, 0) == 200

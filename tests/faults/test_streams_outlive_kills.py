@@ -1,6 +1,6 @@
 """Kill -9 with a stream enabled: acknowledged writes are all in the stream after the restart, once.
 
-One folder, killed again and again, and a consumer who goes on from where he was.
+One folder, killed again and again, and a consumer that goes on from where it was.
 """
 
 from __future__ import annotations

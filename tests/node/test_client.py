@@ -42,7 +42,7 @@ def serve(
     limits: GrpcLimits | None = None,
     **options: Any,
 ) -> Pauses:
-    """Run the scenario with a client of a door of its own; gives the pauses it made."""
+    """Run the scenario with a client of a server of its own; gives the pauses it made."""
     pauses = Pauses()
 
     async def run() -> None:

@@ -225,7 +225,7 @@ def test_a_drained_pod_leads_nothing_and_goes_on_to_follow() -> None:
     virtual_hosts.run(run())
 
 
-def test_figures_are_told_once_there_are_any() -> None:
+def test_metrics_are_told_once_there_are_any() -> None:
     async def body(health: Health, port: int) -> None:
         assert await get(port, "/metrics") == [404]
         families = [Family("up", "gauge", "whether", one(1))]

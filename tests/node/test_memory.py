@@ -1,4 +1,4 @@
-"""The in-memory twins: a store that loses what was not synced, a clock that tests move."""
+"""The in-memory forms: a store that loses what was not synced, a clock that tests move."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Near the limit on open files every door hangs up on newcomers, also before a TLS handshake."""
+"""Near the limit on open files every server closes new connections, also before a TLS handshake."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def test_raising_the_limit_makes_room():
 
 
 @pytest.mark.parametrize("secure", [False, True])
-def test_a_silent_newcomer_is_hung_up_on_without_a_word(secure, caplog):
+def test_a_silent_newcomer_is_hung_up_on_silently(secure, caplog):
     def tls():
         return ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER) if secure else None
 

@@ -1,4 +1,4 @@
-"""A result that is not there yet: given once, heard once, and waiting never loses it."""
+"""A `Pending` is resolved once and calls its listener once, and waiting never loses its result."""
 
 from __future__ import annotations
 

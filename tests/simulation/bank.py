@@ -29,7 +29,7 @@ UNKNOWN = "InternalServerError"
 NOT_BEGUN = ("ServiceUnavailable", "ThrottlingException", "ResourceNotFoundException")
 IN_PROGRESS = "TransactionInProgressException"
 CONFLICT = "TransactionConflictException"
-# Each deed of unknown outcome may double the judges' work: beyond so many, all calls are repeated.
+# Each unknown outcome may double the checkers' work: beyond so many, all calls are repeated.
 DOUBTFUL_MAX = 4
 # The usual mixture. `Ledger.draw` knows more kinds, which crowd on a few items for some plot.
 WRITES = {"transfer": 4, "move": 2, "guarded": 3, "single": 4, "batch write": 1}

@@ -157,7 +157,7 @@ class BankWorld:
         return f"a lock or a decision is left on {left}" if left else ""
 
     def audit(self) -> None:
-        """Read all items at once, which nothing may hinder, and judge the history."""
+        """Read all items at once, which nothing may hinder, and check the history."""
         before = self.ledger.outcomes["TransactGetItems"]
         self.complete(bank.reading("get together", KEYS))
         assert self.ledger.outcomes["TransactGetItems"] > before, "the audit is refused"

@@ -1,4 +1,4 @@
-"""What a person, or a planner gone wild, asks of a cluster while everything fails.
+"""Random cluster commands, as a person or a faulty planner might send while everything fails.
 
 `Commands` runs at the console of a `ClusterWorld`: it makes the first partitions, and then, from
 what the nodes report, asks at random for splits, leader transfers, moves and descriptions, by the

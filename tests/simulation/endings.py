@@ -1,4 +1,4 @@
-"""Items that end, in a part of the seeds: what has ended is gone once, and nothing else is.
+"""Expiring items, in a part of the seeds: what has expired is deleted once, and nothing else is.
 
 A third table, `ending`, has time to live and a stream; in half of these seeds it is enabled in the
 middle of the storm, so leaders fill the index while they fail; in the others it is disabled and

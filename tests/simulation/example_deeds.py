@@ -1,4 +1,4 @@
-"""Small histories of transactions with their verdicts, and random ones, for both judges' tests."""
+"""Small histories of transactions with their verdicts, and random ones, to test both checkers."""
 
 from __future__ import annotations
 

@@ -1,10 +1,10 @@
-"""Histories for judging the judges: made by seed from a real sequential item, or spoilt on purpose.
+"""Histories for testing the checkers: made by seed from a sequential item, or spoilt on purpose.
 
 `history` runs operations one after the other, each at an instant inside its own interval, so that
 what it makes is linearizable by construction. With `wrong` it changes what one read saw, forgets
 one acknowledged write, or lets one add count twice; such a history is nearly always a violation
-(nobody may have looked in time), and whether it is one the judges must agree on. Used by the tests
-of `linearizability.py` and of porcupine. The item here is written apart from `item_model.py`.
+(nobody may have looked in time), and whether it is one the checkers must agree on. Used by the
+tests of `linearizability.py` and of porcupine. The item here is written apart from `item_model.py`.
 """
 
 from __future__ import annotations

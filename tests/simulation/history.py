@@ -1,7 +1,7 @@
 """The history of what clients did and saw: JSON lines, one for each invocation and each return.
 
-Written by the simulator's workloads and by the tests with real processes, read by every judge
-(`linearizability.py`, `no_lost_write_checker.py`, and porcupine beside tests/cluster). A judge
+Written by the simulator's workloads and by the tests with real processes, read by every checker
+(`linearizability.py`, `no_lost_write_checker.py`, and porcupine beside tests/cluster). A checker
 knows nothing but these lines. The two kinds:
 
     {"event": "invoke", "process": "c1", "operation": "write", "key": "k", "argument": "v",

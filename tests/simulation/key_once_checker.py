@@ -1,7 +1,7 @@
 """Every key is in exactly one partition: none lost, none doubled, whatever split, moved or merged.
 
 Fed the changes of the partition map as the partitions' own logs tell them, then `finish` with what
-the replicas hold and the keys that must exist. Keys and borders are bytes or any strings that
+the replicas hold and the keys that must exist. Keys and bounds are bytes or any strings that
 order as the stored keys do (hexadecimal in the logs of real processes); `end` None is the end of
 the space. Events are dicts with `event` and
 

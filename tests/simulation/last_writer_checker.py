@@ -1,4 +1,4 @@
-"""The last writer wins, judged by what clients did and saw. It knows nothing of versions.
+"""The last writer wins, checked by what clients did and saw. It knows nothing of versions.
 
 A write is *surely later* than another of its item if it returned the other's value, or began after
 the other's answer in the same Region, or after it by every clock. An item must end as a write left

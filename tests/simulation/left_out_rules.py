@@ -56,12 +56,12 @@ def checked_items_are_not_locked(honest, *arguments):
 
 
 @replaces(steps, "try_actions", "crowd")
-def transactions_pass_locks(honest, attempt, actions, ground, *more):
-    ground.locked = ()
-    return honest(attempt, actions, ground, *more)
+def transactions_pass_locks(honest, attempt, actions, write_view, *more):
+    write_view.locked = ()
+    return honest(attempt, actions, write_view, *more)
 
 
-@replaces(PartitionRequests, "_guard", "laggard")
+@replaces(PartitionRequests, "_lock_check", "laggard")
 def single_writes_pass_locks(honest, self, hosted, request, asked):
     minds = request.operation in self._reads | self._give_reasons
     return honest(self, hosted, request, asked) if minds else None
@@ -91,9 +91,9 @@ def snapshots_lack_the_records(honest, *arguments):
 
 
 @replaces(steps, "decide", "crowd")
-def a_refusal_is_outvoted(honest, attempt, actions, votes, ground):
+def a_refusal_is_outvoted(honest, attempt, actions, votes, write_view):
     agreed = votes._replace(all_agree=True, answers=[{}] * len(votes.answers))
-    return honest(attempt, actions, agreed, ground)
+    return honest(attempt, actions, agreed, write_view)
 
 
 @replaces(steps, "decide", "orphan")
@@ -112,7 +112,7 @@ def no_attempt_is_late(*_):
     return False
 
 
-@replaces(Homes, "_fate", "crowd")
+@replaces(Homes, "_resolution", "crowd")
 async def undecided_counts_as_aborted(honest, *arguments):
     fate = await honest(*arguments)
     return ABORTED if fate == UNDECIDED else fate
@@ -146,7 +146,7 @@ def decisions_stay(*_):
 # Reads.
 
 
-@replaces(PartitionRequests, "_guard", "crowd")
+@replaces(PartitionRequests, "_lock_check", "crowd")
 def strong_reads_do_not_ask_home(honest, self, hosted, request, asked):
     return None if request.operation in self._reads else honest(self, hosted, request, asked)
 
@@ -192,5 +192,5 @@ def the_commit_time_ignores_the_votes(honest, self, numbers):
 
 
 @replaces(steps, "finish", "orphan", "not the one commit time")
-def each_item_has_its_own_commit_time(honest, table, lock, fate, ground):
-    return honest(table, lock, fate and ground.stamp(), ground)
+def each_item_has_its_own_commit_time(honest, table, lock, fate, write_view):
+    return honest(table, lock, fate and write_view.stamp(), write_view)

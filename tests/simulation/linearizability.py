@@ -1,6 +1,6 @@
 """Is a history linearizable? A search in the manner of Wing and Gong, and of Lowe, with memory.
 
-In: operations of `history.py`. Out: a `Verdict`. Each key is judged by itself (linearizability is
+In: operations of `history.py`. Out: a `Verdict`. Each key is checked by itself (linearizability is
 local: Herlihy and Wing, 1990, section 3.1). The search walks the invocations and returns in order
 of time and keeps every *configuration* that can explain them so far. It lets an operation take
 effect only when its return leaves no choice ("just-in-time linearization": Lowe, Testing for

@@ -2,7 +2,7 @@
 
 Fed the events of `history.py` as they happen or from a file, then `finish` with the items as they
 are at the end, when nothing is under way. Weaker than `linearizability.py` and a page long: no
-search, so it judges millions of operations, and it is a second opinion on the promise that matters
+search, so it checks millions of operations, and it is a second opinion on the promise that matters
 most. What it asks of each key:
 
     registers  (write, put_if_absent, compare_and_set, delete; values written once only)

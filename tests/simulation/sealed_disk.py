@@ -1,4 +1,4 @@
-"""A simulated disk under the product's sealed store: everybody else sees plain bytes.
+"""A simulated disk under the product's encrypted store: everybody else sees plain bytes.
 
 Each write and sync is one of the disk below, and its keys are drawn apart from the world's chance.
 So a seed is the same run with and without it.

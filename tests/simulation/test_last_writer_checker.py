@@ -1,4 +1,4 @@
-"""The judge of global tables takes either of two concurrent writes, and nothing else."""
+"""The checker of global tables takes either of two concurrent writes, and nothing else."""
 
 from __future__ import annotations
 

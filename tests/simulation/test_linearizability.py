@@ -327,7 +327,7 @@ def test_the_explanation_names_the_key_the_call_and_what_stood_beside_it() -> No
     ]
 
 
-def test_a_search_without_end_says_undecided_and_still_judges_the_other_keys() -> None:
+def test_a_search_without_end_says_undecided_and_still_checks_the_other_keys() -> None:
     hard = [add(f"{n} 1000", f"c{n}", 1 << n) for n in range(40)]
     hard.append(read_count("500 1001", "d", (1 << 40) + 1))
     bad = [replace(one, key="z") for one in VIOLATED["a stale read"]]

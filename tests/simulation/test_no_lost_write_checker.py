@@ -111,7 +111,7 @@ def test_a_key_that_nobody_wrote_is_told() -> None:
         judge([], {"other": {"value": "x"}})
 
 
-def test_a_key_of_mixed_kind_is_not_judged() -> None:
+def test_a_key_of_mixed_kind_is_not_checked() -> None:
     operations = [operation("1 2", "write", "x"), operation("3 4", "add", 1)]
 
     assert judge(operations, {"k": None}).unjudged == ["k"]

@@ -1,4 +1,4 @@
-"""One seed of transactions: a bank, a few seconds of trouble, and every promise checked.
+"""One seed of transactions: a bank, a few seconds of faults, and every promise checked.
 
 The seed says which plot it has. Some leave all to chance; the others bring about what one rule of
 the protocol is there for. Called by `test_transactions.py` and `simulate.py`.

@@ -81,7 +81,7 @@ STREAMED = FOLLOWED.changed(
 )
 
 # What is done to keys of a kind, and how often. Registers and counters apart are what
-# `no_lost_write_checker.py` can judge; `mixed` is for the search alone.
+# `no_lost_write_checker.py` can check; `mixed` is for the search alone.
 KINDS: dict[str, dict[str, int]] = {
     "register": {"read": 4, "write": 3, "put_if_absent": 1, "compare_and_set": 2, "delete": 1},
     "counter": {"read": 2, "add": 4},

@@ -1,8 +1,9 @@
-"""What a client of a history says and hears, through each door that a server has.
+"""The clients of a history, one for each API of a server: HTTP, boto3 and gRPC.
 
 `HttpDoor` sends requests that no SDK has looked at; `Boto3Door` and `GrpcDoor` are the clients that
-people have. In: a DynamoDB operation and its body. Out: `Heard`. Each door asks once and repeats
-nothing. Read by `history_load.py`, whose clients have a door each, in the thread that uses it.
+people have. In: a DynamoDB operation and its body. Out: `Heard`. Each client asks once and repeats
+nothing. Read by `history_load.py`, whose clients have an API client each, in the thread that uses
+it.
 
 What must hold: `not_done` is said only where the server said so, or where there was no connection
 that a request could have gone through. Everything else that is no answer is `unknown`.
@@ -35,7 +36,7 @@ NOT_BEGUN = "ServiceUnavailable"
 CONDITION_FALSE = "ConditionalCheckFailedException"
 # What gRPC says of a call that found no connection to go through.
 NO_CONNECTION = "failed to connect to all addresses"
-# What the gRPC door says where the HTTP door refuses the connection.
+# What the gRPC server says where the HTTP server refuses the connection.
 STOPPING = "This server is stopping"
 
 Body = dict[str, Any]
@@ -84,7 +85,7 @@ class HttpDoor:
         return heard_error(answer.get("__type", "").split("#")[-1], status, answer)
 
     def _send(self, operation: str, body: bytes) -> tuple[int, bytes]:
-        """One try on one connection: what was sent once may have been heard."""
+        """One try on one connection: what was sent once may have reported."""
         if self._connection is None:
             self._connection = http.client.HTTPConnection(self._address(), timeout=ANSWER_SECONDS)
         self._connection.request("POST", "/", body, standard_headers(operation))
@@ -119,7 +120,7 @@ class Boto3Door:
 
 
 class GrpcDoor:
-    """Stator's own client of the gRPC door, with an event loop of this door's alone."""
+    """Stator's own client of the gRPC server, with an event loop of its own."""
 
     def __init__(self, target: Callable[[], str], key: tuple[str, str] | None = None) -> None:
         self._target = target

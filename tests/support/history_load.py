@@ -1,8 +1,8 @@
 """Clients that write down what they do, and what becomes of it: the load of tests that hurt.
 
-Each client is a thread with a door of its own (`history_doors.py`) and one request at a time, on a
-few keys that all of them share. What it asks and hears goes into a history
-(`simulation/history.py`), which two judges look at afterwards. An answer that says "not begun"
+Each client is a thread with an API client of its own (`history_doors.py`) and one request at a
+time, on a few keys that all of them share. What it asks and hears goes into a history
+(`simulation/history.py`), which two checkers look at afterwards. An answer that says "not begun"
 (503) counts as that, so that a server which says so and does it after all is found out; anything
 else that is no answer is unknown. Used by tests/cluster and tests/kubernetes.
 """
@@ -163,7 +163,7 @@ def item_of(item: Body | None) -> Body | None:
 
 
 class Load:
-    """Several clients at once, one for each door, their history, and what they went through."""
+    """Several clients at once, one for each API, their history, and what they went through."""
 
     def __init__(
         self, doors: Sequence[Door], folder: Path, seed: int, *, table: str, pause_seconds: float
@@ -228,7 +228,7 @@ class Load:
         return [client.failure for client in self._clients if client.failure is not None]
 
     def read_all(self) -> None:
-        """Read every key once more into the history, when all is well again: each at a door."""
+        """Read every key once more into the history, when all is well again: each by one client."""
         keys = (*self.registers, *self.counters)
         for number, key in enumerate(keys, len(self._doors)):
             door = self._doors[number % len(self._doors)]
@@ -237,7 +237,7 @@ class Load:
         self._sink.close()
 
     def _read(self, key: str, reader: Client) -> None:
-        """A door that was refused a moment ago may need another to open again."""
+        """A client that was refused a moment ago may need another to connect again."""
         wait_for(lambda: True if reader.do("read", key) == "ok" else None, f"{key} is read")
 
     def longest_pause(self, since: float) -> float:
@@ -261,7 +261,7 @@ class Load:
 def judged_load(
     doors: Sequence[Door], folder: Path, seed: int, *, table: str, pause_seconds: float
 ) -> Iterator[Load]:
-    """Clients at work, one for each door; at the end their history is judged."""
+    """Clients at work, one for each API; at the end their history is checked."""
     load = Load(doors, folder, seed, table=table, pause_seconds=pause_seconds)
     load.start()
     try:
@@ -277,7 +277,7 @@ def judged_load(
 
 
 def judged(load: Load) -> None:
-    """Both judges find the history linearizable, and the counters add up."""
+    """Both checkers find the history linearizable, and the counters add up."""
     operations = operations_of(read_events(load.path))
     print(f"{len(operations)} operations: {dict(load.outcomes)}, errors: {dict(load.errors)}")
     assert_counts(operations)

@@ -1,4 +1,4 @@
-"""A whole node without disk, doors or real time: catalog, replica, table life and router in memory.
+"""A whole node without disk, servers or real time: catalog, replica, table lifecycle and router.
 
 Imported by tests/node. `Node(store)` starts on what a store holds, as a restart would.
 """

@@ -1,7 +1,7 @@
-"""A real, tiny Executor for the tests of the gRPC door: one table in memory, keyed by `pk`.
+"""A real, tiny Executor for the tests of the gRPC server: one table in memory, keyed by `pk`.
 
 It answers as the router does, at once or with a Pending, and writes down what it was asked. It also
-fails on request, so that tests can see every error and every broken connection through the door.
+fails on request, so that tests can see every error and every broken connection through the server.
 """
 
 from __future__ import annotations
@@ -99,7 +99,7 @@ async def running_door(
     port: int = 0,
     **options: Any,
 ) -> AsyncIterator[tuple[GrpcDoor, str]]:
-    """A door on this port of this machine, or on a free one, and its address."""
+    """A server on this port of this machine, or on a free one, and its address."""
     door = GrpcDoor(
         table,
         access_keys or AccessKeys.any_key(),

@@ -1,4 +1,4 @@
-"""Writers that count, each in an item of its own, so that a stream can be judged by its numbers.
+"""Writers that count, each in an item of its own, so that a stream can be checked by its numbers.
 
 Imported by tests that kill servers under load. Each write puts the next number into the writer's
 item. Every change must be in the stream once, in order: 1, 2, 3 … without gap, up to what the item

@@ -1,7 +1,7 @@
-"""A gateway's links to pods that say what a test tells them, and a clock that is its loop's.
+"""A gateway's links to pods whose answers a test scripts, and a clock that is its loop's.
 
-Used by the tests of what a gateway is made of: view, errands, actions, members. `Asked` is one
-request; a function of the test answers it, or leaves it unanswered by None.
+Used by the tests of what a gateway is made of: view, partition calls, actions, members. `Asked` is
+one request; a function of the test answers it, or leaves it unanswered by None.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """A small cluster with the tables Home and Away, whose gateway can be stopped before any step.
 
-Home is partition 1, and the home of every transaction over both. Away is partition 2.
+Home is partition 1, and the primary of every transaction over both. Away is partition 2.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Time to live: which items end when, and the bytes of the index that knows it, version 1.
+"""Time to live: when an item expires, and the bytes of the index by expiry, version 1.
 
 In: an item and the attribute that says when it ends. Out: the second from which it may go, and the
 entry of the family `expiries` that a write puts beside the item (`partition.py`). The sweep reads

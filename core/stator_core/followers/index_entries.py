@@ -1,4 +1,4 @@
-"""Entries of a global index on their way from a table's partition to those of the index.
+"""Builds, encodes and resolves the entries that a table's partition sends to a global index.
 
 In: changes of items (`change_format.py`), or items that were there before the index. Out: entries,
 each with the stamp of its write; and at the partition of the index, what they do to what is stored

@@ -1,11 +1,11 @@
-"""Who reads a shard: two at a time, and a third is told to come again later.
+"""Limits a shard to two readers at a time, and throttles a third.
 
 In: the shard, the reader and the time of each GetRecords. Out: whether it may read now. Called by
 whoever answers GetRecords, which keeps one `ShardReaders`.
 
 A reader is everybody who goes on from one iterator; its number says when it began. DynamoDB counts
-processes, which no server can see. So somebody counts as reading a shard who has asked for records
-twice within the last second, and he counts against those who began before he last did. Two count
+processes, which no server can see. So a reader counts as active that has asked for records
+twice within the last second, and it counts against those that began before its last call. Two count
 together only if their calls have crossed. Who reads once in a while, or one after the other, is
 never refused.
 Source: AWS Developer Guide, "Change data capture for DynamoDB Streams": no more than two processes
@@ -28,7 +28,7 @@ TOO_MANY: Final = "Too many operations for a given subscriber."
 
 
 class _Reading(NamedTuple):
-    """One reader's calls: the numbers of his first and last, the times of his last two."""
+    """One reader's calls: the numbers of its first and last, the times of its last two."""
 
     first_call: int
     last_call: int

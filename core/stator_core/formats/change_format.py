@@ -1,4 +1,4 @@
-"""The bytes of a change record: what one write did to one item, for those who follow.
+"""The bytes of a change record: what one write did to one item, for feed consumers.
 
 In: a write as `partition.py` has evaluated it. Out: what stands under `partition | stamp` in the
 family `changes`, and back. Read by streams and by the feeder of global indexes. Golden bytes in

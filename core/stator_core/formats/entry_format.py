@@ -1,4 +1,4 @@
-"""The bytes of a log entry's data, version 1: what a partition's leader decided, and nothing else.
+"""The bytes of a log entry's data, version 1.
 
 In: the writes of a group, or a change of the partition itself. Out: the data of one Raft entry, and
 back. Encoded by the leader (`raft_commit.py`), applied by every replica: applying needs no table,

@@ -1,4 +1,4 @@
-"""The bytes of a stored item, version 1: a header that proves the item whole, then its JSON.
+"""The bytes of a stored item, version 1: a header with a checksum, then its JSON.
 
 In: the payload (an item as DynamoDB JSON, orjson's bytes), its size and the time of its write. Out:
 the value that stands under a stored key in `items` or `indexes`, and back. Called by the partition

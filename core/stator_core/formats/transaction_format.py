@@ -5,15 +5,15 @@ timestamp and a size, and its payload begins with this version. Golden bytes in
 tests/core/formats/test_transaction_format.py pin the layout: DO NOT CHANGE IT, make a version 2.
 
     key                           timestamp     payload
-    "lock/" item key              prepared at   attempt | home | token | effect u8 | item's JSON
+    "lock/" item key              prepared at   attempt | primary | token | effect u8 | item's JSON
     "decision/" anchor attempt    commit time   the anchors of the items that were locked
     "memo/" anchor name           kept until    fingerprint | answer
     "tombstone/" item key         deleted at    nothing; the header has the Region
     "journal/" anchor ...         a term        see `journal/log.py`
 
-An anchor is the 12 bytes of table and hash that begin an item's key; `home` is one. So every record
-lies in one partition's range, and goes with it. An attempt, a name and a fingerprint have 16 bytes.
-A token is a name and a fingerprint, or zeros.
+An anchor is the 12 bytes of table and hash that begin an item's key; `primary` is one. So every
+record lies in one partition's range, and goes with it. An attempt, a name and a fingerprint have 16
+bytes. A token is a name and a fingerprint, or zeros.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ class Attempt(NamedTuple):
     """One try of a transaction. `id` begins with the timestamp of its start."""
 
     id: bytes
-    home: bytes
+    primary: bytes
     token: bytes = NO_DIGEST
     fingerprint: bytes = NO_DIGEST
 
@@ -105,8 +105,8 @@ def read_lock(key: bytes, stored: bytes) -> Lock:
     return Lock(key[len(LOCK) :], Attempt(*attempt), prepared_at, Effect(effect), image, size)
 
 
-def decision_write(home: bytes, decision: Decision) -> StoredWrite:
-    key = DECISION + home + decision.attempt_id
+def decision_write(primary: bytes, decision: Decision) -> StoredWrite:
+    key = DECISION + primary + decision.attempt_id
     return _write(key, b"".join(decision.anchors), decision.commit_time)
 
 

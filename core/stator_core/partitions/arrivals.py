@@ -1,4 +1,4 @@
-"""What a write of another Region does to a partition: nothing, unless it wins.
+"""Decides whether a write from another Region wins, and turns a winner into a request.
 
 A winner is written like a client's write, so indexes, streams, expiry and backups follow it. No
 limit refuses it. It passes a lock that is newer, whose transaction then replaces it.

@@ -1,4 +1,4 @@
-"""Which tables there are, told by their partitions: for a supervisor whose record is lost.
+"""Rebuilds the catalog from partitions' reports, for a supervisor whose record is lost.
 
 In: what storage pods say of their replicas, and of which other nodes they know. Out: the tables,
 identifiers and partition ids that nothing has or had, and, before that, why to go on listening.
@@ -48,10 +48,10 @@ class Witness:
 
 @dataclass(frozen=True, slots=True)
 class Hearing:
-    """What has been heard so far.
+    """What has been reported so far.
 
     `zones`: of every node that was met, or that a pod has on its list of members; `listed`: those
-    of the latter; `held`: of each node that was heard, the ids of all its partitions, with those
+    of the latter; `held`: of each node that has reported, the ids of all its partitions, with those
     that have no state yet. `unanswered`: how many addresses there are where nobody answers.
     """
 
@@ -63,7 +63,7 @@ class Hearing:
 
     @property
     def is_new(self) -> bool:
-        """Whether nobody who was heard has ever belonged to a cluster."""
+        """Whether nobody who has reported has ever belonged to a cluster."""
         return not self.listed and not any(self.held.values())
 
 
@@ -78,30 +78,30 @@ class RebuiltCatalog:
     left_alone: tuple[str, ...] = ()
 
 
-# --------------------------------------------------------------------------------- who was heard
+# --------------------------------------------------------------------------------- who has reported
 
 
-def why_wait(hearing: Hearing, waited_seconds: float, lost_seconds: float) -> str | None:
-    """Why what was heard is not enough yet; None: it is.
+def why_wait(collected: Hearing, waited_seconds: float, lost_seconds: float) -> str | None:
+    """Why what was reported is not enough yet; None: it is.
 
     `lost_seconds`: after which what is silent counts as lost.
     """
-    if not hearing.held:
+    if not collected.held:
         return "no storage pod has been heard"
-    if hearing.is_new:
-        return _why_wait_with_new(hearing, waited_seconds)
-    living, _ = _living(hearing)
+    if collected.is_new:
+        return _why_wait_with_new(collected, waited_seconds)
+    living, _ = _living(collected)
     named = {node_id for each in living for node_id in each.descriptor.node_ids}
-    unheard = sorted((named | set(hearing.zones)) - hearing.held.keys())
+    unheard = sorted((named | set(collected.zones)) - collected.held.keys())
     leaderless = [each.descriptor.partition_id for each in living if not each.leads]
-    if not unheard and not hearing.unanswered and not leaderless:
+    if not unheard and not collected.unanswered and not leaderless:
         return None
-    if waited_seconds < PATIENCE_SECONDS and (unheard or hearing.unanswered):
-        silent = ", ".join(unheard) or f"{hearing.unanswered} addresses"
+    if waited_seconds < PATIENCE_SECONDS and (unheard or collected.unanswered):
+        silent = ", ".join(unheard) or f"{collected.unanswered} addresses"
         return f"not heard yet: {silent}"
-    # Each partition has a replica in every zone: of a zone that was heard none can be unknown.
-    unheard_zones = {zone for node, zone in hearing.zones.items() if node not in hearing.held}
-    if not set(hearing.zones.values()) - unheard_zones:
+    # Each partition has a replica in every zone: of a zone that has reported none can be unknown.
+    unheard_zones = {zone for node, zone in collected.zones.items() if node not in collected.held}
+    if not set(collected.zones.values()) - unheard_zones:
         return f"there is no zone all of whose pods were heard: {', '.join(unheard)} are silent"
     if leaderless and waited_seconds < lost_seconds:
         # A replica without a leader may be behind, and so may what it says of its table.
@@ -109,25 +109,25 @@ def why_wait(hearing: Hearing, waited_seconds: float, lost_seconds: float) -> st
     return None
 
 
-def _why_wait_with_new(hearing: Hearing, waited_seconds: float) -> str | None:
-    unheard = sorted(hearing.zones.keys() - hearing.held.keys())
-    zones = {hearing.zones[node] for node in hearing.held}
-    if not unheard and not hearing.unanswered and len(zones) >= ZONES_OF_NEW_CLUSTER:
+def _why_wait_with_new(collected: Hearing, waited_seconds: float) -> str | None:
+    unheard = sorted(collected.zones.keys() - collected.held.keys())
+    zones = {collected.zones[node] for node in collected.held}
+    if not unheard and not collected.unanswered and len(zones) >= ZONES_OF_NEW_CLUSTER:
         return None
-    if waited_seconds < PATIENCE_WITH_NEW_SECONDS or len(hearing.held) < NODES_OF_NEW_CLUSTER:
+    if waited_seconds < PATIENCE_WITH_NEW_SECONDS or len(collected.held) < NODES_OF_NEW_CLUSTER:
         silent = f", and {', '.join(unheard)} not yet" if unheard else ""
         return f"pods of {len(zones)} zones were heard, which hold nothing{silent}"
     return None
 
 
-def _living(hearing: Hearing) -> tuple[list[Witness], list[int]]:
+def _living(collected: Hearing) -> tuple[list[Witness], list[int]]:
     """Of each partition the witness who knows it best; the ids of those that are leftovers."""
     best: dict[int, Witness] = {}
-    for each in hearing.witnesses:
+    for each in collected.witnesses:
         known = best.get(each.descriptor.partition_id)
         if known is None or _knowledge(each) > _knowledge(known):
             best[each.descriptor.partition_id] = each
-    leftovers = [key for key in sorted(best) if _is_leftover(best[key].descriptor, hearing.held)]
+    leftovers = [key for key in sorted(best) if _is_leftover(best[key].descriptor, collected.held)]
     return [best[key] for key in sorted(best.keys() - set(leftovers))], leftovers
 
 
@@ -152,12 +152,12 @@ def _is_leftover(partition: PartitionDescriptor, held: Mapping[str, frozenset[in
 # -------------------------------------------------------------------------------- what there is
 
 
-def rebuilt(hearing: Hearing) -> RebuiltCatalog:
+def rebuilt(collected: Hearing) -> RebuiltCatalog:
     """The tables, as the pods tell of them."""
     tables: dict[str, Table] = {}
     deleted: list[Table] = []
     left_alone: list[str] = []
-    living, leftovers = _living(hearing)
+    living, leftovers = _living(collected)
     left_alone += [f"partition {each} was thrown away elsewhere" for each in leftovers]
     by_table: dict[int, list[Witness]] = {}
     for each in living:
@@ -178,11 +178,11 @@ def rebuilt(hearing: Hearing) -> RebuiltCatalog:
             left_alone.append(f"table {identifier} has the name of a later one: {found.name}")
     identifiers = [
         number
-        for each in hearing.witnesses
+        for each in collected.witnesses
         for number in (each.descriptor.table_identifier, *_identifiers(each.table))
     ]
-    partition_ids = [number for numbers in hearing.held.values() for number in numbers]
-    for each in hearing.witnesses:
+    partition_ids = [number for numbers in collected.held.values() for number in numbers]
+    for each in collected.witnesses:
         partition_ids += [each.descriptor.partition_id, *each.absorbed]
     return RebuiltCatalog(
         tuple(sorted(tables.values(), key=lambda table: table.identifier)),

@@ -1,4 +1,4 @@
-"""Whether a storage pod that has begun to serve has caught up with those that lead its replicas.
+"""Decides whether a newly started storage pod has caught up with its replicas' leaders.
 
 In: the replicas that it holds, and what leaders say of their logs (`catching_up.py` asks them).
 Out: the replicas that still hold it up. A replica has caught up once it has applied what its
@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from typing import Final
 
 # From the pod's beginning. An election takes a second or two; peers' pods take longer to come back.
-UNTOLD_SECONDS_MAX: Final = 60.0
+UNREPORTED_SECONDS_MAX: Final = 60.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +85,7 @@ class CatchUp:
         if replica.leads:
             return True
         if leader is None or leader.term < replica.term:
-            return now - self._begun_at >= UNTOLD_SECONDS_MAX
+            return now - self._begun_at >= UNREPORTED_SECONDS_MAX
         if replica.replica_id not in leader.replica_ids:
             return True  # It is no member any more, and about to be taken away.
         target = self._targets[replica.partition_id]

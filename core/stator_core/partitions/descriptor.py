@@ -1,4 +1,4 @@
-"""What a partition is: its range of hashes, its members, and how both change.
+"""The partition descriptor: its range of hashes, its members, and how both change.
 
 Every change is an entry of the partition's own Raft log. When an entry is applied, the replica
 calls the function of that change here and keeps the descriptor that comes out; nobody else decides

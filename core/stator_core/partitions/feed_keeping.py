@@ -1,4 +1,4 @@
-"""What time brings to the feed of a partition: when its shard is rolled, and what is trimmed.
+"""Decides when a partition's shard is rolled, and how far its feed may be trimmed.
 
 In: a partition's state and the time. Out: what its leader should propose (`feed_keeper.py`). In one
 process `single/streams.py` asks the same of trimming. Invariants: nothing is trimmed that a stream

@@ -1,4 +1,4 @@
-"""The partition map of a table: which partition owns a hash, as far as this process has heard.
+"""A table's partition map: which partition owns a hash, as far as this process knows.
 
 In: descriptors, from redirects one by one or from the reports of all nodes. Out: the descriptor to
 send a request to. Routers keep one `PartitionMap` per table and replace it when a redirect teaches
@@ -62,7 +62,7 @@ MAP_VERSION = 1
 
 @dataclass(frozen=True, slots=True)
 class Segment:
-    """Hashes of which `descriptor` is the newest news. Narrower than its range: it is outdated."""
+    """Hashes of which `descriptor` is the newest known. Narrower than its range: it is outdated."""
 
     start: int
     end: int
@@ -85,7 +85,7 @@ class PartitionMap:
         object.__setattr__(self, "_starts", tuple(segment.start for segment in self.segments))
 
     def partition_of(self, place: int) -> PartitionDescriptor | None:
-        """The best guess at who owns the hash; None where nothing was ever heard of it.
+        """The best guess at who owns the hash; None where nothing is known of it.
 
         While a split is half known the guess is the outdated parent, whose members know the child.
         """
@@ -106,7 +106,7 @@ class PartitionMap:
         return tuple(segment.descriptor for segment in self.segments if segment.is_whole)
 
     def gaps(self) -> tuple[HashRange, ...]:
-        """The hashes whose owner is unknown: never heard of, or only from an outdated entry."""
+        """The hashes whose owner is unknown: never reported, or only by an outdated entry."""
         found: list[HashRange] = []
         place = 0
         for segment in self.segments:

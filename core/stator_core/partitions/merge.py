@@ -1,4 +1,4 @@
-"""How two neighbours become one: the right one freezes, the left one takes it over, or never will.
+"""The merge protocol: the right partition freezes, the left one takes it over or refuses for good.
 
 In: a partition's state and an entry of kind FREEZE, MERGE, THAW or REFUSE_MERGE. Out: the next
 state; ChangeRefused where the entry does not fit. Called by `changes.py` when the entry

@@ -1,4 +1,4 @@
-"""What is next for partitions that are frozen, or have been: decided from what nodes report.
+"""Decides the next step of each merge under way from what nodes report.
 
 In: what every replica of a table's partitions says of itself, and which partitions have been frozen
 for too long. Out: steps to ask leaders for. Called by the supervisor in every round, so nobody has
@@ -19,7 +19,7 @@ from stator_core.partitions.descriptor import Generation, PartitionDescriptor
 
 @dataclass(frozen=True, slots=True)
 class ReplicaSeen:
-    """One replica's word. It may be old, but was true of a prefix of its partition's log.
+    """One replica's report. It may be old, but was true of a prefix of its partition's log.
 
     `is_ready`: that it is frozen is durable on its node, and where it leads, all of its changes
     have reached those who follow them.

@@ -1,4 +1,4 @@
-"""The partition: what a request makes of stored bytes. The heart between requests and storage.
+"""Evaluates a request against a partition's stored bytes: what to write, and what to answer.
 
 In: a request that has been parsed and checked against its table, and a way to see the partition's
 state (`View`). Out: an `Evaluation`, the exact bytes to write and the exact answer. Called by the

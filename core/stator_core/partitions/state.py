@@ -1,4 +1,4 @@
-"""What a partition's log has made of it, beside the items: its descriptor, its table, its feed.
+"""A partition's replicated state beside its items: its descriptor, its table, its feed.
 
 Here is what it holds, which stored keys are its own, and its stored form; how entries change it is
 in `changes.py`. Read by whoever serves, copies, compares or plans a partition; stored by
@@ -43,7 +43,7 @@ OwnedRange = tuple[StoredFamily, bytes, bytes]
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """How far something that follows from the items has come: an index, line, Region or EXPIRIES.
+    """The position of a feed consumer: an index, a timeline, a Region or EXPIRIES.
 
     All changes with stamps up to `delivered` have reached it. `filled` is the stored key, in
     hexadecimal, up to which the items that were there before it have; None: all of them.

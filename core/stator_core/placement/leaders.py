@@ -1,4 +1,4 @@
-"""Where leaders lie: off the nodes that are to go, and spread evenly over the rest.
+"""Places leaders: off the nodes that are to go, and evenly over the rest.
 
 In: the view and the ledger. Out: TransferLeader. A transfer costs the partition's clients a moment,
 so it needs a reason: a drain, a removal, or a node that leads at least two partitions more than the

@@ -1,4 +1,4 @@
-"""The plan while it is being written: what is under way, what is decided, what fits beside it.
+"""Tracks a plan as it is made: actions in flight, actions decided, and what may still start.
 
 In: the view of the cluster (`view.py`), then each action that a rule decides on. Out:
 answers to "may this start now?", and at the end the decision. The rules ask before they decide.

@@ -1,4 +1,4 @@
-"""The planner: from what is wanted and what is seen to what is to be done next.
+"""The planner: computes the next actions from the desired and the observed state.
 
 In: a specification (tables, numbers), an observation (nodes, replica reports, actions in flight)
 and the time. Out: actions that may all be started now, in order of urgency, and the reasons why

@@ -1,4 +1,4 @@
-"""Where replicas lie: lost ones replaced, zones apart, nodes drained, evened out, not overfilled.
+"""Places replicas: replaces lost ones, spreads over zones, drains, balances and spares full nodes.
 
 In: the view and the ledger. Out: AddLearner, PromoteLearner, RemoveReplica, and the TransferLeader
 that a leader's own removal needs. A move is three steps, each planned afresh from what is seen:
@@ -243,7 +243,7 @@ class ReplicaRules:
                 spread = max(counts) + 1 - min(counts)
                 return spread >= self.view.configuration.replica_imbalance_min
             case Purpose.LOST | Purpose.MISSING | Purpose.ZONE:
-                return True  # A partition's own affair.
+                return True  # It concerns one partition alone.
 
     def _open_nodes(self, partition: Partition, purpose: Purpose) -> list[Node]:
         """Nodes that could take one more replica of this partition."""

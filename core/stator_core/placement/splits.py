@@ -1,7 +1,7 @@
-"""How many partitions a table has: split what is too big or too hot, merge what is small and cold.
+"""Splits partitions that are too big or too hot, and merges those that are small and cold.
 
 In: the view and the ledger. Out: SplitPartition, MergePartitions, and for neighbours that could
-merge but lie on different nodes the wish to bring them together, which `replicas.py`
+merge but lie on different nodes the desired moves that bring them together, which `replicas.py`
 fulfils. Neither moves data: a split's halves keep the members, a merge needs equal members.
 
 Invariant: what a merge makes is far below what a split cuts, and a range that has just changed

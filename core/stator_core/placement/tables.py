@@ -1,4 +1,4 @@
-"""The beginning and the end of things: tables made and deleted, strays cleared, nodes let go.
+"""Plans the creation and deletion of tables, and the removal of stray replicas and empty nodes.
 
 In: the view and the ledger. Out: CreatePartition, MarkTableActive, DeletePartition,
 MarkTableDeleted, DeleteStray, RemoveNode.
@@ -88,7 +88,7 @@ class TableRules:
         return table.identifier in self.ledger.marked
 
     def _repeat(self, descriptor: PartitionDescriptor) -> None:
-        """Ask again, with the same words, the nodes that show nothing of a recorded partition."""
+        """Repeat the very request to the nodes that show nothing of a recorded partition."""
         key = descriptor.partition_id
         subject = f"partition {key} of {descriptor.table_name}"
         seen = self.view.partitions.get(key)

@@ -1,4 +1,4 @@
-"""The planner's words: what is wanted, what is seen, what is to be done.
+"""The planner's types: specification, observation and actions.
 
 In: nothing; these are the types that the operator and the local supervisor fill in and that
 `planner.py` answers with. The shell observes, calls `placement.plan`, carries the actions out.
@@ -6,7 +6,7 @@ In: nothing; these are the types that the operator and the local supervisor fill
 What the shell owes each action:
 - It starts an action once and lists it in `Observation.in_flight` until it is done or has failed.
 - A partition's leader refuses an action whose `epochs` (for TransferLeader: `term`) are no longer
-  its own. So an action that was planned on old news, or comes late, does nothing.
+  its own. So an action that was planned on outdated reports, or comes late, does nothing.
 - `next_partition_id` is on record before a new id is used, and an action with a new id below the
   one on record is dropped. A CreatePartition is on record, as the only one for its range, before
   any node hears of it, and is then listed in `recorded`; it is dropped, not recorded, unless most
@@ -59,7 +59,7 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class ReplicaReport:
-    """What a node says of one replica of its own; see `partition_map.PartitionReport`.
+    """What a node says of one replica of its own; see `PartitionReport`.
 
     Read units count where they were read, write units at the leader; both per second over a recent
     window. `hot_key_share`: the part (0 to 1) of that traffic which one key takes. The medians are
@@ -250,7 +250,7 @@ class MarkTableActive:
 
 @dataclass(frozen=True, slots=True)
 class MarkTableDeleted:
-    """Nothing of a DELETING table is left on any node that can be heard."""
+    """Nothing of a DELETING table is left on any node that can be reached."""
 
     table_identifier: int
 

@@ -1,4 +1,4 @@
-"""Which message is handled at all, and by whom: the rules about terms, before any other rule.
+"""Applies the rules about terms to each message, then dispatches it to its handler.
 
 Called by `Raft.step`. Section 5.1: a higher term makes a follower of anybody, a lower one is
 refused. Two exceptions keep a healthy leader in place: nobody takes notice of a vote asked for

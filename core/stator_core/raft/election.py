@@ -1,4 +1,4 @@
-"""Who leads: section 5.2 and 5.4.1, with the pre-vote of thesis 9.6.
+"""Leader election: section 5.2 and 5.4.1, with the pre-vote of thesis 9.6.
 
 Called by `raft` when a timer runs out, when the shell asks, and with every message about votes.
 Stages are a table: a pre-candidate asks whether it could win, without raising its term; a

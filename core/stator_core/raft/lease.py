@@ -1,4 +1,4 @@
-"""What time tells a leader: whether it may still answer reads alone, and whether it still leads.
+"""The leader's lease for local reads, and check-quorum.
 
 Called by `raft` (ticks), `replication` (every answer of a peer) and `election`. Two clocks of one
 kind, both "the time that a quorum has reached":

@@ -1,4 +1,4 @@
-"""One replica's log: what the disk has, and the tail in memory that is newer or still wanted.
+"""One replica's Raft log: the stable part on disk, and the tail in memory.
 
 `replication` appends and truncates here; `raft` takes from here what the shell shall write and
 apply. The stable part is only ever read, through `Storage`: the shell writes it, told by a Ready.

@@ -1,4 +1,4 @@
-"""Who is in the group, and how that changes: pure functions from configuration to configuration.
+"""Membership changes, as pure functions from configuration to configuration.
 
 A leader proposes a `MembershipChange` as a log entry; every replica calls `changed` on it when it
 is handed out to be applied (`reconfiguration`). Several changes of voters at once go through a

@@ -1,7 +1,7 @@
-"""The log store in memory: for tests and the simulator, and the simplest thing that obeys.
+"""The Raft log store in memory, for tests and the simulator.
 
 The shell's side of `log.Storage`: `write` what a Ready says, `compact` what nobody needs. What a
-crash leaves is the caller's affair: a test that loses unsynced writes keeps a `copy` of the last
+crash leaves is left to the caller: a test that loses unsynced writes keeps a `copy` of the last
 synced state.
 """
 

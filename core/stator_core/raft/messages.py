@@ -1,9 +1,9 @@
-"""What travels between replicas and what a log holds: frozen values with the paper's names.
+"""Raft's messages and log entries: frozen values with the paper's names.
 
 Built by `replication`, `election` and `read_index`, carried by the shell's transport, handed to
 `Raft.step` on the other side. Field names are those of Ongaro and Ousterhout (2014), figure 2 and
 figure 13, in snake_case. Every message names its sender, receiver and the sender's term; which
-Raft group it belongs to is the shell's affair.
+Raft group it belongs to is left to the shell.
 
 A replica identifier is an integer from 1 up, unique within its group for ever: a replica that lost
 its disk comes back under a new one, because it no longer remembers what it promised.

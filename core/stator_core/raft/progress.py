@@ -1,4 +1,4 @@
-"""What a leader knows of one peer's log, and how much it may send it.
+"""A leader's record of one peer's log, with flow control.
 
 Made by `election` for each member when a leadership begins, fed by `replication` with the peer's
 answers. Three states, as a table of what follows what:
@@ -142,7 +142,7 @@ class Progress:
             self.probe_sent = True
 
     def acknowledge(self, index: int) -> bool:
-        """The peer has everything up to `index`. True if that is news."""
+        """The peer has everything up to `index`. True if that is new."""
         if index <= self.match:
             return False
         self.match = index

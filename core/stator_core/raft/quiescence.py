@@ -1,4 +1,4 @@
-"""Letting a group go quiet, and waking it: an idle group sends nothing and sets no timer.
+"""Quiescence: an idle group sends nothing and sets no timer until something wakes it.
 
 Called by `raft` with the leader's ticks, by `dispatch` with messages. A leader that sees everybody
 hold everything, and nothing to do for a while, says Quiesce instead of a heartbeat; whoever hears

@@ -1,4 +1,4 @@
-"""One replica of one Raft group: events in, a Ready out. The door to this package.
+"""One replica of one Raft group: events in, a Ready out. The entry point of this package.
 
 A shell owns each `Raft`, calls it from one thread, and does all that touches the world. Every call
 that may depend on time takes `now`, milliseconds of a monotonic clock that also counts while the

@@ -1,4 +1,4 @@
-"""Reads that wait for a quorum to confirm the leader: thesis 6.4, in batches.
+"""ReadIndex: reads that wait for a quorum to confirm the leader (thesis 6.4), in batches.
 
 `Raft.read_index` adds a read. When the next Ready is made, everything added since the last one
 becomes one batch under one context, a number that rides on heartbeats to all voters and back. Once

@@ -1,4 +1,4 @@
-"""What a replica wants done: the shell's orders after a batch of events, and how they are drawn up.
+"""Builds the Ready: what the shell must send, write and apply after a batch of events.
 
 `Raft.ready` calls `take_ready`. The order of duties is the contract, see `raft`. Lists belong to
 the Ready: the core keeps no reference to them, and entries are shared, not copied.

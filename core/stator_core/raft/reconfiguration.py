@@ -1,4 +1,4 @@
-"""Membership changes and leadership transfers as a replica lives them (section 6; thesis 4, 3.10).
+"""Carries out membership changes and leadership transfers (section 6; thesis 4, 3.10).
 
 A change takes effect when its entry, committed, is handed out to be applied. Two facts keep that
 safe although a replica may hold an entry long before it knows it committed:

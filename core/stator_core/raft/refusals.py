@@ -1,4 +1,4 @@
-"""Why Raft says no: one class per reason, so that the shell answers without reading texts.
+"""Raft's exceptions: one class per reason, so that the shell answers without reading texts.
 
 Raised by `Raft`'s methods. Nothing was changed when one is raised, except that a quiet replica may
 have woken up: look for a Ready and at the deadline as after any event. An AssertionError is never

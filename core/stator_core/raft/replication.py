@@ -1,4 +1,4 @@
-"""How a leader's log becomes everybody's, and when an entry is committed (section 5.3, 5.4).
+"""Log replication, and when an entry is committed (section 5.3, 5.4).
 
 Called by `raft` with proposals and messages, and once per Ready to send what peers lack: whatever
 was proposed between two Readies leaves as one AppendEntries per peer. The leader sends before its

@@ -1,4 +1,4 @@
-"""The numbers that a group runs by, with their units and the relations between them.
+"""A Raft group's timeouts and limits, with their units and the relations between them.
 
 Made once by the shell and shared by all its replicas. `election_timeout` and `clock_drift_max`
 must be the same in all replicas of a group: the lease (see `lease`) leans on the promise that the

@@ -1,4 +1,4 @@
-"""What one replica remembers, and the outbox that its next Ready is made of.
+"""One replica's Raft state, and the outbox that its next Ready is made of.
 
 `election`, `replication`, `lease` and `reconfiguration` are functions over this; `raft` is the only
 one that makes it. Here are only the few moves that all of them need: sending, hearing a leader,
@@ -142,7 +142,7 @@ class ReplicaState:
 
     @property
     def may_have_promised(self) -> bool:
-        """Whether an earlier life of this replica may have promised a leader not to vote.
+        """Whether this replica, before a restart, may have promised a leader not to vote.
 
         Not before the first election; and not if there is surely no other voter.
         """

@@ -1,4 +1,4 @@
-"""What gateways and partitions tell each other about a transaction, and its JSON.
+"""The messages of a transaction between gateways and partitions, and their JSON.
 
 Processes of two versions exchange these during an upgrade: members may be added, never changed.
 """
@@ -15,7 +15,7 @@ import orjson
 from stator_core.formats.transaction_format import Attempt
 from stator_core.requests.transactions.actions import Reason
 
-# The fate of an attempt is its commit time, or one of these.
+# The resolution of an attempt is its commit time, or one of these.
 ABORTED: Final = 0
 UNDECIDED: Final = -1
 
@@ -40,10 +40,10 @@ class Verdict:
 
 
 class Votes(NamedTuple):
-    """What home hears of the prepared actions.
+    """What the primary partition is told of the prepared actions.
 
-    `answers` are in request order, None where the action is home's own. `anchors` are those of the
-    locks, and `stamp` is the latest at which one was taken.
+    `answers` are in request order, None where the action is the primary's own. `anchors` are those
+    of the locks, and `stamp` is the latest at which one was taken.
     """
 
     answers: Sequence[dict[str, Any] | None] = ()
@@ -56,7 +56,7 @@ NO_VOTES: Final = Votes()
 
 
 class Finish(NamedTuple):
-    """The locks of an attempt under one anchor are to meet this fate."""
+    """The locks of an attempt under one anchor are to end with this resolution."""
 
     anchor: bytes
     attempt_id: bytes

@@ -1,13 +1,13 @@
 """The steps of a transaction at one partition: what each writes, and what it answers.
 
-    prepare   away from home: judge the actions, lock their items, keep what they become
-    decide    at home: judge its own actions, and write them with the decision and the token
-    abort     at home, for who has found an old lock: unless it is committed, it never will be
+    prepare   not at the primary: evaluate the actions, lock their items, keep what they become
+    decide    at the primary: evaluate its actions, and write them with the decision and the token
+    abort     at the primary, for who has met an old lock: unless it is committed, it never will be
     finish    a lock becomes its item, or goes
 
 One process, and a transaction within one partition, only decide. An answer may leave once the
-writes, and all that they were judged on, are durable. Invariants: a decision is made at most once;
-no clock, however wrong, lets an aborted attempt commit.
+writes, and all that they were evaluated on, are durable. Invariants: a decision is made at most
+once; no clock, however wrong, lets an aborted attempt commit.
 """
 
 from __future__ import annotations
@@ -64,10 +64,10 @@ def attempt_id(stamp: int, chance: int) -> bytes:
     return stamp.to_bytes(8, "big") + chance.to_bytes(8, "big")
 
 
-def prepare(attempt: Attempt, actions: Sequence[Action], ground: Ground) -> Step:
+def prepare(attempt: Attempt, actions: Sequence[Action], write_view: Ground) -> Step:
     """Lock all of these items, or none. Raises the errors of tokens."""
-    trial = try_actions(attempt, actions, ground)
-    stamp = ground.stamp()
+    trial = try_actions(attempt, actions, write_view)
+    stamp = write_view.stamp()
     if trial.twins:
         # Of calls with one token the first goes on: if all gave way, none would write.
         if min(trial.twins).id < attempt.id:
@@ -79,24 +79,24 @@ def prepare(attempt: Attempt, actions: Sequence[Action], ground: Ground) -> Step
     return locks, Verdict(Outcome.DONE, stamp, trial.answers())
 
 
-def decide(attempt: Attempt, actions: Sequence[Action], votes: Votes, ground: Ground) -> Step:
+def decide(attempt: Attempt, actions: Sequence[Action], votes: Votes, write_view: Ground) -> Step:
     """Commit, or say why not. The writes are one. Raises the errors of tokens.
 
     The clock must have observed `votes.stamp`. A commit's stamp is its commit time, and its answers
     are those of all actions.
     """
-    stamp = ground.stamp()
-    has_token, token_key = attempt.token != NO_DIGEST, MEMO + attempt.home + attempt.token
-    if has_token and (memo := remembered(token_key, ground)) is not None:
+    stamp = write_view.stamp()
+    has_token, token_key = attempt.token != NO_DIGEST, MEMO + attempt.primary + attempt.token
+    if has_token and (memo := remembered(token_key, write_view)) is not None:
         if memo.fingerprint != attempt.fingerprint:
             raise IdempotentParameterMismatchException(MISMATCH)
         return [], Verdict(Outcome.REPLAYED, stamp, orjson.loads(memo.answer))
-    if votes.anchors and (is_late(attempt, stamp) or is_aborted(attempt, ground.record)):
+    if votes.anchors and (is_late(attempt, stamp) or is_aborted(attempt, write_view.record)):
         return [], Verdict(Outcome.GIVEN_UP, stamp)
     # A repeat may have been committed, and its token forgotten. One process has no attempts' ids.
     if has_token and attempt.id != NO_DIGEST and is_late(attempt, stamp):
         return [], Verdict(Outcome.GIVEN_UP, stamp)
-    trial = try_actions(attempt, actions, ground, stamp)
+    trial = try_actions(attempt, actions, write_view, stamp)
     if trial.twins:
         raise _token_in_use(attempt, trial.twins[0])
     if any(trial.reasons) or not votes.all_agree:
@@ -107,32 +107,32 @@ def decide(attempt: Attempt, actions: Sequence[Action], votes: Votes, ground: Gr
         own = iter(answers)
         answers = [next(own) if each is None else each for each in votes.answers]
         decision = Decision(attempt.id, stamp, list(votes.anchors))
-        writes.append(records.decision_write(attempt.home, decision))
+        writes.append(records.decision_write(attempt.primary, decision))
     if has_token:
-        memo = Memo(ground.now + TOKEN_SPAN, attempt.fingerprint, orjson.dumps(answers))
+        memo = Memo(write_view.now + TOKEN_SPAN, attempt.fingerprint, orjson.dumps(answers))
         writes.append(records.memo_write(token_key, memo))
     return writes, Verdict(Outcome.DONE, stamp, answers)
 
 
 def fate_of(attempt: Attempt, record: Callable[[bytes], bytes | None]) -> int:
-    """As home knows it. A commit is forgotten once no lock is left that could ask for it."""
-    key = DECISION + attempt.home + attempt.id
+    """As the primary knows it. A commit is forgotten once no lock is left that could ask for it."""
+    key = DECISION + attempt.primary + attempt.id
     stored = record(key)
     if stored is not None:
         return records.read_decision(key, stored).commit_time
     return ABORTED if is_aborted(attempt, record) else UNDECIDED
 
 
-def abort(attempt: Attempt, ground: Ground) -> tuple[list[StoredWrite], int]:
-    """Abort an attempt unless it is decided. The writes, and its fate."""
-    fate = fate_of(attempt, ground.record)
+def abort(attempt: Attempt, write_view: Ground) -> tuple[list[StoredWrite], int]:
+    """Abort an attempt unless it is decided. The writes, and its resolution."""
+    fate = fate_of(attempt, write_view.record)
     if fate != UNDECIDED:
         return [], fate
-    return [records.memo_write(MEMO + attempt.home + attempt.id, Memo(_end(attempt)))], ABORTED
+    return [records.memo_write(MEMO + attempt.primary + attempt.id, Memo(_end(attempt)))], ABORTED
 
 
 def is_aborted(attempt: Attempt, record: Callable[[bytes], bytes | None]) -> bool:
-    return record(MEMO + attempt.home + attempt.id) is not None
+    return record(MEMO + attempt.primary + attempt.id) is not None
 
 
 def is_late(attempt: Attempt, stamp: int) -> bool:
@@ -140,7 +140,7 @@ def is_late(attempt: Attempt, stamp: int) -> bool:
     return stamp > _end(attempt)
 
 
-def finish(table: Table, lock: Lock, fate: int, ground: Ground) -> list[StoredWrite]:
+def finish(table: Table, lock: Lock, fate: int, write_view: Ground) -> list[StoredWrite]:
     """The end of one lock, as one write. The clock must have observed a commit time.
 
     What follows from the item is worked out only now: the table may have got an index meanwhile.
@@ -149,32 +149,34 @@ def finish(table: Table, lock: Lock, fate: int, ground: Ground) -> list[StoredWr
     if fate == ABORTED or lock.effect is Effect.NONE:
         return unlocked
     if table.is_plain and lock.effect is Effect.PUT:
-        stored = item_format.encode(lock.item_key, lock.image, lock.size, ground.stamp())
+        stored = item_format.encode(lock.item_key, lock.image, lock.size, write_view.stamp())
         return [("items", lock.item_key, stored), *unlocked]
     request: WriteRequest
     if lock.effect is Effect.PUT:
         request = PutItem(table.name, orjson.loads(lock.image), lock.size)
     else:
         request = DeleteItem(table.name, keys.stored_key_attributes(table, None, lock.item_key))
-    of = ground.view
+    of = write_view.view
     view = View(of.item, of.index, of.partition_id, of.feeds_indexes, fate, True, of.record)
-    return _writes_of(evaluate_write(table, request, view, ground.stamp())) + unlocked
+    return _writes_of(evaluate_write(table, request, view, write_view.stamp())) + unlocked
 
 
-def remembered(key: bytes, ground: Ground) -> Memo | None:
+def remembered(key: bytes, write_view: Ground) -> Memo | None:
     """The answer that is kept under this key, unless its time is over."""
-    stored = ground.record(key)
+    stored = write_view.record(key)
     memo = None if stored is None else records.read_memo(key, stored)
-    return memo if memo is not None and ground.now <= memo.until else None
+    return memo if memo is not None and write_view.now <= memo.until else None
 
 
 def write_and_remember(
-    table: Table, request: WriteRequest, key: bytes, ground: Ground
+    table: Table, request: WriteRequest, key: bytes, write_view: Ground
 ) -> tuple[list[StoredWrite], bytes]:
     """A single write whose answer is kept under `key`, as one write. Raises DynamoDBError."""
-    evaluate = evaluate_write if ground.meter_of is None else ground.meter_of(table).evaluate
-    evaluation = evaluate(table, request, ground.view, ground.stamp())
-    memo = Memo(ground.now + TOKEN_SPAN, answer=evaluation.answer)
+    evaluate = (
+        evaluate_write if write_view.meter_of is None else write_view.meter_of(table).evaluate
+    )
+    evaluation = evaluate(table, request, write_view.view, write_view.stamp())
+    memo = Memo(write_view.now + TOKEN_SPAN, answer=evaluation.answer)
     return [*_writes_of(evaluation), records.memo_write(key, memo)], evaluation.answer
 
 

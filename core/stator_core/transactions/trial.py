@@ -1,4 +1,4 @@
-"""The actions of a transaction, tried on a partition: what each would write, or why it cannot.
+"""Evaluates a transaction's actions on a partition: what each would write, or why it cannot.
 
 Called by `steps.py`. Invariant: every action is tried, so that all faults are told together.
 """
@@ -59,10 +59,10 @@ class Trial:
 
 
 def try_actions(
-    attempt: Attempt, actions: Sequence[Action], ground: Ground, commit_time: int = 0
+    attempt: Attempt, actions: Sequence[Action], write_view: Ground, commit_time: int = 0
 ) -> Trial:
     """Evaluate the actions, and charge for them. No item changes."""
-    trial, below, bill = Trial(), ground.view, Bill(ground.meter_of, attempt.id)
+    trial, below, bill = Trial(), write_view.view, Bill(write_view.meter_of, attempt.id)
     written: dict[bytes, bytes | None] = {}  # Items of one collection share its counter.
 
     def index(key: bytes) -> bytes | None:
@@ -71,15 +71,15 @@ def try_actions(
     view = View(below.item, index, below.partition_id, below.feeds_indexes, commit_time)
     view.record = below.record
     for action in actions:
-        lock = ground.lock(action.key)
+        lock = write_view.lock(action.key)
         try:
             if lock is not None and lock.attempt.id != attempt.id:
                 if lock.attempt.token == attempt.token != NO_DIGEST:
                     trial.twins.append(lock.attempt)
                 raise TransactionConflictException(ONGOING)
-            if ground.throttled is not None:
-                raise ground.throttled
-            evaluation = _evaluated(action, view, ground.stamp(), bill)
+            if write_view.throttled is not None:
+                raise write_view.throttled
+            evaluation = _evaluated(action, view, write_view.stamp(), bill)
         except DynamoDBError as error:
             trial.reasons.append(reason_of(error))
             continue

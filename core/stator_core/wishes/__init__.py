@@ -1,4 +1,4 @@
-"""From the table that there is to the one that a `Table` object asks for.
+"""Plans the requests that bring a table to the spec of its `Table` object.
 
 Out: DynamoDB's own requests, one at a time. Called by the supervisor and by the operator.
 """

@@ -1,9 +1,9 @@
-"""A table as somebody wants it to be: the body of CreateTable, and its time to live beside it.
+"""A table's desired state: the body of CreateTable, and its time to live beside it.
 
 In: such a body, as the operator makes it of a `Table` object; or a table that there is. Out: a
 `DesiredTable` for `table_steps.py`; or the body that says of a table all that a body can.
-Invariants: what CreateTable refuses is refused, in its words; a table and what `body_of` says of it
-agree, so no step follows.
+Invariants: what CreateTable refuses is refused, with its messages; a table and what `body_of` says
+of it agree, so no step follows.
 """
 
 from __future__ import annotations
@@ -95,7 +95,7 @@ def parse(members: Members) -> DesiredTable:
 def with_scaled_units(
     desired: DesiredTable, present: Table, scaled: Container[Key]
 ) -> DesiredTable:
-    """The wish, but for the units that auto scaling sets: those are wanted as they are."""
+    """The spec, but for the units that auto scaling sets: those are wanted as they are."""
 
     def units(index: str, wanted: Units | None) -> Units | None:
         read, write = (Key(present.name, index, each) for each in DIRECTIONS)

@@ -1,4 +1,4 @@
-"""From a replica as it is to the settings that its Regions have agreed on, request by request."""
+"""Plans the requests that bring a replica to the settings that its Regions have agreed on."""
 
 from __future__ import annotations
 

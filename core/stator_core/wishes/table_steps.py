@@ -1,4 +1,4 @@
-"""From a table as it is to one that is wanted: the next request to make, one at a time.
+"""Plans the next request that brings a table towards its desired state.
 
 In: a `DesiredTable` and the table that there is, or None. Out: a `Step`, which is a request of
 DynamoDB's own; `Waiting`, while DynamoDB would refuse it because of what is under way; None, where
@@ -39,7 +39,7 @@ class Waiting:
 
 
 def contradiction(desired: DesiredTable, present: Table) -> str | None:
-    """What is wanted otherwise than it is and cannot be changed, in words; None: nothing is."""
+    """What is wanted otherwise than it is and cannot be changed, as text; None: nothing is."""
     wanted = desired.create
     if wanted.key_schema != present.key_schema:
         return "the key of a table cannot be changed: it is " + _spoken(present)

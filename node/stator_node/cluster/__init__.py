@@ -1,5 +1,5 @@
-"""What every process of a cluster knows, and how it asks the others.
+"""Each process's view of the cluster, and its calls to the other processes.
 
-In: the reports of storage pods. Out: who leads what, and errands that find that leader. Used by
-gateways, the supervisor and the feeders of indexes.
+In: the reports of storage pods. Out: who leads what, and partition calls that find that leader.
+Used by gateways, the supervisor and the feeders of indexes.
 """

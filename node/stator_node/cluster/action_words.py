@@ -1,4 +1,4 @@
-"""The planner's actions in words, for the log: what happens to which partition, and where.
+"""Formats the planner's actions for the log.
 
 In: actions of `stator_core.placement.types`. Out: a line for people, who know partitions by number
 and nodes by the beginnings of their ids. Called by `supervisor.py`.

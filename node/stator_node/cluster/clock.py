@@ -1,6 +1,6 @@
-"""The test clock of three zones: storage processes are as far ahead as the one that is moved.
+"""Broadcasts the offset of `--test-clock` to the storage processes of three zones.
 
-In: the clock that the HTTP door moves, in the process of the gateway (`local_zones.py`). Out:
+In: the clock that the HTTP server moves, in the process of the gateway (`local_zones.py`). Out:
 MOVE_CLOCK requests to every pod, at once when it is moved, and again and again for a pod that was
 started anew. Frames arrive in their order: what is asked of a pod after a move sees it moved.
 Invariant: a pod is told how far ahead it is to be, not how far to go, so it may be told twice.

@@ -1,4 +1,4 @@
-"""How far a supervisor's record has come, kept by the supervisor and by every storage node.
+"""The version counters of the supervisor's record, kept by it and by every storage node.
 
     counters   in the family "meta", with a checksum: JSON, version 1
 

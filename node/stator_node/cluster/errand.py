@@ -1,8 +1,8 @@
-"""Errands: one request to whoever holds a hash, until it is answered.
+"""Partition calls: send one request to the partition that holds a hash, with retries.
 
 In: an operation's code and body, and hashes of a table or of a global index. It is sent to the
 leader of the partition that holds them, or, where an eventual read will do, to the nearest replica,
-and if that is slow to a second one as well: who answers first is heard. Out: the answer. A wrong
+and if that is slow to a second one as well: the first answer counts. Out: the answer. A wrong
 guess costs one redirect, which teaches the view (`view.py`); an unavailable replica costs a
 short wait. Called by `routing/router.py` and `index_feeder.py`. Invariants: a write whose outcome
 is unknown is never sent again; tries are bounded in time, and second requests in number; what is
@@ -44,19 +44,30 @@ NO_LEADER = "The partition that holds this key has no leader at this moment."
 
 
 class Scattered(Exception):
-    """The places of an errand are held by several partitions by now; nothing was begun."""
+    """The hashes of a call are held by several partitions by now; nothing was begun."""
 
 
 class Errand(Pending[bytes]):
     """One request on its way, and its result.
 
     Every request of a gateway is one, and nearly all end with their first answer. So it is the only
-    object that is made: it is what the link calls back, and what the door listens to.
+    object that is made: it is what the link calls back, and what the server listens to.
     """
 
     __slots__ = (
-        "_body", "_deadline", "_errands", "_eventual", "_hedged", "_identifier", "_is_write",
-        "_node_id", "_operation", "_partition", "_places", "_refusers", "_tries",
+        "_body",
+        "_calls",
+        "_deadline",
+        "_eventual",
+        "_hedged",
+        "_identifier",
+        "_is_write",
+        "_node_id",
+        "_operation",
+        "_partition",
+        "_places",
+        "_refusers",
+        "_tries",
     )  # fmt: skip
 
     # Of the latest try. The next begins only when all who were asked have answered.
@@ -76,7 +87,7 @@ class Errand(Pending[bytes]):
         deadline: float,
     ) -> None:
         Pending.__init__(self)
-        self._errands = errands
+        self._calls = errands
         self._identifier = identifier
         self._places = places
         self._operation = operation
@@ -89,7 +100,7 @@ class Errand(Pending[bytes]):
 
     def attempt(self, now: float) -> None:
         """Ask the node that seems right; go on by what it answers."""
-        view, places = self._errands.view, self._places
+        view, places = self._calls.view, self._places
         partition = view.partition_of(self._identifier, places[0])
         if partition is None:
             self._again()
@@ -99,7 +110,7 @@ class Errand(Pending[bytes]):
             return
         if self._eventual:
             node_id = None if self._tries else view.nearest(partition)
-            self._errands.hedges.watch(self, now)
+            self._calls.hedges.watch(self, now)
         else:
             node_id = view.leader(partition)
         if node_id is None or (self._tries and not view.links.is_up(node_id)):
@@ -113,7 +124,7 @@ class Errand(Pending[bytes]):
 
     def hedge(self, now: float) -> bool:
         """Ask a second replica as well. False: none can be reached."""
-        view = self._errands.view
+        view = self._calls.view
         others = [each for each in view.nearest_first(self._partition) if each != self._node_id]
         if not others or not view.links.is_up(others[0]):
             return False
@@ -127,7 +138,7 @@ class Errand(Pending[bytes]):
             seconds = REQUEST_SECONDS_MAX
         elif seconds < TRY_SECONDS_MIN:
             seconds = TRY_SECONDS_MIN
-        self._errands.view.links.ask(
+        self._calls.view.links.ask(
             node_id,
             self._partition.partition_id,
             self._operation,
@@ -140,7 +151,7 @@ class Errand(Pending[bytes]):
     def _answered(self, status: Status, body: bytes, second: str | None = None) -> None:
         """`second` is the node that answers, if it is the one that `hedge` asked."""
         if self._eventual:
-            self._errands.hedges.forget(self)
+            self._calls.hedges.forget(self)
             if self.done:
                 return  # The other replica was faster.
         if status is RESULT:
@@ -154,7 +165,7 @@ class Errand(Pending[bytes]):
 
     def _missed(self, node_id: str, status: Status, body: bytes) -> None:
         """This node has not served: another may, unless a write was begun there."""
-        view = self._errands.view
+        view = self._calls.view
         view.forget_leader(self._partition.partition_id, node_id)
         if status is Status.REDIRECT:
             view.learn(body)
@@ -172,7 +183,7 @@ class Errand(Pending[bytes]):
 
     def _again(self, *, at_once: bool = False) -> None:
         """Try once more, a little later each time, until the time is up."""
-        errands = self._errands
+        errands = self._calls
         if errands.clock.monotonic() >= self._deadline:
             self.fail(ServiceUnavailable(NO_LEADER))
         elif at_once:
@@ -183,7 +194,7 @@ class Errand(Pending[bytes]):
             errands.loop.call_later(pause * (0.5 + errands.chance()), self._retry)
 
     def _retry(self) -> None:
-        self.attempt(self._errands.clock.monotonic())
+        self.attempt(self._calls.clock.monotonic())
 
 
 class Hedges:
@@ -223,7 +234,7 @@ class Hedges:
 
 
 class Errands:
-    """Begins errands, and holds what they share. One per gateway."""
+    """Begins partition calls, and holds what they share. One per gateway."""
 
     def __init__(
         self,
@@ -234,7 +245,7 @@ class Errands:
     ) -> None:
         """`chance` gives numbers in [0, 1) that spread retries.
 
-        `look` is called when an errand has to wait: it freshens a view that nobody polls.
+        `look` is called when a call has to wait: it freshens a view that nobody polls.
         """
         self.look = look
         self.view = view

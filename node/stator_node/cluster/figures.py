@@ -1,4 +1,4 @@
-"""The figures of storage processes that have no port for Prometheus, for the page of another."""
+"""Fetches the metrics of storage processes that have no metrics port of their own."""
 
 from __future__ import annotations
 

@@ -1,9 +1,9 @@
-"""Who the storage pods of the cluster are and where they listen.
+"""The stored list of the cluster's storage pods and their addresses.
 
-In: a list from the supervisor (JOIN), kept on the disk, so that a pod that restarts while nobody
-steers finds its peers again; and members that `transport/seeds.py` has met at other addresses.
-Out: the pod's view of the cluster, with links to all of them.
-Invariant: the newest list that was heard is the one on the disk.
+In: a list from the supervisor (JOIN), kept on the disk, so that a pod that restarts while the
+supervisor is away finds its peers again; and members that `transport/seeds.py` has met at other
+addresses. Out: the pod's view of the cluster, with links to all of them.
+Invariant: the newest list received is the one on the disk.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The operations that pods ask of each other, and people of the supervisor, by number.
+"""The numbers of the operations that pods and `stator cluster` request.
 
 DO NOT REORDER OR REUSE: the numbers are on the wire (`transport/frame_format.py`).
 """

@@ -1,7 +1,7 @@
-"""What nodes' reports say, in the words of those who decide by it.
+"""Parses nodes' reports of their replicas into the types of the planner and of merges.
 
 In: members of reports (`replica_reports.py`), and tables on record. Out: `HeardReplica`, and of it
-what the planner and the steps of a merge reckon with. Read from JSON once, when it is heard: a
+what the planner and the steps of a merge reckon with. Read from JSON once, when it is received: a
 replica that rests is not sent again. Called by `view.py`, `supervisor.py` and who asks it.
 """
 
@@ -28,7 +28,7 @@ Members = dict[str, Any]
 class HeardReplica:
     """A replica as its node described it last. `said`: the members of the report.
 
-    `life_began`: when the node's life began, in epoch seconds of whoever heard it.
+    `life_began`: when the node started, in epoch seconds of whoever received it.
     """
 
     node_id: str

@@ -1,4 +1,4 @@
-"""The errands of traced requests: a span for each try, and word of it to the node that is asked.
+"""Traces partition calls: a span for each try, and an announcement to the node that is called.
 
 That word is a request of its own, TRACE, sent just before the try on the same connection. It is
 for partition 0, which nobody holds, so a node that is older or does not trace says "unavailable"
@@ -57,7 +57,7 @@ class TracedErrand(Errand):
 
     def _announce(self, node_id: str) -> Step:
         """Begin the span of a try, and tell the node of it."""
-        view, partition_id = self._errands.view, self._partition.partition_id
+        view, partition_id = self._calls.view, self._partition.partition_id
         name = name_of(self._operation)
         attributes = spans.of_database(name)
         attributes |= {"stator.partition.id": partition_id, "stator.node.id": node_id}

@@ -1,11 +1,11 @@
-"""What a gateway knows of the cluster: tables, partitions, leaders, nodes. Learned from the pods.
+"""A process's view of the cluster: tables, partitions, leaders and nodes, from pods' reports.
 
-In: the reports of all storage pods, asked for in turns (of which only news is sent, see
+In: the reports of all storage pods, asked for in turns (of which only deltas are sent, see
 `replica_reports.py`), and what redirects teach. Out: the table of a name, the partition of a hash,
-the nodes to ask. Nothing else is needed to serve: a gateway that starts while nobody steers finds
-every table. Called by `routing/router.py` and `supervisor.py`. Invariants: a view may be old, never
-invented; the partitions themselves refuse what does not fit; nothing is said not to be there before
-those that would know have been heard.
+the nodes to ask. Nothing else is needed to serve: a gateway that starts while the supervisor is
+away finds every table. Called by `routing/router.py` and `supervisor.py`. Invariants: a view may be
+old, never invented; the partitions themselves refuse what does not fit; nothing is said not to be
+there before those that would know have reported.
 """
 
 from __future__ import annotations
@@ -58,11 +58,11 @@ class FeedView:
 
 @dataclass(slots=True)
 class NodeView:
-    """One storage pod as it was last heard. `heard_at` is monotonic, None: never.
+    """One storage pod as it last reported. `heard_at` is monotonic, None: never.
 
     `report`: its last one, which says nothing of replicas that rest; `replicas` has them all.
     `pod`: the name of the machine that it says it runs on, which in a pod is the pod's. `members`:
-    who the pods of the cluster are, as it had been told when it was heard first.
+    who the pods of the cluster are, as it had been told when it first reported.
     """
 
     node_id: str
@@ -77,7 +77,7 @@ class NodeView:
 
 
 class ClusterView:
-    """The newest news of everything."""
+    """The latest known state of tables, partitions and nodes."""
 
     def __init__(self, links: Links, clock: Clock, zone: str) -> None:
         """`zone` is the gateway's own: eventual reads go there first."""
@@ -91,8 +91,8 @@ class ClusterView:
         self._clock = clock
         self._zone = zone
         self._by_table: dict[int, dict[tuple[str, int], HeardReplica]] = {}
-        self._changed: set[int] = set()  # identifiers of tables of which there is news
-        self._believed: set[str] = set()  # the nodes that were heard a moment ago
+        self._changed: set[int] = set()  # identifiers of tables that have changed
+        self._believed: set[str] = set()  # the nodes that reported a moment ago
         self._combined_at: dict[str, float] = {}  # since when `tables` has what a node holds
         self._feeds: dict[int, dict[int, FeedView]] = {}
         self._described: dict[int, tuple[bool, Table]] = {}  # and whether a leader says so
@@ -159,7 +159,7 @@ class ClusterView:
         return [] if known is None else list(known.partitions_of(start, end))
 
     def replicas_of(self, identifier: int) -> list[HeardReplica]:
-        """What was heard of the replicas of a table or global index."""
+        """What was reported of the replicas of a table or global index."""
         return list(self._by_table.get(identifier, {}).values())
 
     def is_deleted(self, identifier: int) -> bool:
@@ -257,7 +257,7 @@ class ClusterView:
         """Raise ServiceUnavailable while there may be a partition that nobody has told of.
 
         A partition has a replica in every zone, but one zone may have missed its creation. So two
-        zones must have been heard whole, or one while the others stay silent.
+        zones must have reported whole, or one while the others stay silent.
         """
         if not self._is_informed():
             raise ServiceUnavailable(NOT_INFORMED)
@@ -276,7 +276,7 @@ class ClusterView:
         return is_late or (bool(since) and not unheard)
 
     async def first_news(self, waits: Callable[[], bool]) -> None:
-        """Poll until the pods that were found have been heard, or nearly all, or while `waits`."""
+        """Poll until the pods that were found have reported, or nearly all, or while `waits`."""
         heard_since: float | None = None
         while waits():
             await self.poll()
@@ -308,7 +308,7 @@ class ClusterView:
         self._combine()
 
     def fresh(self) -> list[NodeView]:
-        """The pods that were heard a moment ago."""
+        """The pods that reported a moment ago."""
         now = self._clock.monotonic()
         return [
             node
@@ -323,12 +323,12 @@ class ClusterView:
         answer = await wait(
             self.links.request(node.node_id, 0, OperationCode.REPORT, 0, asked, REPORT_SECONDS_MAX)
         )
-        # Two polls may be under way. What is news since a book that has been read on is not all.
+        # Two polls may be under way. A delta since an outdated version is incomplete.
         if answer.status is Status.RESULT and node.book == book:
             self._take(node, orjson.loads(answer.body))
 
     def _take(self, node: NodeView, report: dict[str, Any]) -> None:
-        """What a node says, and of its replicas what is news."""
+        """Take in a node's report, with the delta of its replicas."""
         node.heard_at = self._clock.monotonic()
         node.pod = report.get("pod", "")
         node.members = report.get("members", node.members)

@@ -1,4 +1,4 @@
-"""Writes are evaluated and become durable: by one sync, or by a quorum.
+"""Evaluates writes and makes them durable, by one sync or by a quorum.
 
 In: checked requests, from `operations/`. Out: answers, once what they say cannot be lost.
 """

@@ -1,4 +1,4 @@
-"""Committed entries on their way into the state machine, batch by batch.
+"""Queues committed Raft entries and hands them to the state machine in batches.
 
 In: what Raft hands out (`partitions/applying.py`): entries, and the configuration after the last of
 them. Out: the part that is applied next, and what a batch gathers while its entries are applied.

@@ -1,4 +1,4 @@
-"""Group commit: many writes, one batch, one sync, and nobody hears of a write before it is durable.
+"""Group commit: many writes share one batch and one sync, and are answered once durable.
 
 In: evaluated writes from `replica.py`. Out: batches to the item store, and their answers once
 synced. All writes of one turn of the event loop, and all that arrive while a sync is under way,
@@ -73,7 +73,7 @@ class Watch(Protocol):
     """Sees who waits for a group, where requests are traced: `traced_waits.py`."""
 
     def waits(self, group: Group | None, answer: Pending[T]) -> Pending[T]:
-        """What to listen to instead of `answer`. No group: it waits for a quorum's word alone."""
+        """What to listen to instead of `answer`. No group: it waits for a quorum alone."""
 
     def proposed(self, group: Group) -> None:
         """The group is written to a leader's log in this turn."""
@@ -135,7 +135,7 @@ class GroupCommit:
         self.is_shared: Callable[[], bool] = lambda: False  # by tables that are owed fairness
         self.collecting = Group()
         self.syncing: Group | None = None
-        self.failed: str | None = None  # the store's own words, while it refuses
+        self.failed: str | None = None  # the store's own message, while it refuses
         self.reads_failed = False  # the store holds writes whose sync failed: do not show them
         self._mark = StampMark(store)
         self.stamps = self._mark.stamps  # what the timestamps of these writes come from
@@ -226,7 +226,7 @@ class GroupCommit:
                 if self.reads_failed:
                     raise InternalServerError(STORAGE_FAILED)
                 found = read()
-            except Exception as error:  # noqa: BLE001  # The door that waits makes it a 500.
+            except Exception as error:  # noqa: BLE001  # The server that waits makes it a 500.
                 pending.fail(error)
             else:
                 pending.resolve(found)
@@ -277,7 +277,7 @@ class GroupCommit:
         self._pace.begin()
         try:
             taken = self.store.offer(group.operations, sync=inline and self._sync)
-        except Exception as error:  # noqa: BLE001  # Whatever it is, the group must hear of it.
+        except Exception as error:  # noqa: BLE001  # Whatever it is, the group must get it.
             self.storage_failed(error)
             _answer(group, InternalServerError(STORAGE_FAILED))
             _read(group)

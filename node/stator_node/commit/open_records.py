@@ -1,4 +1,4 @@
-"""Which locks and decisions a leader's partition has, so that no request need look at the disk.
+"""A leader's in-memory set of its partition's locks and decisions, which saves disk reads.
 
 Kept by `raft_commit.py`, and taken up from the store by a new leader and when the range changes.
 Invariant: while the replica serves as leader, these keys include all that are stored or in flight.

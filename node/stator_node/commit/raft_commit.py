@@ -1,7 +1,7 @@
-"""The commit of a replicated partition: evaluated writes become log entries, and answers wait.
+"""Commits writes through Raft: groups them into log entries and answers once they are applied.
 
-In: evaluated writes from `replica.py`, through the same door as `group_commit.py`. Everything that
-arrives while the disk is busy becomes one entry. Out: proposals to the partition's Raft
+In: evaluated writes from `replica.py`, through the same interface as `group_commit.py`. Everything
+that arrives while the disk is busy becomes one entry. Out: proposals to the partition's Raft
 (`partitions/hosted.py`), and answers once an entry is committed by a quorum and applied here.
 
 Invariants: entries are evaluated against what is applied plus every group still in flight, in the
@@ -34,7 +34,7 @@ logger = logging.getLogger(__name__)
 GROUP_BYTES_MAX = 1024 * 1024
 # With so much not even in the log, a disk or a quorum hangs: more is refused, not piled up.
 WAITING_BYTES_MAX = 32 * 1024 * 1024
-# So long writes of a deposed leader wait to hear what became of them: whoever deposed it is near.
+# So long writes of a deposed leader wait for their outcome: whoever deposed it is near.
 UNCERTAIN_MILLISECONDS_MAX = 1_000
 DELETION_COUNTERS = 256
 OUTCOME_UNKNOWN = "The request may or may not have taken effect: its partition lost its leader."
@@ -45,7 +45,7 @@ class NotLeading(Exception):
 
 
 class OutcomeUnknown(InternalServerError):
-    """A proposed write whose fate this replica cannot tell."""
+    """A proposed write whose outcome this replica cannot tell."""
 
 
 class RaftCommit:
@@ -66,7 +66,7 @@ class RaftCommit:
         self.reads_failed = False
         self.collecting = Group()
         self.collecting_bytes = 0
-        self._company_ends: asyncio.TimerHandle | None = None
+        self._piggyback_ends: asyncio.TimerHandle | None = None
         # Closed for their size and not yet proposed: (bytes, group).
         self._waiting: deque[tuple[int, Group]] = deque()
         self._waiting_bytes = 0
@@ -196,7 +196,9 @@ class RaftCommit:
         """The same for what is collected, which waits so long for others to share its entry."""
         pending: Pending[bytes] = Pending()
         if not self.collecting.waiters:
-            self._company_ends = asyncio.get_running_loop().call_later(seconds, self._propose_soon)
+            self._piggyback_ends = asyncio.get_running_loop().call_later(
+                seconds, self._propose_soon
+            )
         self.collecting.waiters.append((pending, answer))
         return pending
 
@@ -210,7 +212,7 @@ class RaftCommit:
                 return
             try:
                 found = read()
-            except Exception as error:  # noqa: BLE001  # The door that waits answers it.
+            except Exception as error:  # noqa: BLE001  # The server that waits answers it.
                 pending.fail(error)
             else:
                 pending.resolve(found)
@@ -228,9 +230,9 @@ class RaftCommit:
             return waiting
         if not self.collecting.waiters:
             return None
-        if self._company_ends is not None:  # Else it would hurry the next group.
-            self._company_ends.cancel()
-            self._company_ends = None
+        if self._piggyback_ends is not None:  # Else it would hurry the next group.
+            self._piggyback_ends.cancel()
+            self._piggyback_ends = None
         group, self.collecting = self.collecting, Group()
         self.collecting_bytes = 0
         return group
@@ -270,7 +272,7 @@ class RaftCommit:
                 _answer(self._uncertain.pop(place), NotLeading())
 
     def applied(self, group: Group) -> None:
-        """The group is committed and applied: everybody who waits for it hears."""
+        """The group is committed and applied: all who wait for it are answered."""
         if not all(group.values.values()):
             deleted = (key for key, value in group.values.items() if value is None)
             self._deletions.update(zlib.crc32(key) % DELETION_COUNTERS for key in deleted)
@@ -297,8 +299,8 @@ class RaftCommit:
     def lead_no_more(self, now: int, term: int) -> None:
         """Leadership is lost, in this term: what was not proposed is not begun.
 
-        What was proposed in an earlier term waits for its fate: another replica stands for the new
-        one, and is heard. Who gives up in its own term hears nobody, so waiting tells nothing.
+        What was proposed in an earlier term waits for its outcome: another replica stands for the
+        new one, and is heard. Who gives up in its own term hears nobody, so waiting tells nothing.
         """
         if not self._uncertain:
             self._uncertain_until = now + UNCERTAIN_MILLISECONDS_MAX

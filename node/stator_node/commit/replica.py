@@ -1,4 +1,4 @@
-"""The drive loop of one partition replica: requests in, bytes to storage, answers out.
+"""Executes one replica's reads and writes: evaluates, stages and answers them.
 
 In: checked requests from `router.py`. It evaluates writes with `stator_core.partitions.partition`
 against what is applied plus what is in flight, hands the bytes to `group_commit.py`, and answers
@@ -186,8 +186,8 @@ class Replica:
             every.resolve(answers)
         return every
 
-    def ground(self) -> Ground:
-        """What a step of a transaction is judged on, in this turn. Raises DynamoDBError."""
+    def write_view(self) -> Ground:
+        """What a step of a transaction is evaluated on, in this turn. Raises DynamoDBError."""
         commit = self.commit
         if commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
@@ -338,7 +338,7 @@ class PageInSlices:
         try:
             complete = self.read_slice()
             response = self.response() if complete else NOTHING
-        except Exception as error:  # noqa: BLE001  # The door that waits answers it.
+        except Exception as error:  # noqa: BLE001  # The server that waits answers it.
             self.answer.fail(for_client(error, (self.read.table,)))
             return
         if complete:

@@ -1,4 +1,4 @@
-"""The mark on disk that no stored timestamp lies above: after a restart, time goes on from it.
+"""Stores an upper bound of all timestamps, so that they keep growing after a restart.
 
 In: what the store holds. Out: the clock that the timestamps of `stator local` come from, and the
 operation that raises its mark. Called by `group_commit.py`, which writes that operation in the one

@@ -1,8 +1,8 @@
-"""What a client is told when the storage fails it, and what the log says instead.
+"""Turns storage failures into an error for the client and a message for the log.
 
 In: an exception out of `replica.py`, `router.py` or `tables/life.py`, and the tables that it may
 concern. Out: the exception to answer with. A damaged item is named in the log by its table, and
-`stator verify` tells its key; the client hears InternalServerError and nothing of the bytes.
+`stator verify` tells its key; the client gets InternalServerError and nothing of the bytes.
 Invariant: wrong data is never an answer.
 """
 
@@ -71,7 +71,7 @@ def key_refusal(locked: StorageLocked, table: Table | None) -> DynamoDBError:
 
 
 def inaccessible(table: Table) -> ValidationException:
-    """What a client hears of a table whose key is away."""
+    """The client's error for a table whose key is away."""
     return encryption.disabled(table, str(uuid.uuid4()))
 
 

@@ -1,4 +1,4 @@
-"""Where the next sync runs: in place while the disk is quick, in a thread while it is not.
+"""Decides where the next sync runs: inline while the disk is quick, else in a thread.
 
 A lone write synced in place wakes no thread, but holds the event loop up for as long: 0.1 to 0.3 ms
 on a good disk, and a second on a bad one, in which no read is answered. `group_commit.py` says when

@@ -1,4 +1,4 @@
-"""The thread that syncs for a group commit: told to begin by the event loop, tells it of the end.
+"""The thread that runs a group commit's syncs and reports their end to the event loop.
 
 Made by `group_commit.py`. An executor does the same with a future of its own, one of the loop's and
 a further turn of the loop for each sync; syncs are what writes wait for, so this does without.

@@ -1,8 +1,8 @@
 """Time to live in a cluster: the leader of each partition fills its index by expiry and sweeps it.
 
-In: the partitions that this pod leads, and time. A partition whose log has the follower EXPIRIES
-with a place in it is filled from there, in slices through its log, and the place is moved on by
-FOLLOW entries, so a new leader goes on where the last one was. What is due is swept
+In: the partitions that this pod leads, and time. A partition whose log has the feed consumer
+EXPIRIES with a place in it is filled from there, in slices through its log, and the place is moved
+on by FOLLOW entries, so a new leader goes on where the last one was. What is due is swept
 (`expiry_sweep.py`), through the log as well: followers only apply. An entry of a key that went to
 another partition by a split is taken away when it comes due. Started by `node.py`. Invariants: only
 who may take a client's write deletes; while an index is so far behind that clients are throttled,

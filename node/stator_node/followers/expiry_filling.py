@@ -1,4 +1,4 @@
-"""Filling the index by expiry with the items that were there before time to live was enabled.
+"""Backfills the index by expiry with the items from before time to live was enabled.
 
 In: a table whose descriptor names the attribute, a partition of it, and where to go on. Out: the
 entries of the next items, staged behind whatever is in flight. Clients' writes keep the index

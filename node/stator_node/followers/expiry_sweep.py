@@ -1,4 +1,4 @@
-"""The sweep: items whose time to live is over are deleted, in the background and a few at a time.
+"""Deletes items whose time to live is over, in the background and a few at a time.
 
 In: the partitions that are written here (`single/expiries.py`, `cluster_expiries.py`), and the
 time. Each round takes the due entries of every partition's index by expiry, oldest first, in
@@ -180,7 +180,7 @@ class Rounds:
         self._clock = clock
         self._round_seconds = round_seconds
         self._woken = asyncio.Event()
-        self._complaint = ""
+        self._warning = ""
 
     def wake(self) -> None:
         """Begin the next round at once: the time, or a setting, has jumped."""
@@ -217,14 +217,14 @@ class Rounds:
                 pause = min(took, WORK_SECONDS_MAX) * REST_FACTOR
                 await asyncio.sleep(max(REST_SECONDS_MIN, pause))
         if not failures:
-            self._complaint = ""
+            self._warning = ""
 
     def _complain(self, error: Exception) -> None:
         """Say once what keeps coming back."""
-        complaint = f"{type(error).__name__}: {error}"
-        if complaint != self._complaint:
-            logger.warning("time to live waits for the next round: %s", complaint)
-        self._complaint = complaint
+        warning = f"{type(error).__name__}: {error}"
+        if warning != self._warning:
+            logger.warning("time to live waits for the next round: %s", warning)
+        self._warning = warning
 
 
 class Expiries(ABC):

@@ -1,4 +1,4 @@
-"""Has the feeds of the partitions that this pod leads rolled and trimmed on time.
+"""Rolls the shards and trims the feeds of the partitions that this pod leads.
 
 In: the replicas of this pod, and time. Each second it asks `stator_core.partitions.feed_keeping`
 what is due for each partition that is led here. Out: ROLL and TRIM entries, proposed by

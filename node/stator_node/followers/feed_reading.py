@@ -1,4 +1,4 @@
-"""Reading a partition's feed out of a store: a part of it, in order.
+"""Reads a range of a partition's feed from a store, in order.
 
 In: a store, a partition and stamps. Out: stored records. Called by `single/streams.py` and, for
 partitions of a cluster, by `item_requests.py`: the body of READ_CHANGES and its answer are
@@ -73,7 +73,7 @@ class ReadPosition(NamedTuple):
 
 
 class ChangesRead(NamedTuple):
-    """An answer to READ_CHANGES; and how far the reader is, if he asked for records of a shard."""
+    """An answer to READ_CHANGES; and how far the reader is, if it asked for records of a shard."""
 
     answer: bytes
     position: ReadPosition | None

@@ -1,6 +1,6 @@
 """Feeds the global indexes of the partitions that this pod leads, from their feeds of changes.
 
-In: a word from `partitions/host.py` when something followed was applied here. For each led
+In: a signal from `partitions/host.py` when a change for a feed was applied here. For each led
 partition and each of its table's indexes a task reads the changes behind the index's cursor, makes
 entries of them (`stator_core.followers.index_entries`), and has the partitions of the index store
 them (INDEX_WRITE, through `errand.py` and this pod's own view of the cluster). An index that was
@@ -242,9 +242,9 @@ class Feed:
                 logger.exception("the feed of partition %d ended", self.hosted.partition_id)
                 return
             if not moved:
-                await self._wait_for_news(None if noted else FOLLOW_SECONDS)
+                await self._wait_for_changes(None if noted else FOLLOW_SECONDS)
 
-    async def _wait_for_news(self, seconds: float | None) -> None:
+    async def _wait_for_changes(self, seconds: float | None) -> None:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(seconds):
                 await self.news.wait()

@@ -1,4 +1,4 @@
-"""INDEX_WRITE at the partition of a global index: entries that follow from a table's changes.
+"""Handles INDEX_WRITE: stores a batch of entries in a partition of a global index.
 
 In: a batch of entries (`stator_core.followers.index_entries`) from the leader of a partition of the
 table, for the leader of this one. Each is held against what is stored and in flight under its key;

@@ -1,9 +1,9 @@
-"""How far the streams of this pod's partitions have been read here, for the age of iterators.
+"""Tracks how far the streams of this pod's partitions have been read, for the iterator age.
 
 In: each part of a feed that a reader is given (`item_requests.py`). Out, in the pod's report
-(`node_requests.py`): how far the furthest reader has come, and the oldest record that he has not
-read. A reader may go on at another replica, so `supervisor/status.py` believes whom was read
-furthest. Invariant: a position goes forward only, until a newer stream of the table takes its
+(`node_requests.py`): how far the furthest reader has come, and the oldest record that it has not
+read. A reader may go on at another replica, so `supervisor/status.py` believes the replica that was
+read furthest. Invariant: a position goes forward only, until a newer stream of the table takes its
 place.
 """
 

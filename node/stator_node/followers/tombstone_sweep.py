@@ -1,4 +1,4 @@
-"""Takes away tombstones of global indexes that nothing late can come for any more.
+"""Deletes the tombstones of global indexes once no late entry can arrive for them.
 
 In: the partitions of global indexes that this pod leads, and time. Every few minutes each is walked
 in slices, beside other work; what has stood for longer than TOMBSTONE_SECONDS is deleted through

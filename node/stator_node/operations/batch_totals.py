@@ -1,4 +1,4 @@
-"""The item collections that a batch wrote to, from the answers of its single writes.
+"""Merges the ItemCollectionMetrics of a batch's single writes.
 
 Called by `router.py` with the decoded answers of the writes of one table, in order.
 """

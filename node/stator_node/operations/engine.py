@@ -1,4 +1,4 @@
-"""What runs a checked transaction, wherever its items lie: a Protocol.
+"""The Protocol of a transaction engine, which runs a checked transaction.
 
 The product's are `transactions/one_process.py` and `transactions/coordinator.py`.
 """

@@ -1,4 +1,4 @@
-"""What a request may touch of a partition: keys in its range that no transaction holds.
+"""Checks that a request's keys are in the partition's range and locked by no transaction.
 
 Every operation of a storage node shows its keys here before it begins anything.
 """

@@ -1,4 +1,4 @@
-"""The plain PutItem and GetItem between gateway and leader: no condition, nothing to report.
+"""The fast path between gateway and leader for a plain PutItem or GetItem.
 
 The gateway has parsed and checked such a request and found its stored key already; `put_body` and
 `get_body` carry what came of that, so that the leader, which all writes of a partition go through,

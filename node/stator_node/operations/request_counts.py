@@ -1,4 +1,4 @@
-"""What `request_figures.py` has counted: as families for Prometheus, as samples for CloudWatch.
+"""Holds the request counters, and exports them for Prometheus and CloudWatch.
 
 Requests are counted in fresh `Timing`s, which are added to the totals when somebody asks, or when
 there are many. So a scrape has little to add up, and the usual request touches one object.

@@ -1,6 +1,6 @@
-"""What clients ask, counted by table and operation: how often, how it went, how long it took.
+"""Counts clients' requests by table and operation: number, outcome and latency.
 
-It stands before the router of every process with doors, and counts in `request_counts.py`.
+It stands before the router of every process with servers, and counts in `request_counts.py`.
 Invariants: a request is counted once, when its answer is there, by DynamoDB's own names of
 operations and errors; no name that a client has made up becomes a series.
 AWS: Developer Guide, "DynamoDB Metrics and dimensions".
@@ -23,7 +23,7 @@ from stator_node.operations.request_counts import RequestCounts
 from stator_node.operations.request_tables import OF_ONE_TABLE, Body, stream_of, tables_of
 from stator_node.pending import Pending
 
-UNFORESEEN: Final = "InternalServerError"  # what clients hear of anything else
+UNFORESEEN: Final = "InternalServerError"  # what clients get for anything else
 # Names of errors, and the codes of a transaction's or batch's members.
 THROTTLED: Final = frozenset(
     (
@@ -70,7 +70,7 @@ class CountedExecutor:
         return counted
 
     def turned_away(self, operation: str, body: Body, error: BaseException) -> None:
-        """A `doors.TurnedAway`: for the doors and the guard, which stand before this."""
+        """A `doors.TurnedAway`: for the servers and the authorizer, which stand before this."""
         self._failed(operation, body, self._monotonic(), error)
 
     def _pass_on(

@@ -1,4 +1,4 @@
-"""Which tables a request names, for its figures. The body may be anything that a client sent."""
+"""Finds the tables that a request names, for metrics. The body may be anything."""
 
 from __future__ import annotations
 

@@ -3,7 +3,7 @@
 In: an operation's JSON body, from a router. Each is parsed (`stator_core.requests`), its stream and
 shard are found, and the shard's holder is asked for what it has (`StreamSource`). Out: the JSON
 answer or a DynamoDBError. `single/streams.py` is the source of one process, `routing/streams.py`
-that of a gateway. Invariant: what a reader is shown is durable, and he is told that a shard is at
+that of a gateway. Invariant: what a reader is shown is durable, and it is told that a shard is at
 its end only when nothing more of it can come.
 """
 
@@ -144,7 +144,7 @@ class StreamOperations:
         def go_on() -> None:
             try:
                 following = self._page(shard, growing, now, waiting)
-            except Exception as error:  # noqa: BLE001  # The door that waits answers it.
+            except Exception as error:  # noqa: BLE001  # The server that waits answers it.
                 waiting.fail(error)
             else:
                 if isinstance(following, bytes):

@@ -1,8 +1,8 @@
-"""What committed entries do to one replica: its items, its state, the length of its log.
+"""Applies committed entries to one replica's items and state, and compacts its log.
 
-In: committed entries, from `hosted.py`. Writes are stored as they are; a kind that has docked
-(`PartitionHost.dock`) is applied by its own room; any other changes the partition itself, as
-`stator_core.partitions.changes` decides. Out: batches to the store, and word to whom they concern.
+In: committed entries, from `hosted.py`. Writes are stored as they are; a registered kind
+(`PartitionHost.dock`) is applied by its own package; any other changes the partition itself, as
+`stator_core.partitions.changes` decides. Out: batches to the store, and notifications.
 Invariant: stored state and applied index move together.
 """
 
@@ -52,7 +52,7 @@ class AppliedTo(Protocol):
 
 
 class Walled(Protocol):
-    """Who holds writes back until the entry at `wall` is applied (`proposing.py`)."""
+    """Holds writes back until the entry at `wall` is applied (`proposing.py`)."""
 
     wall: int
     term_start: int

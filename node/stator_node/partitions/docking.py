@@ -1,4 +1,4 @@
-"""How a room adds its kinds of request or of entry to a table that is looked up by number.
+"""Checks the registration of a kind of request or log entry under its number.
 
 Invariant: a number has one owner, so what it means does not depend on the order of the wiring.
 """

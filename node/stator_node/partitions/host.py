@@ -2,7 +2,7 @@
 
 In: Raft messages and requests from other pods (`transport/server.py`), and time. It finds the
 replica that a message is for, makes one where a leader has given this pod a replica, and lets those
-with news do their work once per turn of the event loop. Out: Raft messages through
+with events do their work once per turn of the event loop. Out: Raft messages through
 `transport/links.py`, answers of requests (`partition_requests.py`), reports for the supervisor.
 Replicas come and go in `lives.py`, whole states in `snapshots.py`. Invariant: damage that one
 replica finds stops no other.
@@ -284,7 +284,7 @@ class PartitionHost:
             self.guard(hosted, hosted.process)
 
     def guard(self, hosted: HostedPartition, work: Callable[[], None]) -> None:
-        """Run work of one replica; damage that it finds is that replica's own affair."""
+        """Run work of one replica; damage that it finds is that replica's alone."""
         if self.partitions.get(hosted.partition_id) is not hosted or hosted.stopped:
             return
         self._timed.add(hosted.partition_id)

@@ -1,4 +1,4 @@
-"""One replica of one partition on this pod: Raft, its log, its state machine, and what drives them.
+"""One replica on this pod: drives its Raft, its log and its state machine.
 
 In: messages, ticks and proposals from `host.py`. It asks Raft what to do (`Ready`) and
 does it in the order that `stator_core.raft.raft` lays down: messages leave at once, what must be
@@ -71,7 +71,9 @@ class HostedPartition:
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
         self.stopped = False
         self.writing = 0  # Ready writes under way
-        self.range_since: int | None = None  # when its range last changed, if in this life
+        self.range_since: int | None = (
+            None  # when its range last changed, if since this process started
+        )
         # What is to be taken over: state, index and newest timestamp.
         self._arrived: tuple[PartitionState, SnapshotMetadata, int] | None = None
         self.next_chunk: tuple[str, int] | None = None  # of a snapshot: transfer and sequence

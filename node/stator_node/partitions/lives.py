@@ -1,4 +1,4 @@
-"""How the replicas of one pod come and go: made, split off, merged away, destroyed.
+"""The lifecycle of a pod's replicas: created, split off, merged away, destroyed.
 
 In: what the disk holds at the start, the supervisor's requests, and splits and merges as they are
 applied (`applying.py`). Out: first records and tombstones, and replicas for `host.py` to run.

@@ -1,4 +1,4 @@
-"""What replicas of one pod own of its store; deleting it, without touching what is another's.
+"""Deletes a removed replica's data without touching that of the pod's other replicas.
 
 In: a store, the state of a partition that goes from this pod, and those of the partitions that
 stay. Called by `host.py`. Safe to do again.

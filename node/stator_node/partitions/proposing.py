@@ -1,4 +1,4 @@
-"""What a leader puts into its log: groups of writes, changes of the partition, new learners.
+"""Proposes a leader's log entries: groups of writes, changes of the partition, new learners.
 
 In: what `commit/raft_commit.py` has collected, and entries of other kinds, through `hosted.py`.
 Out: stamped proposals to Raft. Invariants: timestamps grow with the index; no write is proposed
@@ -70,7 +70,7 @@ class Proposing(Generic[Hosted]):
         self.term_start = self._hosted.raft.state.term_start
 
     def lead_no_more(self) -> None:
-        """What it has proposed is the next leader's affair."""
+        """What it has proposed is left to the next leader."""
         self.term_start = self.wall = 0
 
     def pass_wall(self) -> None:

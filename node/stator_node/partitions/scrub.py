@@ -1,4 +1,4 @@
-"""The scrub: do all replicas of a partition hold the same bytes?
+"""The scrub: compares digests to check that all replicas of a partition hold the same bytes.
 
 In: a SCRUB entry, which every replica applies at one index; there each opens cursors over what it
 owns, a snapshot of that index, and walks them in slices beside other work. Out: a digest of keys

@@ -1,4 +1,4 @@
-"""Snapshots on their way: a partition's state from its leader to a replica that needs it.
+"""Streams a snapshot of a partition, in chunks, from its leader to a replica that needs it.
 
 The leader's Raft asks for one (`InstallSnapshot`); the state machine itself is the snapshot, read
 through storage cursors that were opened when Raft asked. It travels as chunks, each a request that

@@ -1,8 +1,8 @@
-"""The snapshots that leave this pod, and the room that is made for those that arrive.
+"""Sends this pod's snapshots, and prepares its replicas to install those that arrive.
 
-In: Raft's wish to send a state, and chunks from peers (`snapshot_transfer.py`). Out: one transfer
-for each receiver; a whole state for a replica to take over. Invariant: two partitions of this pod
-never own one key.
+In: Raft's request to send a state, and chunks from peers (`snapshot_transfer.py`). Out: one
+transfer for each receiver; a whole state for a replica to take over. Invariant: two partitions of
+this pod never own one key.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class Snapshots:
 
     def __init__(self, host: Host, lives: Lives) -> None:
         self._host = host
-        self._lives = lives
+        self._lifecycle = lives
         self._senders: dict[tuple[int, int], asyncio.Task[None]] = {}
 
     def stop(self) -> None:
@@ -119,13 +119,13 @@ class Snapshots:
         return True
 
     def _begin_receiving(self, hosted: HostedPartition, chunk: Chunk) -> None:
-        """Make room: forget the old state durably, then delete what is left of it.
+        """Prepare for a snapshot: forget the old state durably, then delete what is left of it.
 
         Whoever is in what comes ends here with it: a replica that is behind would write old values
         over new ones.
         """
         try:
-            self._lives.check_identifiers(chunk.state)
+            self._lifecycle.check_identifiers(chunk.state)
         except ValueError as error:
             raise ChunkRefused(str(error)) from None
         ended = [
@@ -151,10 +151,10 @@ class Snapshots:
         ]
         self._host.store.write(operations, sync=True)
         for other in ended:
-            self._lives.end(other)
+            self._lifecycle.end(other)
         if before is not None:
-            self._lives.delete_data(before, hosted)
-        self._lives.delete_data(chunk.state, hosted)
+            self._lifecycle.delete_data(before, hosted)
+        self._lifecycle.delete_data(chunk.state, hosted)
 
     def _is_awaited(self, right: HostedPartition, coming: HostedPartition) -> bool:
         """Whether a partition here, other than who comes, is about to take over a frozen one."""

@@ -1,4 +1,4 @@
-"""Asking peers for the state of a replica that stands still, until the leader sends it.
+"""Requests a snapshot from peers for a rebuilding replica, until the leader sends one.
 
 In: replicas that wait for a state, from `host.py`, whenever some time has passed. Out:
 requests to peers, a while apart. Whoever leads sends a snapshot; the others refuse, which costs

@@ -1,4 +1,4 @@
-"""What a hosted partition needs of its pod: a Protocol, so that neither knows the other's inside.
+"""The context that a hosted replica needs from its pod, as a Protocol.
 
 `host.PartitionHost` is the product's. The replica's type is a parameter: it is only handed back.
 """
@@ -69,7 +69,7 @@ class Surroundings(Protocol[Hosted_contra]):
 
     @property
     def appliers(self) -> Mapping[EntryKind, Applier[Hosted_contra]]:
-        """The kinds of entry that have docked."""
+        """The kinds of entry that are registered."""
 
     def now(self) -> int:
         """Monotonic milliseconds, for Raft."""

@@ -1,4 +1,4 @@
-"""One disk, one sync at a time: the batches of all partitions of a pod share it.
+"""Syncs the batches of all partitions of a pod together, one sync at a time.
 
 In: operations with a callback each, from `host.py`. Everything that came in two turns of
 the event loop, and all that comes while a sync is under way, is one batch and one sync. Out: the
@@ -94,9 +94,9 @@ class SyncLoop:
             return
         if self._waiting:
             self._begin()  # The next sync runs while these callbacks do.
-        self._tell(waiting)
+        self._notify(waiting)
 
-    def _tell(self, waiting: list[Done]) -> None:
+    def _notify(self, waiting: list[Done]) -> None:
         for done in waiting:
             try:
                 done()
@@ -104,7 +104,7 @@ class SyncLoop:
                 # It had more to write, which now is missing.
                 self._break(error)
             except Exception:
-                # One partition's trouble must not keep the others waiting for ever.
+                # One partition's failure must not keep the others waiting for ever.
                 logger.exception("a partition could not go on after its sync")
 
     def _break(self, error: BaseException) -> None:

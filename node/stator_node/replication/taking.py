@@ -44,8 +44,8 @@ class Taking:
         own, now = region_number(replication.region), self._clock.now()
         conflicts: list[Conflict] = []
 
-        def step(ground: Ground) -> bytes:
-            view, winners = replace(ground.view, is_promised=True), []
+        def step(write_view: Ground) -> bytes:
+            view, winners = replace(write_view.view, is_promised=True), []
             for number, write in enumerate(writes):
                 key = batches.stored_key(table, write)
                 beaten = beaten_by(write, key, view, replication)
@@ -54,7 +54,7 @@ class Taking:
                 if beaten is None or head.is_offer:
                     continue
                 view.arrived = write.version
-                done = evaluate_write(table, request_of(table, write), view, ground.stamp())
+                done = evaluate_write(table, request_of(table, write), view, write_view.stamp())
                 replica.stage([("items", key, done.value), *done.beside])
                 if table.strong is None:  # Counted, never throttled: it is written elsewhere.
                     for budget, _, units in replica.meters.of(table).costs(done, view):

@@ -1,4 +1,5 @@
-"""A gateway of a cluster: it holds no data and knows whom to ask.
+"""A cluster's gateway: holds no data, and routes each request to its partitions.
 
-In: requests from the doors. Out: errands to storage pods, table operations to the supervisor.
+In: requests from the servers. Out: partition calls to storage pods, table operations to the
+supervisor.
 """

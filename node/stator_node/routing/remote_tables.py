@@ -1,6 +1,6 @@
-"""Table operations of a gateway: the supervisor of its cluster executes them.
+"""Forwards a gateway's table operations to the supervisor.
 
-In: operations from the doors, and who the supervisor is (`transport/seeds.py`). Each goes as one
+In: operations from the servers, and who the supervisor is (`transport/seeds.py`). Each goes as one
 frame to `supervisor/requests.py` and comes back as its answer or as the error that it raised. While
 the supervisor is away, what changes nothing is answered from what the storage pods say; the rest
 waits a few seconds for it.
@@ -37,7 +37,7 @@ from stator_node.transport.links import Address, Answer, Links
 from stator_node.usage import operation_names
 
 REQUEST_SECONDS_MAX = 8.0
-READ_SECONDS_MAX = 2.0  # then the pods' own word is good enough
+READ_SECONDS_MAX = 2.0  # then the pods' own reports are good enough
 # A supervisor that listens is found within a look of `seeds.py` and the longest pause of a link.
 COMING_SECONDS_MAX = 4.0
 AGAIN_SECONDS = 0.1
@@ -48,7 +48,7 @@ UNKNOWN_OUTCOME = "The request may or may not have taken effect: the supervisor 
 
 
 class RemoteTables:
-    """The table operations by name, each an errand to the supervisor."""
+    """The table operations by name, each a call to the supervisor."""
 
     def __init__(
         self, links: Links, look: Callable[[], Awaitable[None]], reading: TableReading
@@ -94,7 +94,7 @@ class RemoteTables:
         if answer.status is not Status.RESULT:
             raise _error(answer)
         if name == "DescribeTable":
-            # A client that hears ACTIVE writes at once: this gateway must know the table by then.
+            # A client that sees ACTIVE writes at once: this gateway must know the table by then.
             await self._look()
         return answer.body
 

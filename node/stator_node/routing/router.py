@@ -1,9 +1,10 @@
-"""The router of a gateway: which partitions a request is for, and one answer out of theirs.
+"""A gateway's router: sends a request to its partitions, and merges their answers.
 
-In: operations from the doors. Each is parsed and checked against its table as `router.py`'s are, so
-that mistakes are answered here; then its body goes on errands (`errand.py`) to the partitions that
-hold its keys. Batches and Scans of tables with several partitions go out in parts and come back as
-one answer. Invariant: nothing central is asked on the way; the view is this process's own.
+In: operations from the servers. Each is parsed and checked against its table as `router.py`'s are,
+so that mistakes are answered here; then its body goes in partition calls (`errand.py`) to the
+partitions that hold its keys. Batches and Scans of tables with several partitions go out in parts
+and come back as one answer. Invariant: nothing central is asked on the way; the view is this
+process's own.
 """
 
 from __future__ import annotations

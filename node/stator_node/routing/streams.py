@@ -1,7 +1,7 @@
 """Streams of a cluster, as a gateway serves them: shards from reports, records from the pods.
 
 In: what the pods report of their partitions' shards (`cluster/view.py`), and questions of
-`operations/streams.py`, whose `StreamSource` this is. Records are read by an errand to the
+`operations/streams.py`, whose `StreamSource` this is. Records are read by a call to the
 partition whose name the shard carries: by any replica, for what is applied is a prefix of the log,
 the same everywhere. LATEST asks the leader. Out: answers.
 
@@ -43,7 +43,7 @@ class KnownTables(Protocol):
 
 
 class ClusterStreams:
-    """The `stream_operations.StreamSource` of a gateway."""
+    """The `StreamSource` of a gateway."""
 
     def __init__(self, view: ClusterView, errands: Errands, catalog: KnownTables) -> None:
         """`catalog`: the tables, whose states the streams show."""
@@ -52,7 +52,7 @@ class ClusterStreams:
         self._catalog = catalog
 
     def streams(self, horizon: int, table_arn: str | None = None) -> Iterator[Stream]:
-        """The streams, none missing. Raises ServiceUnavailable while pods are yet to be heard."""
+        """The streams, none missing. Raises ServiceUnavailable while pods have yet to report."""
         self._view.check_informed()
         feeds: dict[int, list[FeedView]] = {}
         for feed in self._view.feeds.values():
@@ -122,7 +122,7 @@ class ClusterStreams:
             except ChangeDamaged as error:
                 logger.error("a stream record is damaged: %s", error)
                 result.fail(InternalServerError(DAMAGED))
-            except Exception as error:  # noqa: BLE001  # The door that waits answers it.
+            except Exception as error:  # noqa: BLE001  # The server that waits answers it.
                 result.fail(error)
 
         self._errands.send(

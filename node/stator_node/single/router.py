@@ -1,6 +1,6 @@
 """The router of a process that holds every partition itself.
 
-In: an operation's name and its JSON body, from a door (`gateway/http/door.py`,
+In: an operation's name and its JSON body, from a server (`gateway/http/door.py`,
 `gateway/grpc/door.py`). Item operations go to `operations/items.py`, table operations to
 `tables/life.py`, those of streams to `operations/streams.py`. Out: the JSON answer or a
 DynamoDBError.

@@ -1,4 +1,4 @@
-"""The streams of a process that holds every partition itself: their shards on disk, kept on time.
+"""The streams of a single process: stores their shards, rolls them and trims their feeds.
 
     stream/IDENTIFIER    in the family "meta", in the item format (so with checksum), JSON:
                          the table as it was last, its shards, and up to where it is trimmed
@@ -254,7 +254,7 @@ class LocalStreams:
         if feed.table.archive_line is not None:
             horizon = min(horizon, feed.archived + 1) if feed.shards else feed.archived + 1
         elif not feed.shards:  # Its line has ended.
-            if not feed.table.strong:  # A journal runs by its feed.
+            if not feed.table.strong:  # A cross-Region log runs by its feed.
                 self._trim(feed, horizon)
             return
         if feed_keeping.is_trim_due(feed.shards, feed.trimmed, horizon, oldest):

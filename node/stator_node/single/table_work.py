@@ -1,4 +1,4 @@
-"""The work behind the states of tables, in a process that holds every partition itself.
+"""Activates and deletes tables, and fills and removes indexes, in a single process.
 
 In: the next step of a table, from `tables/life.py`. It changes stored entries through the replica's
 store and saves the table's next state. Each step may be begun again after a crash: the state on
@@ -34,7 +34,7 @@ logger = logging.getLogger(__name__)
 
 
 class LocalTableWork:
-    """The `table_life.TableWork` of `stator local`."""
+    """The `TableWork` of `stator local`."""
 
     def __init__(self, catalog: Catalog, replica: Replica, counter: TableCounter) -> None:
         self._catalog = catalog
@@ -46,7 +46,7 @@ class LocalTableWork:
         return self._counter.statistics(table)
 
     def storage_failed(self, error: StorageFailed) -> None:
-        """The way back is the commit's affair."""
+        """The way back is left to the commit."""
         self._replica.commit.storage_failed(error)
 
     async def activate(self, table: Table) -> None:

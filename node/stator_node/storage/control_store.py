@@ -1,4 +1,4 @@
-"""The supervisor's store: after a write that failed, the next one opens the database anew first.
+"""The supervisor's store, which reopens the database after a failed write.
 
 RocksDB refuses every write after a failed one. One process has `group_commit.py` for the way back,
 and a pod ends; the supervisor writes seldom, each time with a sync, and tries again by itself. Made

@@ -1,4 +1,4 @@
-"""The data folder: who may open it and which format it has.
+"""The data folder: its lock and its format version.
 
     FOLDER/FORMAT     one JSON line: format version, a random folder id, time of creation, checksum
     FOLDER/LOCK       locked (flock) by the process that has the folder open; holds its process id
@@ -26,7 +26,7 @@ from typing import Any
 logger = logging.getLogger(__name__)
 
 FORMAT_VERSION = 1
-ENCRYPTED_VERSION = 2  # the same with sealed entries, which an earlier release must not touch
+ENCRYPTED_VERSION = 2  # the same with encrypted entries, which an earlier release must not touch
 KEYS = "keys"
 # What a folder may hold before it has a FORMAT: our own beginnings, and what a file system puts
 # into its root.
@@ -80,7 +80,7 @@ class DataFolder:
         return self.version == ENCRYPTED_VERSION or any((self.path / KEYS).glob("[0-9]*"))
 
     def mark_encrypted(self) -> None:
-        """Before the first sealed entry. Raises OSError."""
+        """Before the first encrypted entry. Raises OSError."""
         if self.version != ENCRYPTED_VERSION:
             self._replace_format({**unsealed(self.path / "FORMAT"), "format": ENCRYPTED_VERSION})
 

@@ -1,4 +1,4 @@
-"""RocksDB's log files (the write-ahead logs and MANIFEST): did a crash end them, or damage?
+"""Checks RocksDB's write-ahead logs and MANIFEST, and tells a crash's torn end from damage.
 
 In: the folder of a database that nobody has open. Out: what is damaged, file by file. Called by
 `rocksdb.py` before each opening and by `verify.py`. Reads only.

@@ -1,4 +1,4 @@
-"""A hole between two of RocksDB's write-ahead logs: the older has lost its end, the newer goes on.
+"""Finds a gap between two of RocksDB's write-ahead logs, and sets the later logs aside.
 
 RocksDB begins a new log without syncing the old one, and at opening forgives a torn end in every
 log. So a power cut could leave later writes without earlier ones. Each batch begins with its

@@ -1,4 +1,4 @@
-"""How much memory the database takes: shares of what the process may use.
+"""Sizes the database's cache and write buffers from the process's memory limit.
 
 In: `--memory`, or else the limits of the control groups (version 1 or 2) that the process is in.
 Out: sizes for `rocksdb.py`. Invariant: a limit that is found only ever lowers the sizes, since

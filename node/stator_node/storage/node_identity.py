@@ -1,4 +1,4 @@
-"""Whose volume a storage pod has: the cluster, the zone and the node that its data is of.
+"""Records and checks which cluster, zone and node a storage volume belongs to.
 
     FOLDER/NODE   one JSON line: format version, cluster id, zone, node id, checksum
 

@@ -1,4 +1,4 @@
-"""The item store of a pod: its event loop writes, and only the thread that syncs meets the disk.
+"""A pod's item store, which queues writes so that the event loop never waits for the disk.
 
 rocksdict holds the interpreter during a write, in whatever thread, so a write that waits stops
 heartbeats, leases and probes. It waits in two places. One is the log file: here the log is a buffer

@@ -1,4 +1,4 @@
-"""The item store on RocksDB: the real twin of `memory.MemoryItemStore`.
+"""The item store on RocksDB. `memory.MemoryItemStore` is its in-memory form.
 
 In: batches of puts and deletes from `group_commit.py`, point reads and range reads from
 `replica.py`. Out: bytes. One database per process, with the column families `COLUMNS`. A batch is
@@ -340,13 +340,13 @@ class RocksItemStore:
         stays open as it is, so that reads go on.
         """
         if self._database is not None:
-            self._check_room()
+            self._check_disk_space()
             self.close()
         # RocksDB keeps its lock while a cursor lives, be it in the traceback of some past error.
         gc.collect()
         self._open()
 
-    def _check_room(self) -> None:
+    def _check_disk_space(self) -> None:
         try:
             disk = os.statvfs(self.path)
             logs = sum(path.stat().st_size for path in self.path.iterdir() if path.suffix == ".log")
@@ -427,7 +427,7 @@ def _get_of(get: Callable[[bytes], bytes | None]) -> Callable[[bytes], bytes | N
 
 
 def _failure(error: Exception) -> StorageFailed:
-    """What a read failed with: RocksDB's text begins with the kind of its trouble."""
+    """What a read failed with: RocksDB's text begins with the kind of failure."""
     text = str(error)
     return StorageDamaged(text) if text.startswith("Corruption") else StorageFailed(text)
 

@@ -1,4 +1,4 @@
-"""RocksDB's table files (.sst): the parts that reading all entries does not touch.
+"""Verifies the parts of RocksDB's table files (.sst) that reading all entries does not touch.
 
 In: the path of one file. Out: what is damaged in it, or None. Called by `verify.py`, which reads
 the data blocks and the index through RocksDB itself; a flipped byte in a filter or in the

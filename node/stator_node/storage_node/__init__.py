@@ -1,4 +1,4 @@
-"""A storage pod: its replicas and followers put together, and the requests that it answers.
+"""A storage pod: its replicas and feed consumers, and the requests that it answers.
 
 In: frames from gateways, peers and the supervisor. Out: answers and reports.
 """

@@ -1,8 +1,8 @@
-"""Docks the archive to a storage node: its archivers, and what `archive/remote.py` asks in JSON.
+"""Registers a storage node's archivers, and the JSON requests of `archive/remote.py`.
 
-    ARCHIVE_CUT       [line, hash, above]               the cut, and where a slice can be had
-    ARCHIVE_SLICE     [folder, start, applied, epoch]   the slice, a trouble, or null: not here
-    ARCHIVE_PROGRESS  [owner, wishes by line]           a `Progress` of each archiver
+    ARCHIVE_CUT       [timeline, hash, above]           the checkpoint, and who has a slice
+    ARCHIVE_SLICE     [folder, start, applied, epoch]   the slice, a problem, or null: not here
+    ARCHIVE_PROGRESS  [owner, requests by timeline]     a `Progress` of each archiver
 
 The node keeps the owner for a supervisor whose record is lost.
 """
@@ -56,7 +56,9 @@ class ArchiveRequests:
         host, tasks = self._host, self.archivers.tasks
 
         def of(hosted: HostedPartition, *_: object) -> dict[int, OfBytes]:
-            return {OperationCode.ARCHIVE_CUT: lambda body: tasks.start(self._cut(hosted, body))}
+            return {
+                OperationCode.ARCHIVE_CUT: lambda body: tasks.start(self._checkpoint(hosted, body))
+            }
 
         cut = (OperationCode.ARCHIVE_CUT,)
         items.dock(RequestKinds(of, writes=cut, give_reasons=cut))
@@ -82,7 +84,7 @@ class ArchiveRequests:
         elif state.frozen_for is not None:  # Clients wait for the merge, and that for the store.
             archiver.hurry.set()
 
-    async def _cut(self, hosted: HostedPartition, body: bytes) -> bytes:
+    async def _checkpoint(self, hosted: HostedPartition, body: bytes) -> bytes:
         line, place, above = orjson.loads(body)
         feed = HostedFeed(self._host, hosted, line)
         start, end, epoch = feed.held()

@@ -1,9 +1,9 @@
-"""Waits until the replicas that a pod found on its volume have what their leaders have.
+"""Waits until the replicas on a pod's volume have caught up with their leaders.
 
 In: the replicas of the pod, and the reports of the nodes that hold their peers, asked for again and
-again. Out: it returns, and `node_process.py` has the pod say that it serves (`health.py`). What is
-waited for is `stator_core.partitions.catch_up`'s affair. Invariant: nothing that pods need of each
-other waits for this: replicas vote, follow, lead and are read meanwhile.
+again. Out: it returns, and `node_process.py` has the pod say that it serves (`health.py`).
+`stator_core.partitions.catch_up` decides what is waited for. Invariant: nothing that pods need of
+each other waits for this: replicas vote, follow, lead and are read meanwhile.
 """
 
 from __future__ import annotations

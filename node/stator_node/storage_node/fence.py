@@ -1,4 +1,4 @@
-"""Whether a person wants this storage pod kept out: its process runs, and serves nothing.
+"""Watches whether this storage pod is fenced: its process runs, and serves nothing.
 
 In: a file that says so by any word but `false`; in a pod it is the pod's own annotation
 `stator.dev/fenced`, which a kubelet keeps up to date there within a minute or two. Out: the moment

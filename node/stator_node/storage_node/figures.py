@@ -1,6 +1,6 @@
-"""What a storage pod holds and does, as figures: out of the report that it gives to everybody.
+"""A storage pod's metrics, computed from its report.
 
-In: the report of `node_requests.py`. Out: figures for `health.py`. Pure. Invariant: a figure does
+In: the report of `node_requests.py`. Out: metrics for `health.py`. Pure. Invariant: a metric does
 not grow with tables or partitions: there may be thousands, and `stator cluster status` has them.
 """
 
@@ -16,7 +16,7 @@ Report = dict[str, Any]
 
 
 def storage_families(report: Report) -> Iterator[Family]:
-    """The figures of a pod."""
+    """The metrics of a pod."""
     partitions = report["partitions"]
     for name, said, value in (
         ("partitions", "replicas that this pod holds", len(partitions)),

@@ -1,4 +1,4 @@
-"""What a partition is asked while a restore or an import fills its table.
+"""Handles a partition's requests while a restore or an import fills its table.
 
 Invariant: once the table serves clients, a late copy of a batch is refused.
 """

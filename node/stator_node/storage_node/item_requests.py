@@ -1,4 +1,4 @@
-"""What a partition is asked about its items, its index entries and its feed.
+"""Handles a partition's requests for its items, its index entries and its feed.
 
 In: a replica that `partition_requests.py` is about to ask for the first time. Out: its operations
 by their codes, each from the bytes of a body to an answer.

@@ -1,4 +1,4 @@
-"""Requests that change who holds a partition, and who leads it.
+"""Handles requests that change a partition's members or its leader.
 
 In: the supervisor's requests, through `node_requests.py`. Out: proposals to the leader's Raft.
 Invariant: members change only where a good majority is left.

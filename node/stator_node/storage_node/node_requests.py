@@ -1,4 +1,4 @@
-"""Requests to a pod itself: what it holds, and changes to what it holds.
+"""Dispatches requests to the pod itself: its report, and changes to what it holds.
 
 In: REQUEST frames with the codes from 32 up, from the supervisor, from `stator cluster` and from
 peers (chunks of snapshots). Out: ANSWER frames whose body is JSON. Each is safe to ask twice: it
@@ -106,7 +106,7 @@ class NodeRequests:
         return pending
 
     def _report(self, request: Request) -> None:
-        """What the asker has not heard yet, for supervisors, gateways and status pages."""
+        """What the asker has not received yet, for supervisors, gateways and status pages."""
         known = known_book(request.body)
         news = self._pod() | self._reports.since(known)
         if known is None or orjson.loads(request.body).get("members"):
@@ -114,7 +114,7 @@ class NodeRequests:
         request.answer(Status.RESULT, orjson.dumps(news))
 
     def report(self) -> dict[str, Any]:
-        """What this pod holds, for its own figures."""
+        """What this pod holds, for its own metrics."""
         return {**self._pod(), "partitions": self._reports.all()}
 
     def _pod(self) -> dict[str, Any]:

@@ -1,9 +1,9 @@
-"""How much traffic and data each partition here has: what the planner decides by.
+"""Measures each local partition's traffic and size, for the planner.
 
 In: operations as they are executed (`partition_requests.py`) and the stored entries, sampled
 often and walked seldom (`range_count.py`). Out: the members of a replica's report. Bounded: a few
-hundred sampled hashes for each partition. Invariants: figures lag and are estimates; nothing but
-placement and descriptions depends on them; the planner's sizes are those of a walk.
+hundred sampled hashes for each partition. Invariants: all numbers lag and are estimates; nothing
+but placement and descriptions depends on them; the planner's sizes are those of a walk.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ FREE_BYTES_UNKNOWN = 1 << 40
 
 @dataclass(slots=True)
 class Load:
-    """One partition's figures."""
+    """One partition's load."""
 
     window_start: float = 0.0
     operations: int = 0
@@ -65,7 +65,7 @@ class Load:
 
 
 class PartitionLoads:
-    """The figures of all partitions of this pod."""
+    """The load of all partitions of this pod."""
 
     def __init__(self, store: ItemStore, clock: Clock, folder: Path | None) -> None:
         self._store = store
@@ -94,7 +94,7 @@ class PartitionLoads:
         )
 
     def _present(self, hosted: HostedPartition) -> Load:
-        """The figures of a partition, of a window that is not over."""
+        """The load of a partition, of a window that is not over."""
         now = self._clock.monotonic()
         load = self._loads.get(hosted.partition_id)
         if load is None:
@@ -154,7 +154,7 @@ class PartitionLoads:
                 del self._loads[partition_id]
 
     async def _sample(self, hosted: HostedPartition, load: Load) -> None:
-        """Carry the figures on, where anything was applied since."""
+        """Update the estimates, where anything was applied since."""
         state, began = hosted.state, self._clock.monotonic()
         assert state is not None
         if load.sampled == (state, hosted.log.applied):
@@ -183,7 +183,7 @@ class PartitionLoads:
         if counted is None or sample is None or began < load.walk_at:
             return
         assert load.sampled is not None
-        _, applied = load.sampled  # Writes since the sample skew the figures until the next walk.
+        _, applied = load.sampled  # Writes since the sample skew the estimates until the next walk.
         if not is_walk_due(load.walk, sample, applied - load.walked_index, began):
             return
         figures, size = Figures(), 0

@@ -1,15 +1,16 @@
-"""Requests that reach a partition replica on this pod, and who may answer them.
+"""Dispatches requests to this pod's replicas, and checks that the replica may answer.
 
 In: REQUEST frames from gateways and the supervisor (`transport/server.py`). A strong read or a
 write is for the leader: it answers under its lease, or after a round to a quorum; a read that may
 be eventual is answered by any replica from what it has applied. Out: ANSWER frames. A wrong guess
 of the sender costs one redirect that carries the fresh descriptor. Invariants: a key outside this
 partition's range is never read or written here; what is refused as unavailable or redirected was
-not begun. What a request does is said by the room that docks it, such as `item_requests.py`.
+not begun. What a request does is said by the package that registers it, such as `item_requests.py`.
 
-A write or strong read that meets locks is set aside while their homes are asked, and those that are
-decided are finished. Then it is handled once more: a write that still meets one is refused, and a
-read takes the old item. That was the latest when home answered, or when a newer lock was taken.
+A write or strong read that meets locks is set aside while their primary partitions are asked, and
+those that are decided are finished. Then it is handled once more: a write that still meets one is
+refused, and a read takes the old item. That was the latest when the primary answered, or when a
+newer lock was taken.
 """
 
 from __future__ import annotations
@@ -68,14 +69,16 @@ OfBytes = Callable[[bytes], Answer]
 
 @dataclass(frozen=True, slots=True)
 class RequestKinds:
-    """The requests of one room. `of` makes their operations, once for each replica."""
+    """The requests of one package. `of` makes their operations, once for each replica."""
 
     of: Callable[[HostedPartition, Replica, Fence], Mapping[int, OfBytes]]
     reads: Collection[int] = ()
     writes: Collection[int] = ()
     in_steps: Collection[int] = ()  # those of the writes that may fail when a part is done
     give_reasons: Collection[int] = ()  # are not refused for a lock or a late index: they tell it
-    of_items: Collection[int] = ()  # those of the reads that wait for a strong table's journal
+    of_items: Collection[
+        int
+    ] = ()  # those of the reads that wait for a strong table's cross-Region log
 
 
 Served = tuple[HostedPartition, dict[int, OfBytes], Fence, Replica]
@@ -94,7 +97,7 @@ class PartitionRequests:
         self._operations: dict[int, Served] = {}
         self.writes: dict[int, int] = {}  # by table identifier, for statistics
         self.read_positions = ReadPositions(host.store)
-        self._docked: list[RequestKinds] = []
+        self._registered: list[RequestKinds] = []
         self._reads: set[int] = set()
         self._give_reasons: set[int] = set()
         self._of_items: set[int] = set()
@@ -104,7 +107,7 @@ class PartitionRequests:
     def dock(self, kinds: RequestKinds) -> None:
         """Have these answered; before the first request. Raises ValueError if a code is taken."""
         self.claim((*kinds.reads, *kinds.writes))
-        self._docked.append(kinds)
+        self._registered.append(kinds)
         self._reads.update(kinds.reads)
         self._give_reasons.update(kinds.give_reasons)
         self._of_items.update(kinds.of_items)
@@ -115,7 +118,7 @@ class PartitionRequests:
         self._claimed.update(codes)
 
     def handle(self, request: Request, asked: bool = False) -> None:
-        """Answer a request now or later. `asked`: so has been its journal, or its locks' homes."""
+        """Answer a request now or later. `asked`: after the Region log or lock resolution."""
         hosted = self._host.partitions.get(request.partition_id)
         if hosted is None:
             absorber = self._host.lives.absorber_of(request.partition_id)
@@ -205,7 +208,9 @@ class PartitionRequests:
     def _execute(self, hosted: HostedPartition, request: Request, asked: bool) -> None:
         try:
             _, operations, fence, _ = self._of(hosted)
-            fence.guard = self._guard(hosted, request, asked) if hosted.commit.open.locks else None
+            fence.guard = (
+                self._lock_check(hosted, request, asked) if hosted.commit.open.locks else None
+            )
             fence.is_eventual = request.flags & EVENTUAL != 0
             answer: Answer = operations[request.operation](request.body)
         except ItemsLocked as met:
@@ -222,7 +227,9 @@ class PartitionRequests:
         else:
             answer.listen(partial(self._settle, hosted, request))
 
-    def _guard(self, hosted: HostedPartition, request: Request, asked: bool) -> LockGuard | None:
+    def _lock_check(
+        self, hosted: HostedPartition, request: Request, asked: bool
+    ) -> LockGuard | None:
         commit = hosted.commit
         if request.operation in self._reads:
             is_free = asked or request.flags & EVENTUAL
@@ -258,7 +265,7 @@ class PartitionRequests:
                 if error.damaged:
                     self._host.rebuild(hosted)
                 # Single requests fail before they begin anything, batches maybe in the middle.
-                begun = any(request.operation in kinds.in_steps for kinds in self._docked)
+                begun = any(request.operation in kinds.in_steps for kinds in self._registered)
                 request.answer(Status.UNKNOWN if begun else Status.UNAVAILABLE, b"")
             case DynamoDBError():
                 request.answer(Status.REFUSED, refusal(error))
@@ -288,7 +295,7 @@ class PartitionRequests:
         )
         fence = Fence(_range_of(hosted), self._noter(hosted.partition_id))
         operations: dict[int, OfBytes] = {}
-        for kinds in self._docked:
+        for kinds in self._registered:
             operations.update(kinds.of(hosted, replica, fence))
         return hosted, operations, fence, replica
 

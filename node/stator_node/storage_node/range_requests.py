@@ -1,4 +1,4 @@
-"""Requests that change what a partition holds: a split, its table, the steps of a merge.
+"""Handles requests that split a partition, describe its table, or take a step of a merge.
 
 In: the supervisor's requests, through `node_requests.py`. Out: one proposal each, where it fits the
 leader's state. The order of a merge's steps is in `stator_core.partitions.merge_steps`.

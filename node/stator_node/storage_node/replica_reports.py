@@ -1,10 +1,10 @@
-"""What a pod says of its replicas, and which of it is news to whoever asks.
+"""Reports a pod's replicas, as deltas since the version that the caller knows.
 
-In: the replicas of the pod, and how much of this book the asker has read. Out: JSON of the replicas
+In: the replicas of the pod, and the version that the caller knows. Out: JSON of the replicas
 that have changed since. Called by `node_requests.py`, read by `cluster/view.py`. A pool has
 thousands of partitions of which few are busy: one that rests is recognised by a few fields, and is
-neither described nor sent again. Invariant: whoever keeps what he was sent, and drops what is no
-longer held, has the whole report as of the last answer.
+neither described nor sent again. Invariant: a caller that keeps what it was sent, and drops what is
+no longer held, has the whole report as of the last answer.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class Said:
 
 
 class ReplicaReports:
-    """The book of one pod's life. Versions count the looks that found news."""
+    """The reports since one pod started. Versions count the looks that found a change."""
 
     def __init__(
         self,
@@ -62,7 +62,7 @@ class ReplicaReports:
         self._said: dict[int, Said] = {}
 
     def since(self, known: tuple[str, int] | None) -> Members:
-        """The members of a report that are news to one who knows this book up to a version.
+        """The members of a report that have changed since a version.
 
         `held` is there where something has gone: the ids of all that is here.
         """
@@ -172,7 +172,7 @@ class ReplicaReports:
 
 
 def known_book(asked: bytes) -> tuple[str, int] | None:
-    """The book, and how far it was read, of a request; None: nothing. Raises ValueError."""
+    """The report series and version that a request knows, or None. Raises ValueError."""
     members = orjson.loads(asked) if asked else None
     if members is None:
         return None

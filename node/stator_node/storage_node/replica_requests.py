@@ -1,4 +1,4 @@
-"""Requests that make, check, mend and destroy the replicas of this pod.
+"""Handles requests that create, scrub, rebuild and destroy this pod's replicas.
 
 In: requests of the supervisor and of peers, through `node_requests.py`. Out: work for
 `partitions/`; that a replica is made or destroyed is answered when it is durable.

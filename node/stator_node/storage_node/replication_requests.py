@@ -1,4 +1,4 @@
-"""Docks global tables to a storage node: its senders, and what `replication/remote.py` asks.
+"""Registers a storage node's senders, and the requests of `replication/remote.py`.
 
 REPLICATE               a batch                 the numbers of its winners
 REPLICATION_PROGRESS                            a `Progress` of each sender
@@ -114,7 +114,7 @@ class ReplicationRequests:
 
 def _check_older_locks(replica: Replica, stamps: dict[bytes, int]) -> None:
     """Raises ItemsLocked where a transaction would end on top of a write that came after it."""
-    locks = filter(None, map(replica.ground().lock, stamps))
+    locks = filter(None, map(replica.write_view().lock, stamps))
     if older := [each for each in locks if each.prepared_at <= stamps[each.item_key]]:
         raise ItemsLocked(older)
 

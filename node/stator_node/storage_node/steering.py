@@ -1,4 +1,4 @@
-"""What all requests that steer a pod share: their form, and who may obey them.
+"""What the supervisor's control requests share: their form, and which replica may obey them.
 
 In: a request that names a partition, and what it was planned for. Out: the replica, if it leads and
 the plan is not about an older state. `node_requests.py` turns what is raised into an answer.
@@ -24,7 +24,7 @@ def led(
 ) -> HostedPartition:
     """The partition, if it is led here and `asked` is not about an older state of it.
 
-    Raises NotLeader, KeyError, or ValueError for old news.
+    Raises NotLeader, KeyError, or ValueError for an outdated plan.
     """
     hosted = host.partitions[request.partition_id]
     if not hosted.may_propose:

@@ -1,4 +1,4 @@
-"""Docks transactions to a storage node: their requests, their part of its report, their upkeep."""
+"""Registers transactions on a storage node: their requests, report and background work."""
 
 from __future__ import annotations
 

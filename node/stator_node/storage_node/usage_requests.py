@@ -1,4 +1,4 @@
-"""Docks the meters to a storage node: the supervisor fetches their news and shares out units."""
+"""Registers the requests by which the supervisor fetches meters' deltas and shares out units."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from stator_node.usage.news import Sources
 
 
 def dock(host: PartitionHost, requests: NodeRequests) -> Sources:
-    """Returns the node's sources of news."""
+    """Returns the node's sources of deltas."""
 
     def held() -> set[int]:
         return {each.state.table.identifier for each in host.partitions.values() if each.state}

@@ -73,7 +73,7 @@ class StrongItems:
                 start, end = source.held()
                 if not start <= hash_of(key) < end:
                     raise NotLeading
-                meter, view = self._replica.meters.of(table), self._replica.ground().view
+                meter, view = self._replica.meters.of(table), self._replica.write_view().view
                 try:
                     ask, done = _evaluated(self._replica, table, request, based_on)
                 except DynamoDBError as error:
@@ -108,10 +108,10 @@ def _evaluated(
     replica: Replica, table: Table, request: WriteRequest, based_on: int
 ) -> tuple[Ask, Evaluation]:
     """Nothing is written."""
-    ground = replica.ground()
-    stamp = ground.stamp()
+    write_view = replica.write_view()
+    stamp = write_view.stamp()
     try:
-        done = evaluate_write(table, request, replace(ground.view, arrived=(stamp, 0)), stamp)
+        done = evaluate_write(table, request, replace(write_view.view, arrived=(stamp, 0)), stamp)
     except STORAGE_ERRORS as error:
         raise for_client(error, (table,)) from None
     item = item_format.payload_of(done.key, done.value) if done.value else b""

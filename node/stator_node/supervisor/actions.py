@@ -1,4 +1,4 @@
-"""From the planner's actions to requests: what `placement` decides, pods are asked to do.
+"""Sends the planner's actions to pods as requests.
 
 In: actions of `stator_core.placement.types`. Out: requests to the node that the action is for, and
 whether it was taken. Called by `supervisor.py`. Each request may be sent twice: a pod refuses what

@@ -1,8 +1,8 @@
 """Clients' CreateTable requests on Kubernetes, on record until their table is there.
 
 An object may say less than the request: the definitions of earlier releases drop its resource
-policy, key and caps. If the ask ends after its object was made, the table is made from this record,
-and so never without them.
+policy, key and caps. If the change request ends after its object was made, the table is made from
+this record, and so never without them.
 
     asked/ID   a record of `usage/records.py`: {"name": table, "body": request, "uid": object}
 """
@@ -17,7 +17,7 @@ KIND: Final = "asked"
 
 
 class Creations:
-    """By the id of their ask. Every change raises StorageFailed."""
+    """By the id of their change request. Every change raises StorageFailed."""
 
     def __init__(self, records: Records) -> None:
         self._records = records
@@ -26,12 +26,12 @@ class Creations:
         self._records.save({ask_id: {"name": name, "body": body, "uid": None}})
 
     def withdraw(self, ask_id: str) -> None:
-        """The ask is refused. If it has an object even so, that still needs the request."""
+        """The change request is refused. An object that was made even so still needs its body."""
         if ask_id in self._records and self._records[ask_id]["uid"] is None:
             self._records.save({ask_id: None})
 
     def bind(self, ask_id: str, uid: str) -> None:
-        """This object was made for the ask."""
+        """This object was made for the change request."""
         record = self._records.get(ask_id)
         if record is not None and record["uid"] is None:
             self._records.save({ask_id: record | {"uid": uid}})

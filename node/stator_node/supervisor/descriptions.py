@@ -1,4 +1,4 @@
-"""Tells partitions what their table looks like, and reads from their reports how far they are.
+"""Sends a table's description to its partitions, and tracks which of them have it.
 
 In: the tables on record, in every round of `supervisor.py`, and a table's next description, from
 `table_work.py`. Out: requests to leaders, and whether all of them have it. Invariant: while a new
@@ -74,7 +74,7 @@ class Descriptions:
         )
 
     def is_described_by_all(self, table: Table) -> bool:
-        """Whether every replica that can be heard holds this description."""
+        """Whether every replica that can be reached holds this description."""
         fresh = {node.node_id for node in self._view.fresh()}
         return all(
             replica.describes(table)

@@ -1,4 +1,4 @@
-"""A supervisor asks the pods first: its record may be lost, or an old copy.
+"""Checks a supervisor's record against the pods at the start, and rebuilds a lost or old one.
 
 In: a control store, and the storage pods that are found. Out: where pods know more than the store,
 a catalog and a record in that store, rebuilt of what they say
@@ -37,10 +37,10 @@ from stator_node.transport.links import Address
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 0.1
-SAY_AFTER_SECONDS = 3.0  # pods that start with it are heard by then
+SAY_AFTER_SECONDS = 3.0  # pods that start with it have reported by then
 SAY_AGAIN_SECONDS = 30.0
 CONFIRM_SECONDS = 3.0  # then the supervisor starts, and changes nothing until it is confirmed
-# What an old copy says of tables. An object's wish is among it: that may be to delete a table whose
+# What an old copy says of tables. An object's spec is among it: that may be to delete a table whose
 # name is another's by now. The operator repeats those that still hold.
 OF_TABLES = TABLE_PREFIX, DELETED_PREFIX, wanted_tables.WANTED_PREFIX, f"{creations.KIND}/".encode()
 
@@ -90,14 +90,14 @@ class FoundCluster:
         while waits():
             await self._view.poll()
             self._meet_listed()
-            hearing = self._hearing()
-            if not hearing.is_new:
+            collected = self._collected_reports()
+            if not collected.is_new:
                 # They may have other addresses, and want to elect leaders.
                 await self._actions.introduce(self._view.members())
             waited = self._clock.monotonic() - began
-            why = catalog_rebuilding.why_wait(hearing, waited, self._lost_seconds)
+            why = catalog_rebuilding.why_wait(collected, waited, self._lost_seconds)
             if why is None:
-                self._write(hearing)
+                self._write(collected)
                 return True
             self._say(why)
             await asyncio.sleep(LOOK_SECONDS)
@@ -116,7 +116,7 @@ class FoundCluster:
             await asyncio.sleep(LOOK_SECONDS)
         return check.outdated
 
-    def _hearing(self) -> Hearing:
+    def _collected_reports(self) -> Hearing:
         """What the pods say at this moment."""
         fresh = self._view.fresh()
         return Hearing(
@@ -136,12 +136,12 @@ class FoundCluster:
                     self._view.join(node_id, member["zone"], address)
                     self._view.nodes[node_id].pod = member.get("pod", "")
 
-    def _write(self, hearing: Hearing) -> None:
+    def _write(self, collected: Hearing) -> None:
         """Put on record what was found, in one piece."""
-        if hearing.is_new:
+        if collected.is_new:
             logger.info("the pods hold nothing: the cluster is new")
             return
-        found = catalog_rebuilding.rebuilt(hearing)
+        found = catalog_rebuilding.rebuilt(collected)
         before = supervisor_record.read(self._store) or SupervisorRecord()
         given = Counters(0, Catalog(self._store).next_identifier, before.next_partition_id)
         for node in self._view.fresh():  # They also count what was deleted since.
@@ -152,7 +152,7 @@ class FoundCluster:
         counted = given.merged(least)
         record = SupervisorRecord(counted.next_partition_id, members=self._view.members())
         archive = ArchiveRecord(self._store)
-        if archive.owner:  # Lines and backups that were begun since the copy are to be found.
+        if archive.owner:  # Timelines and backups that were begun since the copy are to be found.
             archive.save_owner(archive.owner, is_lost=True)
         operations: list[Operation] = [
             ("meta", key, None)
@@ -161,15 +161,15 @@ class FoundCluster:
         ]
         operations += Catalog.begun(found.tables, found.deleted, counted.next_identifier)
         self._store.write([*operations, record.operation(), counted.operation()], sync=True)
-        _say_what(self._state, found, counted, hearing)
+        _log_result(self._state, found, counted, collected)
 
     def _say(self, why: str) -> None:
         """Why it goes on waiting: when that changes, and now and then."""
-        text, said_at = self._said
+        text, warned_at = self._said
         now = self._clock.monotonic()
         if now - self._began < SAY_AFTER_SECONDS:
             return
-        if why != text or now - said_at > SAY_AGAIN_SECONDS:
+        if why != text or now - warned_at > SAY_AGAIN_SECONDS:
             logger.warning(
                 "the control store is %s, and the pods are asked first: %s", self._state, why
             )
@@ -196,12 +196,12 @@ def _witness(replica: HeardReplica) -> Witness:
     )
 
 
-def _say_what(state: str, found: RebuiltCatalog, counted: Counters, hearing: Hearing) -> None:
+def _log_result(state: str, found: RebuiltCatalog, counted: Counters, collected: Hearing) -> None:
     logger.warning(
         "the control store was %s, and is rebuilt from what %d pods hold; tables: %d, deleted"
         " ones whose streams are read: %d; numbers of tables go on at %d, of partitions at %d",
         state,
-        len(hearing.held),
+        len(collected.held),
         len(found.tables),
         len(found.deleted),
         counted.next_identifier,

@@ -1,6 +1,6 @@
-"""Which nodes belong to a cluster, and how each of them is.
+"""Tracks which nodes belong to the cluster, and the state of each.
 
-In: when each pod was last heard, and the word of a person or the operator that one is drained or
+In: when each pod last reported, and a person's or the operator's request that one is drained or
 given up. Out: nodes as the planner takes them, and the list of members for the pods. Part of
 `supervisor.py`. Invariant: a change of members is on record before any pod hears of it.
 """
@@ -122,7 +122,7 @@ class Membership:
             node.node_id
             for node in self._view.nodes.values()
             if node.node_id in self.draining - self.replaced
-            and node.heard_at is not None  # One that has just been met is about to be heard.
+            and node.heard_at is not None  # One that has just been met is about to report.
             and self._state_of(node) is NodeState.DEAD
         ]
         if not silent:

@@ -1,4 +1,4 @@
-"""The operator hands in all that a pool's objects declare: see `operator_requests.py`.
+"""Stores the users, roles, keys and policies that the operator declares for a pool.
 
 Invariant: it is on the disk before the answer, so it holds without the operator.
 """

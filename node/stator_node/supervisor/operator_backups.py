@@ -1,4 +1,4 @@
-"""What the operator may ask about backups, and the answers: see `operator_requests.py`."""
+"""The operator API's handlers for backups: see `operator_requests.py`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The port at which the operator asks the supervisor: JSON over HTTP, one request a connection.
+"""The supervisor's server for the operator API: JSON over HTTP, one request a connection.
 
 In: connections from the operator's pod; where pods speak by TLS, both sides show a certificate of
 the cluster's authority, as with frames. Out: requests for `operator_requests.py`, and its answers.
@@ -119,9 +119,9 @@ class OperatorDoor:
                 await writer.wait_closed()
 
     async def _answer(self, reader: asyncio.StreamReader) -> bytes | None:
-        """The answer to the connection's request; None where nobody is left to hear it."""
+        """The answer to the connection's request; None where nobody is left to receive it."""
         if len(self._open) > 2 * CONNECTIONS_MAX or not open_files.has_room():
-            return None  # Not even heard.
+            return None  # Not even read.
         try:
             async with asyncio.timeout(READ_SECONDS_MAX):
                 request = await _read(reader)

@@ -1,4 +1,4 @@
-"""What the operator asks the supervisor, as HTTP: bytes to requests, answers to bytes. Pure.
+"""Parses the operator API's HTTP requests and encodes its answers. Pure.
 
 In: the head of a request and its body, which `operator_door.py` has read within its limits. Out: an
 `OperatorRequest` that `operator_requests.py` answers, or `Refused` with what is wrong with it.
@@ -54,7 +54,7 @@ class OperatorRequest:
 
 
 def malformed(message: str) -> Refused:
-    """The request is not what this door takes."""
+    """The request is not what this server takes."""
     return Refused(HTTPStatus.BAD_REQUEST, "Malformed", message)
 
 

@@ -1,8 +1,8 @@
-"""What the operator may ask of a pool's supervisor, and the answers.
+"""The routes of the operator API, which a pool's supervisor answers.
 
     GET     /v1/pool            the nodes; how many partitions lack a replica, gateways have a link
     GET     /v1/partitions      every partition: range, leader, replicas, sizes; the nodes
-    GET     /v1/tables          every table: what it is, its object, how far the object's wish is
+    GET     /v1/tables          every table: what it is, its object, how far the object's spec is
                                 (?owner=nobody: those alone of which no object has ever spoken)
     GET     /v1/tables/TABLE    one of them
     PUT     /v1/tables/TABLE    {"uid", "generation", "table"}: its object wants it to be so
@@ -19,7 +19,7 @@
 
 In: requests that `operator_door.py` has read. Out: JSON, or `Refused` with a reason for machines
 and a message for people. Invariant: what is asked for goes the way of what the planner decides: on
-record first, and past its guards; asking twice does what asking once does.
+record first, and past its safety checks; asking twice does what asking once does.
 """
 
 from __future__ import annotations
@@ -170,7 +170,7 @@ class OperatorRequests:
         return next(self._marked(each) for each in self._nodes() if each["node_id"] == node_id)
 
     def _marked(self, line: Members) -> Members:
-        """With what is on record of the node, whether it is heard or not."""
+        """With what is on record of the node, whether it is reachable or not."""
         return line | {
             "draining": line["node_id"] in self._supervisor.membership.draining,
             "given_up": line["node_id"] in self._supervisor.membership.replaced,

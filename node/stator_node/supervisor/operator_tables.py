@@ -1,8 +1,8 @@
-"""What the operator may ask of tables, and the answers: see `operator_requests.py`.
+"""The operator API's handlers for tables: see `operator_requests.py`.
 
 In: requests of the operator, where `Table` objects are the truth. Out: JSON, or `Refused`. A PUT or
 DELETE with `ask` says that the object has taken up a client's request: it is carried out then.
-Invariant: a client's request is accepted only with the wish that it leads to, on record first.
+Invariant: a client's request is accepted only with the spec that it leads to, on record first.
 """
 
 from __future__ import annotations
@@ -71,20 +71,20 @@ class OperatorTables:
         return self._entry(name, self._partition_counts(name))
 
     async def put(self, request: OperatorRequest) -> Members:
-        """An object's wish."""
+        """An object's spec."""
         members = check_members(request.members, _PUT, frozenset({"uid", "generation", "table"}))
-        wish = Wanted(members["uid"], members["generation"], members["table"])
-        if "ask" in members:  # First: no wish is on record that has lost its request.
-            self._asks.creations.bind(members["ask"], wish.uid)
-        self._wanted.put(request.path[1], wish, members.get("replaces"))
+        spec = Wanted(members["uid"], members["generation"], members["table"])
+        if "ask" in members:  # First: no spec is on record that has lost its request.
+            self._asks.creations.bind(members["ask"], spec.uid)
+        self._wanted.put(request.path[1], spec, members.get("replaces"))
         return await self._accepted(request.path[1], members)
 
     async def delete(self, request: OperatorRequest) -> Members:
-        """An object's wish that its table be gone."""
+        """An object asks that its table be deleted."""
         members = check_members(request.members, _DELETE, frozenset({"uid"}))
         generation, table = members.get("generation", 0), members.get("table")
-        wish = Wanted(members["uid"], generation, table, deleting=True)
-        self._wanted.delete(request.path[1], wish)
+        spec = Wanted(members["uid"], generation, table, deleting=True)
+        self._wanted.delete(request.path[1], spec)
         return await self._accepted(request.path[1], members)
 
     async def list_asks(self, request: OperatorRequest) -> Members:

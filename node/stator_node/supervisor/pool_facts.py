@@ -1,4 +1,4 @@
-"""What the operator must know of a pool before it takes a pod away: is every partition whole?
+"""Tells the operator whether every partition is fully replicated, before it takes a pod away.
 
 In: the lines of `status.py` about nodes and partitions, and the tables on record. Out: JSON
 for `operator_requests.py`. Invariant: what is not known counts as lacking, so that a supervisor

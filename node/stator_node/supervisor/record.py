@@ -1,4 +1,4 @@
-"""What a supervisor must not forget, in its control store: under one key, in one piece.
+"""The supervisor's durable record, under one key of its control store.
 
 In: the record, from `supervisor.py` and `membership.py`, and from `found_cluster.py`, which begins
 it anew. Out: the operation that stores it, and what is stored. Invariant: it is there before

@@ -1,9 +1,9 @@
-"""Requests to the supervisor itself: what `stator cluster` asks for.
+"""Handles the requests of `stator cluster` to the supervisor.
 
 In: REQUEST frames from `commands/cluster.py`, on a loopback port of the supervisor's process. Out:
 ANSWER frames: a RESULT with JSON, or UNAVAILABLE with the reason why not. Whoever can connect must
 know the cluster's id, which only those can read who can read its folder. Invariant: what a person
-asks for goes the way of what the planner decides: on record first, and past its guards.
+asks for goes the way of what the planner decides: on record first, and past its safety checks.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The tables on record, as the planner takes them: a global index is a table of its own there.
+"""Turns the catalog into the planner's specification, where a global index counts as a table.
 
 In: the catalog, the partitions that were begun, and who reports shards. Out: what is wanted.
 Called by `supervisor.py`; nothing is changed here.
@@ -74,7 +74,7 @@ def _status_of(table: Table, index: Index) -> str:
 def made_before(catalog: Catalog) -> set[int]:
     """The identifiers of tables and global indexes that had all their leaders once.
 
-    The planner marks what is CREATING; what has been made it looks after without a word.
+    The planner marks what is CREATING; what has been made it looks after silently.
     """
     made = set()
     for table in catalog.tables.values():

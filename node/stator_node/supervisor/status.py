@@ -1,8 +1,8 @@
-"""What `stator cluster status` says: nodes and partitions, out of the pods' own reports.
+"""Builds the output of `stator cluster status` from the pods' reports.
 
 In: the view of the cluster (`cluster/view.py`) and the states that the supervisor gives its nodes.
-Out: JSON. Called by `requests.py`. Invariant: what a silent pod said last is not passed
-off as news: its replicas have no lag, and it leads nothing.
+Out: JSON. Called by `requests.py`. Invariant: what a silent pod said last is not passed off as
+current: its replicas have no lag, and it leads nothing.
 """
 
 from __future__ import annotations

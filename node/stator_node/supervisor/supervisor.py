@@ -1,4 +1,4 @@
-"""The supervisor: looks at the cluster, asks the planner, has it done. The operator of one machine.
+"""The supervisor's loop: observes the cluster, runs the planner, and carries out its actions.
 
 In: the view of the cluster (`cluster/view.py`) and the tables on record (`specification.py`). Out:
 requests to pods (`actions.py`), and which tables are ready or gone. Each round also gives a turn to
@@ -214,7 +214,7 @@ class Supervisor:
         return Specification(tables, self._configuration)
 
     def observation(self) -> Observation:
-        """The nodes and their replicas as they were last heard."""
+        """The nodes and their replicas as they last reported."""
         now = self._clock.now()
         nodes = self.membership.observed(now, self._configuration.settled_seconds)
         replicas = tuple(
@@ -237,7 +237,7 @@ class Supervisor:
         task.add_done_callback(self._tasks.discard)
 
     async def _execute(self, action: Action) -> bool:
-        # Tables come and go by clients' wishes, and say so themselves.
+        # Tables come and go by clients' requests, and say so themselves.
         is_table = isinstance(action, CreatePartition | DeletePartition)
         logger.log(logging.DEBUG if is_table else logging.INFO, "%s", words(action))
         taken = False

@@ -1,4 +1,4 @@
-"""Changes of tables that clients ask for, where `Table` objects are the truth: the operator's word.
+"""Holds clients' table changes until the operator has written them into `Table` objects.
 
 In: CreateTable and its kin, as gateways bring them, and what the operator says of them
 (`operator_tables.py`). A request is checked as ever, so mistakes are answered at once. What an
@@ -6,9 +6,9 @@ object can say of it becomes an `Ask`: the table as it was and as it is to be. T
 that into the object and accepts; then the client's own request is carried out and answered. What no
 object says is done at once. Wired by `supervisor_process.py`.
 
-Invariants: nothing of a request is done before its ask is accepted; an ask lives for a few seconds,
-and its client is answered before it gives up; a table has one ask at a time; a CreateTable is on
-record before the operator hears of it (`creations.py`).
+Invariants: nothing of a request is done before it is accepted; a change request lives for a few
+seconds, and its client is answered before it gives up; a table has one change request at a time; a
+CreateTable is on record before the operator hears of it (`creations.py`).
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class Ask:
     was_told: bool = False  # the operator may have begun to do something about it
 
     def members(self) -> Members:
-        """As the operator hears of it."""
+        """As it is sent to the operator."""
         return {
             "id": self.ask_id,
             "operation": self.operation,
@@ -120,7 +120,7 @@ class TableAsks:
         return list(self._asks.values())
 
     def accept(self, ask_id: str) -> None:
-        """The object says it: carry the request out, and answer. An ask that is over is let be."""
+        """The object says it: carry the request out, and answer. Ignored once it is over."""
         ask = self._asks.pop(ask_id, None)
         if ask is None:
             return
@@ -133,7 +133,7 @@ class TableAsks:
             ask.answer.fail(InternalServerError("Internal server error"))
 
     def refuse(self, ask_id: str, error: str, message: str) -> None:
-        """No object will say it. `error`: one of REFUSALS. An ask that is over is let be."""
+        """No object will say it. `error`: one of REFUSALS. Ignored once it is over."""
         ask = self._asks.pop(ask_id, None)
         if ask is not None:
             self._fail_undone(ask, REFUSALS[error](message))

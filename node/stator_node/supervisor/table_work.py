@@ -1,7 +1,7 @@
-"""The work behind the states of tables, in a cluster of storage pods.
+"""Activates and deletes tables, and fills and removes indexes, in a cluster.
 
 In: the next step of a table, from `tables/life.py`. The partitions are made, filled and taken away
-by the pods, steered by `supervisor.py`; this waits until the pods report what the next state
+by the pods, directed by `supervisor.py`; this waits until the pods report what the next state
 promises. Invariant: a table is ACTIVE only when every partition of it has a leader that knows its
 description.
 """
@@ -28,7 +28,7 @@ FOLLOWER_LOOKS_MAX = 40
 
 
 class ClusterTableWork:
-    """The `table_life.TableWork` of a cluster."""
+    """The `TableWork` of a cluster."""
 
     def __init__(
         self,
@@ -138,7 +138,7 @@ class ClusterTableWork:
             await asyncio.sleep(LOOK_SECONDS)
         await _until(lambda: self._view.tables.get(table.name) == table)
         if self._other_gateways:
-            # Who hears ACTIVE writes at once, through any of them: each must have asked the pods.
+            # Who sees ACTIVE writes at once, through any of them: each must have asked the pods.
             await asyncio.sleep(POLL_SECONDS)
         for _ in range(FOLLOWER_LOOKS_MAX):
             if self._supervisor.descriptions.is_described_by_all(table):

@@ -1,4 +1,4 @@
-"""What a supervisor looks after without the planner: scrubs, begun merges, empty replicas.
+"""The supervisor's maintenance outside the planner: scrubs, begun merges, empty replicas.
 
 In: the reports of pods. Out: requests to pods (`actions.py`). Called by `supervisor.py` in every
 round. Nothing here is on record: after a restart it all follows from the reports again.

@@ -1,11 +1,11 @@
-"""Tables as `Table` objects want them: kept on record, and brought about request by request.
+"""Stores the specs of `Table` objects, and reconciles tables with them request by request.
 
 In: what the operator says of each object (`operator_requests.py`), and the tables that there are.
 Out: table operations for `tables/life.py`, as a client would ask for them
 (`stator_core.wishes.table_steps`), and how far each table has come. Wired by
 `supervisor_process.py`.
 
-Invariants: a wish is in the control store before anything follows from it, so steps go on where the
+Invariants: a spec is in the control store before anything follows from it, so steps go on where the
 operator, or this process, has gone meanwhile; a table has one object, and only who names the object
 before it takes its place; while a client's own request for a table is under way (`table_asks.py`),
 no step is taken for that table.
@@ -56,7 +56,7 @@ REFUSED_SECONDS = 5.0  # how long a step that was refused rests: its reason may 
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """An object's wish. `body` is what `desired_table.parse` takes; None: of an object unknown.
+    """An object's spec. `body` is what `desired_table.parse` takes; None: of an object unknown.
 
     `deleting`: the table shall go. Of `body` then only counts that it is protected no more.
     """
@@ -69,7 +69,7 @@ class Wanted:
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """How far a wish is. `refused`: DynamoDB's error and text, of a step that cannot be taken."""
+    """How far a spec is reconciled. `refused`: DynamoDB's error and text for a refused step."""
 
     settled: bool
     waiting: str | None = None
@@ -80,7 +80,7 @@ SETTLED = Progress(settled=True)
 
 
 class WantedTables:
-    """All wishes by the name of the table. One per supervisor."""
+    """All specs by the name of the table. One per supervisor."""
 
     def __init__(
         self,
@@ -113,7 +113,7 @@ class WantedTables:
             self._remember(key.removeprefix(WANTED_PREFIX).decode(), Wanted(**members))
 
     def scale_by(self, scaling: ObjectScaling) -> None:
-        """Wishes get their auto scaling, and leave alone the units that it sets."""
+        """Specs get their auto scaling, and leave alone the units that it sets."""
         self._scaling = scaling
         scaling.on_released(self._look_again)
 
@@ -177,7 +177,7 @@ class WantedTables:
             self._write(name, wanted)
 
     def object_of(self, name: str) -> Wanted | None:
-        """The wish for this table, if an object has spoken of it."""
+        """The spec for this table, if an object has spoken of it."""
         return self._wanted.get(name)
 
     def names(self) -> list[str]:
@@ -185,7 +185,7 @@ class WantedTables:
         return list(self._wanted)
 
     def progress(self, name: str) -> Progress:
-        """How far the wish for a table is."""
+        """How far a table's spec is reconciled."""
         return self._progress.get(name, SETTLED)
 
     def scaling_of(self, name: str) -> tuple[str, str] | None:
@@ -298,7 +298,7 @@ class WantedTables:
             desired = None if wanted.body is None else desired_table.parse(wanted.body)
         except DynamoDBError as error:
             # On record, and not to be taken any more: what is there stays as it is.
-            logger.error("the wish for table %s cannot be carried out: %s", name, error)
+            logger.error("the spec of table %s cannot be carried out: %s", name, error)
             self._desired[name] = None
             refused = (error.name(), error.message or "")
             self._progress[name] = Progress(settled=False, refused=refused)

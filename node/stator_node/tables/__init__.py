@@ -1,4 +1,4 @@
-"""The catalog, and the life of tables from CREATING to gone.
+"""The catalog, and the lifecycle of tables from CREATING to deleted.
 
 In: table operations. Out: durable descriptors, and work for `single/` or `supervisor/` to do.
 """

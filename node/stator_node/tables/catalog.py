@@ -56,7 +56,7 @@ def _read(
 
 
 class Feeds(Protocol):
-    """What else follows from a descriptor: `local_streams.LocalStreams`, in one process."""
+    """What else follows from a descriptor: `LocalStreams`, in one process."""
 
     def described(
         self, descriptor: Table, *, gone: bool

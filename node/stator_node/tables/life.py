@@ -1,4 +1,4 @@
-"""The life of tables: the shell around `stator_core.requests` of tables and `table_status`.
+"""The table lifecycle: executes table operations and drives tables through their states.
 
 In: table operations from `router.py`; those that change nothing are `reading.py`'s. It makes
 each change durable in the catalog, answers, and does the work behind the states, which `TableWork`
@@ -277,7 +277,7 @@ class TableLife:
                 return
             try:
                 described = self._reading.describe_table(body, caller)
-            except Exception as error:  # noqa: BLE001  # The door that waits answers it.
+            except Exception as error:  # noqa: BLE001  # The server that waits answers it.
                 answer.fail(error)
             else:
                 answer.resolve(described)

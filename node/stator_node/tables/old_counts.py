@@ -1,4 +1,4 @@
-"""ItemCount and sizes as old as DynamoDB's, for `--strict`.
+"""Delays ItemCount and sizes as DynamoDB does, for `--strict`.
 
 A table shows nothing in the first period of its life. In each later one it shows what was counted
 when somebody first asked. The counts are kept in memory, so a restart brings them up to date.

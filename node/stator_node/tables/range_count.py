@@ -1,12 +1,12 @@
-"""How much a range of stored keys holds: walked seldom, and carried on by samples in between.
+"""Estimates the entries and bytes of a key range, by rare full walks and samples in between.
 
 Keys lie in the order of their hashes, so the first thousand entries of a range, and the share of
-the hashes that they cover, tell the size of all of it within some percent. The figures of the last
+the hashes that they cover, tell the size of all of it within some percent. The counts of the last
 walk grow and shrink as that estimate does. Writes pay nothing for it. Used by `statistics.py`
 in one process and by `partition_load.py` in a storage pod.
 
 Invariants: a range that fits one sample is exact; so is one that has not changed since its walk;
-figures are never below what the sample has seen.
+counts are never below what the sample has seen.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ ESTIMATE_MAX = 1 << 53  # whatever hashes there are, it fits JSON
 # Walking an entry takes about a microsecond, so walks get a thousandth of the time.
 REST_SECONDS_PER_ENTRY = 0.001
 REST_SECONDS_MAX = 6 * 3_600.0
-DRIFT_MAX = 0.25  # figures that have moved by this share are walked anew
+DRIFT_MAX = 0.25  # counts that have moved by this share are walked anew
 
 Entries = list[tuple[bytes, bytes]]
 
@@ -110,7 +110,7 @@ class CountedRange:
 
 
 def carried_on(walk: Walk | None, sample: Sample) -> Figures:
-    """The figures of now."""
+    """The current size."""
     if sample.is_whole:
         return sample.seen
     best = sample.estimate or sample.seen

@@ -1,4 +1,4 @@
-"""What clients ask of tables that changes nothing: descriptions, lists, tags, settings, limits.
+"""The read-only table operations: descriptions, lists, tags, settings and limits.
 
 In: requests, and the tables as whoever answers knows them: on record (`life.py`), or as the
 storage pods say (`remote_tables.py`, while the supervisor is away). Out: DynamoDB's answers.
@@ -92,7 +92,7 @@ class TableReading:
         return found
 
     def with_policy(self, resource: ResourceArn) -> Table:
-        """The same for the operations on policies, which have other words for a missing table."""
+        """The same for the operations on policies, whose error for a missing table differs."""
         try:
             return self.tagged(resource)
         except ResourceNotFoundException:

@@ -1,10 +1,10 @@
-"""How many items a table has and how large it is, counted beside the traffic.
+"""Counts each table's items and bytes in the background, in one process.
 
     figures/IDENTIFIER   in the family "meta", in the item format, JSON: the last walks over a
                          large table and its indexes. Not synced: what is lost is walked again.
 
 In: the number of writes to each table, from `replica.py`. Out: `TableStatistics` for DescribeTable.
-DynamoDB refreshes these figures about every six hours. Here a small table is counted when it is
+DynamoDB refreshes these counts about every six hours. Here a small table is counted when it is
 asked for; a large one is walked seldom, in the background, and carried on by `range_count.py`.
 """
 
@@ -54,7 +54,7 @@ class _Counted:
 
 
 class TableCounter:
-    """The figures of all tables of one process."""
+    """The counts of all tables of one process."""
 
     def __init__(self, store: ItemStore, clock: Clock) -> None:
         self._store = store

@@ -1,4 +1,4 @@
-"""Families on their way to the collector: the SDK's periodic reader, its thread, and OTLP.
+"""Pushes metrics to a collector by OTLP, with the SDK's periodic reader and its thread.
 
 Counts are cumulative, so nothing is queued: the next push makes up for one that was not taken.
 """

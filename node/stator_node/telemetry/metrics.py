@@ -1,4 +1,4 @@
-"""A process' figures on their way out: scraped as a page, and pushed to a collector.
+"""Exports a process's metrics: as a page for Prometheus, and to a collector.
 
 The loop only takes the numbers. Importing the SDK, writing the page and waiting for a collector
 are the work of other threads, so none of them holds up a request, or an end for over a second.
@@ -38,7 +38,7 @@ class Metrics:
         self._last: list[Family] = []
 
     def tell(self, figures: Figures | None) -> None:
-        """From now on these are the figures."""
+        """From now on these are the metrics."""
         self.figures = figures
         collector = self._settings.metrics
         if figures is not None and collector is not None and self._pushing is None:

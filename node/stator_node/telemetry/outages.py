@@ -1,7 +1,7 @@
-"""A collector that takes nothing: said once in the log, and once more when it is back.
+"""Logs a collector's outage once, and once more when it ends.
 
-The SDK's exporters would say it at every try of every push. Here their words are kept instead, by
-thread, for each signal pushes from a thread of its own.
+The SDK's exporters would say it at every try of every push. Here their messages are kept instead,
+by thread, for each signal pushes from a thread of its own.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Where each signal is pushed, how many requests are traced, and who the process says it is.
+"""Telemetry settings: each signal's collector, the sampling ratio and the resource attributes.
 
 A flag goes before OpenTelemetry's environment variables. Headers, certificates, compression and
 timeouts are not here: the SDK's exporters read their variables themselves.
@@ -41,7 +41,7 @@ class TelemetrySettings:
     attributes: Mapping[str, str] = field(default_factory=dict)  # of its Resource
 
     def resource(self) -> Resource:
-        """Imports the SDK. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES have the last word."""
+        """Imports the SDK. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES take precedence."""
         from opentelemetry.sdk.resources import OTELResourceDetector, Resource
 
         return Resource.create(dict(self.attributes)).merge(OTELResourceDetector().detect())

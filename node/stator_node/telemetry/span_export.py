@@ -1,4 +1,4 @@
-"""Ended spans on their way to the collector: the SDK's bounded queue, its thread, and OTLP.
+"""Pushes ended spans to a collector by OTLP, with the SDK's bounded queue and its thread.
 
 Invariants: the event loop only appends to the queue, whose oldest span gives way when it is full;
 the end of a process waits `CLOSE_SECONDS` for the collector at most.

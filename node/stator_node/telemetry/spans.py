@@ -1,4 +1,4 @@
-"""Steps: the spans of a traced request, and which of them the running code works for.
+"""The spans of a traced request (steps), and which of them is current.
 
 Imported only where tracing is on. Most work here is done in callbacks that many requests share,
 and the event loop hands a context on to every callback. So a step counts as `current` only inside

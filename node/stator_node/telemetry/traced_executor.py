@@ -1,6 +1,6 @@
 """The span of a client's request, from the accepted signature to the answer.
 
-Stands before the executor where tracing is on. The doors have asked `sampling.py`, and say in the
+Stands before the executor where tracing is on. The servers have asked `sampling.py`, and say in the
 `Caller` what came of it. Invariant: of a body, only well-formed names of tables get into a span.
 """
 

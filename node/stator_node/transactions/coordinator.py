@@ -1,8 +1,8 @@
-"""A gateway's side of a transaction: prepare away from home, decide at home, finish.
+"""The gateway's two-phase commit: prepare elsewhere, decide at the primary partition, finish.
 
-Home is the partition of the least stored key. The gateway keeps nothing that matters: it may die or
-sleep at any moment, and `recovery.py` ends what it has left. Invariants: an attempt is decided at
-most once; its locks are released from here only when it surely was not committed.
+The primary partition is that of the least stored key. The gateway keeps nothing that matters: it
+may die or sleep at any moment, and `recovery.py` ends what it has left. Invariants: an attempt is
+decided at most once; its locks are released from here only when it surely was not committed.
 """
 
 from __future__ import annotations
@@ -79,15 +79,15 @@ class Coordinator:
     async def _write(self, actions: Sequence[Action], token: Token | None) -> Written:
         errands, clock = self._errands, self._errands.clock
         deadline = clock.monotonic() + TOTAL_SECONDS_MAX
-        home = min(each.key for each in actions)[:ANCHOR_BYTES]
+        primary = min(each.key for each in actions)[:ANCHOR_BYTES]
         for _ in range(ATTEMPTS_MAX):
             began = self._stamps.next(int(clock.now() * 1000))
             own_id = steps.attempt_id(began, int(errands.chance() * 2**53))
-            run = AttemptRun(errands, Attempt(own_id, home, *(token or ())), actions, deadline)
+            run = AttemptRun(errands, Attempt(own_id, primary, *(token or ())), actions, deadline)
             verdict = await run.to_verdict()
-            self._stamps.observe(verdict.stamp)  # An attempt is late by home's clock.
+            self._stamps.observe(verdict.stamp)  # An attempt is late by the primary's clock.
             if verdict.outcome is Outcome.DONE:
-                # The client need not wait: whoever meets a lock asks home.
+                # The client need not wait: whoever meets a lock asks the primary.
                 if run.anchors and self._finishing is None:
                     self._finishing = errands.loop.call_later(COMPANY_SECONDS, self._finish)
                 self._committed += run.finishes(verdict.stamp)
@@ -127,14 +127,14 @@ class AttemptRun:
     async def to_verdict(self) -> Verdict:
         """Raises DynamoDBError; InternalServerError where the attempt may be committed."""
         by_key = sorted(range(len(self._actions)), key=self._key)
-        at_home, *others = parts.divide(self._errands.view, by_key, self._key)
+        at_primary, *others = parts.divide(self._errands.view, by_key, self._key)
         away = [number for part in others for number in part]
         try:
             while await self._prepare(away):
-                verdict = await self._decide(sorted(at_home))
+                verdict = await self._decide(sorted(at_primary))
                 if verdict is not None:
                     return verdict
-                away, at_home = at_home, []
+                away, at_primary = at_primary, []
         except InternalServerError:
             raise
         except DynamoDBError:
@@ -188,11 +188,11 @@ class AttemptRun:
     async def _decide(self, numbers: list[int]) -> Verdict | None:
         """None: these actions cannot go with the decision, and nothing was done.
 
-        Home is asked after a refusal too: it knows the token, and has reasons of its own.
+        The primary is asked after a refusal too: it knows the token, and has reasons of its own.
         """
         votes = Votes(self._answers, list(self.anchors), self._stamp, not any(self.reasons))
         body = step_body(self._attempt, self._sent(numbers), votes)
-        keys = [self._attempt.home, *map(self._key, numbers)]
+        keys = [self._attempt.primary, *map(self._key, numbers)]
         answer = parts.send(self._errands, OperationCode.DECIDE, keys, body, self._seconds())
         try:
             verdict = read_verdict(await wait(answer))

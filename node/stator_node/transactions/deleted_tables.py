@@ -1,6 +1,7 @@
-"""The supervisor's side of transactions: a table goes only when no lock needs its decisions.
+"""Delays a table's deletion until no lock needs its transaction decisions.
 
-So a lock whose home is gone was never committed, and nodes are told which tables are gone.
+So a lock whose primary partition is gone was never committed, and nodes are told which tables are
+gone.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ async def until_settled(
 
 
 def _is_lost(view: ClusterView, identifier: int) -> bool:
-    """Whether every node is heard, and some of the table has no majority left on them."""
+    """Whether every node is reachable, and some of the table has no majority left on them."""
     copies = Counter(each.descriptor.partition_id for each in view.replicas_of(identifier))
     held = sum(
         each.range.end - each.range.start

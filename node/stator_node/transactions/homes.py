@@ -1,8 +1,8 @@
-"""How a storage node reaches the other partitions of a transaction: it asks home, and ends locks.
+"""Resolves locks: asks the transaction's primary partition for the outcome, and ends them.
 
 Used for requests that meet a lock, and by `recovery.py`. A table that does not answer may be
 deleted, and only the supervisor can tell: the node names it in its report, and is told.
-Invariant: a lock ends only by the word of its home, or when the home's table is gone.
+Invariant: a lock ends only as its primary partition says, or when that partition's table is gone.
 """
 
 from __future__ import annotations
@@ -65,19 +65,21 @@ class Homes:
 
     async def _settle(self, code: OperationCode, attempt: Attempt, anchors: list[bytes]) -> bool:
         try:
-            fate = await self._fate(code, attempt)
+            fate = await self._resolution(code, attempt)
         except DynamoDBError:
             return False
         if fate == UNDECIDED:
             return True
         return not await self.finish([Finish(anchor, attempt.id, fate) for anchor in anchors])
 
-    async def _fate(self, code: OperationCode, attempt: Attempt) -> int:
-        table = identifier_of(attempt.home)
+    async def _resolution(self, code: OperationCode, attempt: Attempt) -> int:
+        table = identifier_of(attempt.primary)
         if table in self._gone:
             return ABORTED
         self._seek({table})
-        asked = parts.send(self._errands, code, (attempt.home,), step_body(attempt), ANSWER_SECONDS)
+        asked = parts.send(
+            self._errands, code, (attempt.primary,), step_body(attempt), ANSWER_SECONDS
+        )
         fate = int(await wait(asked))
         self.missed.discard(table)
         return fate
@@ -87,7 +89,7 @@ class Homes:
         self.look()
 
     def look(self) -> None:
-        """A node's view is kept fresh only while it is needed. Errands wait for what it finds."""
+        """A node's view is kept fresh only while it is needed. Calls wait for what it finds."""
         now = self._errands.clock.monotonic()
         if now >= self._looked_at + POLL_SECONDS:
             self._looked_at = now

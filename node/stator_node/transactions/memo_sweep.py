@@ -1,4 +1,4 @@
-"""Takes away the tokens, answers and aborts whose time is over, a few hundred at a time.
+"""Deletes expired memos (tokens, answers and aborts), a few hundred at a time.
 
 Invariant: a memo goes by an ordinary write, whose timestamp is past the memo's end. `steps.is_late`
 relies on that.

@@ -31,10 +31,10 @@ class OneProcess:
     def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
         written: Written
 
-        def decide(ground: Ground) -> bytes:
+        def decide(write_view: Ground) -> bytes:
             nonlocal written
             attempt = Attempt(NO_DIGEST, HOME, *(token or ()))
-            writes, verdict = steps.decide(attempt, actions, NO_VOTES, ground)
+            writes, verdict = steps.decide(attempt, actions, NO_VOTES, write_view)
             if verdict.outcome is Outcome.CANCELLED:
                 raise cancelled(verdict.reasons)
             self._replica.stage(writes)

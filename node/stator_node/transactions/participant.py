@@ -1,8 +1,9 @@
 """A leader's side of transactions: each request is one step of `stator_core.transactions.steps`.
 
 In: bodies of `messages.py`, through `storage_node/transaction_requests.py`. Each method raises, or
-fails with, DynamoDBError and what the fence does. Invariants: a decision and home's items are one
-entry of the log; a table that is being deleted takes no new step, and ends those that were begun.
+fails with, DynamoDBError and what the fence does. Invariants: a decision and the primary's items
+are one entry of the log; a table that is being deleted takes no new step, and ends those that were
+begun.
 """
 
 from __future__ import annotations
@@ -62,9 +63,9 @@ class Participant:
         attempt, sent, _ = messages.read_step(body)
         actions = self._actions(sent)
 
-        def step(ground: Ground) -> bytes:
-            ground.throttled = self._throttled()
-            locks, verdict = steps.prepare(attempt, actions, ground)
+        def step(write_view: Ground) -> bytes:
+            write_view.throttled = self._throttled()
+            locks, verdict = steps.prepare(attempt, actions, write_view)
             for lock in locks:  # They need not share an entry.
                 self._replica.stage((lock,))
             return _told(verdict)
@@ -73,13 +74,13 @@ class Participant:
 
     def decide(self, body: bytes) -> Pending[bytes]:
         attempt, sent, votes = messages.read_step(body)
-        self._fence.check_held(attempt.home)
+        self._fence.check_held(attempt.primary)
         actions = self._actions(sent)
 
-        def step(ground: Ground) -> bytes:
-            ground.throttled = self._throttled()
+        def step(write_view: Ground) -> bytes:
+            write_view.throttled = self._throttled()
             self._stamps.observe(votes.stamp)
-            writes, verdict = steps.decide(attempt, actions, votes, ground)
+            writes, verdict = steps.decide(attempt, actions, votes, write_view)
             if actions and size_of(writes) > DECISION_BYTES_MAX:
                 return _told(Verdict(Outcome.TOO_LARGE, verdict.stamp))
             self._replica.stage(writes)
@@ -94,12 +95,12 @@ class Participant:
         for anchor in anchors:
             self._fence.check_held(anchor)
 
-        commit, ground, has_committed = self._commit, self._replica.ground(), False
+        commit, write_view, has_committed = self._commit, self._replica.write_view(), False
         self._stamps.observe(max(fates.values()))
         for key in [each for each in commit.open.locks if each[:ANCHOR_BYTES] in anchors]:
-            lock = ground.lock(key)
+            lock = write_view.lock(key)
             if lock and (fate := fates.get((key[:ANCHOR_BYTES], lock.attempt.id))) is not None:
-                self._replica.stage(steps.finish(self._table(), lock, fate, ground))
+                self._replica.stage(steps.finish(self._table(), lock, fate, write_view))
                 has_committed |= fate != ABORTED
         if has_committed:  # No client waits. A reader who does will ask again, and that hurries it.
             return commit.answer_in_company(b"", COMPANY_SECONDS)
@@ -107,10 +108,10 @@ class Participant:
 
     def abort(self, body: bytes) -> Pending[bytes]:
         attempt, _, _ = messages.read_step(body)
-        self._fence.check_held(attempt.home)
+        self._fence.check_held(attempt.primary)
 
-        def step(ground: Ground) -> bytes:
-            writes, fate = steps.abort(attempt, ground)
+        def step(write_view: Ground) -> bytes:
+            writes, fate = steps.abort(attempt, write_view)
             self._replica.stage(writes)
             return orjson.dumps(fate)
 
@@ -126,7 +127,7 @@ class Participant:
 
     def fate(self, body: bytes) -> bytes:
         attempt, _, _ = messages.read_step(body)
-        self._fence.check_held(attempt.home)
+        self._fence.check_held(attempt.primary)
         return orjson.dumps(steps.fate_of(attempt, self._commit.applied_record))
 
     def read(self, body: bytes) -> bytes:

@@ -1,4 +1,4 @@
-"""One request to each partition that holds some of several items, all at once.
+"""Fans a request out to each partition that holds some of several items, all at once.
 
 Used by the coordinator and by recovery. A part whose partition has split is divided again.
 """

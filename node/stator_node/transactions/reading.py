@@ -1,4 +1,4 @@
-"""Items of several partitions as they all were at one moment, without locking any.
+"""Reads items of several partitions as of one moment, without locking any.
 
 They are read, and read again. If no item was locked and none has another version, all of them held
 between the two rounds. One partition reads its items at one moment by itself.

@@ -1,4 +1,4 @@
-"""Ends what gateways have left: old locks ask their homes, and homes make sure of their commits.
+"""Finishes abandoned transactions: resolves old locks, and completes recorded commits.
 
 In: the led partitions that have a lock or a decision; nothing runs while there is none.
 Invariant: a decision is forgotten only when the logs of all its items say that its locks are gone.

@@ -1,7 +1,7 @@
-"""A single write that an SDK may send again: it is done once, and answered alike for ten minutes.
+"""Deduplicates an SDK's retries of a single write: done once, answered alike for ten minutes.
 
-Used where a door has put the SDK's id of the call into the `Caller`. The answer is stored with the
-write, as a transaction's token is. A write that was refused is not remembered.
+Used where a server has put the SDK's id of the call into the `Caller`. The answer is stored with
+the write, as a transaction's token is. A write that was refused is not remembered.
 """
 
 from __future__ import annotations
@@ -53,19 +53,21 @@ class Repeatable:
 
     def write(self, replica: Replica, fence: Fence | None = None) -> Pending[bytes]:
         """Write, or answer as before. Raises what the fence does."""
-        if self.table.strong is not None:  # Its journal carries no answers.
+        if self.table.strong is not None:  # Its cross-Region log carries no answers.
             if fence is not None:
                 fence.check(self.key)
             return replica.write(self.table, self.request)
         name = blake2b(self.sent, digest_size=DIGEST_BYTES).digest()
         memo_key = MEMO + self.key[:ANCHOR_BYTES] + name
 
-        def step(ground: Ground) -> bytes:
-            if (memo := steps.remembered(memo_key, ground)) is not None:
+        def step(write_view: Ground) -> bytes:
+            if (memo := steps.remembered(memo_key, write_view)) is not None:
                 return memo.answer  # Whoever holds the item by now.
             if fence is not None:
                 fence.check(self.key)
-            writes, answer = steps.write_and_remember(self.table, self.request, memo_key, ground)
+            writes, answer = steps.write_and_remember(
+                self.table, self.request, memo_key, write_view
+            )
             replica.stage(writes)
             return answer
 

@@ -1,4 +1,4 @@
-"""A step of a transaction on a replica: its writes become durable, and then it is answered.
+"""Runs one step of a transaction on a replica, and answers once its writes are durable.
 
 Used by both engines. Invariant: a refusal waits like a success. It tells of writes in flight, and
 in a cluster only the log proves that this replica still led.
@@ -27,10 +27,10 @@ def run_step(
     replica: Replica, tables: Iterable[Table], step: Callable[[Ground], bytes]
 ) -> Pending[bytes]:
     """`step` stages its writes with the replica, and gives the answer or raises DynamoDBError."""
-    ground = replica.ground()
+    write_view = replica.write_view()
     answer: bytes | DynamoDBError
     try:
-        answer = step(ground)
+        answer = step(write_view)
     except DynamoDBError as error:
         answer = error
     except STORAGE_ERRORS as error:

@@ -1,4 +1,4 @@
-"""What is wrong with a peer, said once in the log and not at every attempt.
+"""Logs each problem with a peer once, and not at every attempt.
 
 Called by `links.py` and `server.py`: peers try again every second or two, and a pod of another
 cluster would fill the disk. Invariant: what is remembered is bounded; beyond that nothing is said.
@@ -51,7 +51,7 @@ class Complaints:
 def say_failed_handshakes(context: ssl.SSLContext, complaints: Complaints) -> None:
     """Complain of every TLS handshake that fails under `context`, on either side.
 
-    Event loops drop such connections without a word to the log, and without the alert that would
+    Event loops drop such connections without logging it, and without the alert that would
     tell the other side why. Here the alert leaves first: the handshake seems to want more, and ends
     when the other side, which now knows, hangs up, or by its timeout.
     """

@@ -5,7 +5,7 @@ turn of the event loop leaves in one write, and so do the answers to what was re
 Invariants: frames arrive whole and in order; never more
 than `queue_bytes_max` wait to be sent; a stream that is not of this protocol is closed, with the
 reason told to the other side where that is still possible; so is one to somebody whose certificate
-is for another cluster, before anything is said or heard; after `refuse`, `close` or `abort` the
+is for another cluster, before anything is sent or received; after `refuse`, `close` or `abort` the
 owner gets no more frames.
 """
 
@@ -37,7 +37,7 @@ _HEADER_BYTES = FRAME_HEADER.size
 
 
 class Owner(Protocol):
-    """Who hears of what happens on a connection."""
+    """Receives the events of a connection."""
 
     def connected(self, connection: FrameConnection) -> None: ...
 
@@ -68,7 +68,7 @@ class FrameConnection(asyncio.Protocol):
         self._flushing = False
         self._paused = False
         self._reason: str | None = None
-        self._leaving: asyncio.Transport | None = None  # with its last words on the way
+        self._leaving: asyncio.Transport | None = None  # with its last frames on the way
         self._lingering: asyncio.TimerHandle | None = None
 
     @property

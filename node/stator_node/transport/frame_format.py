@@ -1,4 +1,4 @@
-"""The bytes between pods, version 1.
+"""The wire format between pods, version 1.
 
 A connection carries frames in both directions; the first in each is HELLO (or REFUSED, which ends
 it).

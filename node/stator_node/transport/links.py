@@ -47,7 +47,7 @@ RECONNECT_SECONDS_MIN = 0.05
 RECONNECT_SECONDS_MAX = 2.0
 SWEEP_SECONDS = 0.1
 # With so many sweeps without a byte, though a PONG is due with each, a connection is dropped. Later
-# than a Raft leader that hears nobody steps down (after 1.1 s): its last words go by it.
+# than a Raft leader that hears nobody steps down (after 1.1 s): its last messages go by it.
 SILENT_SWEEPS_MAX = 13
 
 
@@ -163,7 +163,7 @@ class Link:
                 pause = RECONNECT_SECONDS_MIN
 
     async def _rest(self, seconds: float) -> bool:
-        """A pause between two attempts. True: there was news of the node."""
+        """A pause between two attempts. True: woken for the node."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(seconds):
                 await self._woken.wait()
@@ -178,7 +178,7 @@ class Link:
         self.is_up = True
         self.refused = None
         self.links.complaints.well(f"node {self.node_id}")
-        self._tell(lambda: self.links.on_up(self.node_id))
+        self._notify(lambda: self.links.on_up(self.node_id))
 
     def lost(self, attempt: _Attempt) -> None:
         """A connection has ended."""
@@ -190,14 +190,14 @@ class Link:
             self.is_up = False
             for number in tuple(self._requests):
                 self._settle(number, *LOST)
-            self._tell(lambda: self.links.on_down(self.node_id, reason))
+            self._notify(lambda: self.links.on_down(self.node_id, reason))
 
-    def _tell(self, listener: Callable[[], None]) -> None:
+    def _notify(self, listener: Callable[[], None]) -> None:
         try:
             listener()
         except Exception:
             # The link must be kept up all the same.
-            logger.exception("the news of node %s could not be taken in", self.node_id)
+            logger.exception("a change of the link to node %s could not be handled", self.node_id)
 
     def answered(self, payload: bytes) -> None:
         """Raises FrameRefused, struct.error."""

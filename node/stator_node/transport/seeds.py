@@ -1,4 +1,4 @@
-"""Finding pods by a name: every address of it is asked who is there, again and again.
+"""Discovers pods by DNS name: resolves it repeatedly and greets every address.
 
 In: names with ports, such as that of a headless Service, and a HELLO that names no receiver. Out:
 who answered, with the address, to whoever keeps links (`cluster/view.py`, `remote_tables.py`).

@@ -1,4 +1,4 @@
-"""The inbound side: who connects, whether they may, and what they say.
+"""The frame server: accepts connections of other pods, checks them and dispatches their frames.
 
 Wired by `node.py`. Every connection begins with a HELLO; one of another cluster, another protocol,
 a wrong receiver or a second process under one identity is refused with a reason on both sides,
@@ -107,7 +107,7 @@ class FrameServer:
         self.hello = hello
         self.inbound = inbound
         self.complaints = Complaints()
-        # Who has connected and may speak; whoever keeps links has news of it.
+        # Who has connected and may speak; whoever keeps links is notified.
         self.on_greeted: Callable[[Hello], None] = lambda _: None
         if tls is not None:
             say_failed_handshakes(tls, self.complaints)
@@ -201,7 +201,7 @@ class FrameServer:
                 )
 
     def _sweep(self) -> None:
-        """Drop connections whose other side has gone without a word."""
+        """Drop connections whose other side has gone silently."""
         for connection in tuple(self._connections):
             if connection.silent_for() > SILENT_SWEEPS_MAX:
                 connection.abort("silent for too long")
@@ -216,7 +216,7 @@ def _name_of(connection: FrameConnection, sender: Hello | None) -> str:
 
 
 class _InboundOwner:
-    """Hears one inbound connection."""
+    """Receives from one inbound connection."""
 
     def __init__(self, server: FrameServer) -> None:
         self._server = server
@@ -254,7 +254,7 @@ class _InboundOwner:
         try:
             self._server.inbound.raft_received(sender, partition_id, message)
         except Exception:
-            # One partition's trouble must not cut off the others of this pair of nodes.
+            # One partition's failure must not cut off the others of this pair of nodes.
             logger.exception("a Raft message for partition %d could not be handled", partition_id)
 
     def _hand_on_request(self, sender: Hello, request: Request) -> None:

@@ -1,4 +1,4 @@
-"""The certificates that pods show each other, and the contexts that they speak under.
+"""Loads the certificates for mutual TLS between pods, and builds the SSL contexts.
 
 In: three files and perhaps a name, from the command line. Out: a context for who connects
 (`links.py`) and one for who listens (`server.py`). Both sides must show a certificate of the
@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn
 
-SHOWN_CHARACTERS_MAX = 200  # of the names of a stranger
+SHOWN_CHARACTERS_MAX = 200  # of the names in a mismatched certificate
 
 
 class TlsRefused(Exception):

@@ -1,4 +1,4 @@
-"""Certificates that are replaced while they are in use: new connections go under the new ones.
+"""Reloads certificates when their files change; new connections use the new ones.
 
 In: the files of a process and who speaks under them. It looks at the files every second; open
 connections stay as they are. Started by `node.py` and `local_zones.py`. Invariant: files that do
@@ -50,7 +50,7 @@ class Renewal:
         try:
             client = self._files.context(ssl.Purpose.SERVER_AUTH)
             for listener in self._listeners:
-                # Each its own: a context says by one door what goes wrong under it.
+                # Each its own: a context reports its failures to one server.
                 await listener.renew(self._files.context(ssl.Purpose.CLIENT_AUTH))
         except (TlsRefused, OSError) as error:
             self._complaints.say("TLS files", f"they have changed, and the old ones stay: {error}")

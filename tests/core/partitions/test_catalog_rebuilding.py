@@ -189,7 +189,7 @@ def test_of_two_tables_of_one_name_the_later_one_counts() -> None:
     assert catalog.left_alone == ("table 5 has the name of a later one: Music",)
 
 
-# ------------------------------------------------------------------------------ who was heard
+# ------------------------------------------------------------------------------ who has reported
 
 
 def why(hearing: Hearing, seconds: float = 0.0) -> str:

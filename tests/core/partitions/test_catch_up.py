@@ -1,14 +1,14 @@
-"""When a pod that has begun to serve counts as one more good copy; that it waits for no ghost."""
+"""When a newly started pod counts as caught up, and that it never waits for ever."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
-from stator_core.partitions.catch_up import UNTOLD_SECONDS_MAX, CatchUp, HeldReplica, LeaderSaid
+from stator_core.partitions.catch_up import UNREPORTED_SECONDS_MAX, CatchUp, HeldReplica, LeaderSaid
 
 BEHIND = HeldReplica(7, 2, is_whole=True, leads=False, term=5, applied_index=90)
 LEADER = LeaderSaid(7, term=5, last_index=100, replica_ids=frozenset((1, 2, 3)))
-LATE = UNTOLD_SECONDS_MAX
+LATE = UNREPORTED_SECONDS_MAX
 
 
 def test_a_pod_that_holds_nothing_waits_for_nobody() -> None:

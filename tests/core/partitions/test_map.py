@@ -1,4 +1,4 @@
-"""The partition map: whatever order news comes in, the map says the same."""
+"""The partition map is the same in whatever order updates come."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ def test_a_half_known_split_guesses_the_parent_and_calls_it_a_gap() -> None:
     assert half_known.updated(right) == told([left, right])
 
 
-def test_old_news_changes_nothing() -> None:
+def test_an_old_update_changes_nothing() -> None:
     left, right = split(MUSIC, 100, 8)
     known = told([left, right])
 
@@ -116,7 +116,7 @@ def test_a_merge_takes_the_place_of_both_sides() -> None:
 
 @settings(max_examples=60)
 @given(st.integers(0, 10_000), st.integers(0, 14), st.integers(0, 10_000))
-def test_any_order_of_the_news_leads_to_the_same_map(seed: int, steps: int, order: int) -> None:
+def test_any_order_of_the_updates_leads_to_the_same_map(seed: int, steps: int, order: int) -> None:
     ever, current = history(seed, steps)
     shuffled = list(ever)
     random.Random(order).shuffle(shuffled)

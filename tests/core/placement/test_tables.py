@@ -1,4 +1,4 @@
-"""The beginning and the end of things: made once, deleted wholly, strays told from needed data."""
+"""Tables are created once and deleted wholly, and strays are told from needed data."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The planner's words: numbers that fit together, and which partitions an action touches."""
+"""The planner's types: numbers that fit together, and which partitions an action touches."""
 
 from __future__ import annotations
 

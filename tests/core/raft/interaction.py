@@ -1,4 +1,4 @@
-"""A few replicas on one desk: transcripts tell them what to do and see everything they do.
+"""A few replicas in one test: transcripts drive them and record everything they do.
 
 `testdata/*.txt` hold commands, `----`, and the exact output; test_transcripts.py runs them, and
 writes them anew with `--rewrite`. The environment is the shell of the contract in `raft.raft`,

@@ -1,4 +1,4 @@
-"""The door: what is refused and how, what deadlines say, what a shell may lean on."""
+"""The API of `Raft`: what is refused and how, what deadlines say, what a shell may rely on."""
 
 from __future__ import annotations
 

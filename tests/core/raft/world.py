@@ -10,7 +10,7 @@ After every event the replica's invariants hold, and the observers below hold fo
 * nobody applies another entry at an index than others did (state-machine safety)
 * neither a lease read nor a read-index read misses a write acknowledged before it began
 
-test_random_histories.py runs it; the figures are milliseconds of true time.
+test_random_histories.py runs it; the numbers are milliseconds of true time.
 """
 
 from __future__ import annotations

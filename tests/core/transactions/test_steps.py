@@ -39,7 +39,7 @@ class Partition:
     def __init__(self, stamp=10):
         self.stored = {}
         view = View(self._of("items"), self._of("indexes"), 1)
-        self.ground = Ground(
+        self.write_view = Ground(
             view, self._of("transactions"), {KEY}, itertools.count(stamp).__next__, 0
         )
 
@@ -51,50 +51,50 @@ class Partition:
         self.stored = {key: value for key, value in self.stored.items() if value is not None}
 
     def do(self, step, *arguments):
-        writes, answer = step(*arguments, self.ground)
+        writes, answer = step(*arguments, self.write_view)
         self.store(writes)
         return answer
 
     def finish(self, fate):
-        self.store(steps.finish(TABLE, self.ground.lock(KEY), fate, self.ground))
+        self.store(steps.finish(TABLE, self.write_view.lock(KEY), fate, self.write_view))
 
 
 def test_whichever_of_commit_and_abort_comes_first_stays():
-    home = Partition()
-    assert steps.fate_of(FIRST, home.ground.record) == UNDECIDED
+    primary = Partition()
+    assert steps.fate_of(FIRST, primary.write_view.record) == UNDECIDED
 
-    verdict = home.do(steps.decide, FIRST, [put()], VOTES)
+    verdict = primary.do(steps.decide, FIRST, [put()], VOTES)
     assert (verdict.outcome, verdict.answers) == (Outcome.DONE, [{"away": 1}, {}])
-    assert home.do(steps.abort, FIRST) == verdict.stamp
+    assert primary.do(steps.abort, FIRST) == verdict.stamp
 
-    assert home.do(steps.abort, SECOND) == ABORTED
-    assert home.do(steps.decide, SECOND, [put()], VOTES).outcome is Outcome.GIVEN_UP
+    assert primary.do(steps.abort, SECOND) == ABORTED
+    assert primary.do(steps.decide, SECOND, [put()], VOTES).outcome is Outcome.GIVEN_UP
 
 
 def test_an_attempt_that_has_outslept_its_token_is_not_done_a_second_time():
-    home = Partition()
+    primary = Partition()
     asleep, repeat = (each._replace(token=b"t" * 16) for each in (FIRST, SECOND))
-    assert home.do(steps.decide, repeat, [put()], NO_VOTES).outcome is Outcome.DONE
+    assert primary.do(steps.decide, repeat, [put()], NO_VOTES).outcome is Outcome.DONE
 
-    home.ground.now = 2 * steps.TOKEN_SPAN
-    home.ground.stamp = itertools.count(home.ground.now).__next__
+    primary.write_view.now = 2 * steps.TOKEN_SPAN
+    primary.write_view.stamp = itertools.count(primary.write_view.now).__next__
 
-    assert home.do(steps.decide, asleep, [put()], NO_VOTES).outcome is Outcome.GIVEN_UP
+    assert primary.do(steps.decide, asleep, [put()], NO_VOTES).outcome is Outcome.GIVEN_UP
 
 
 def test_without_a_token_only_an_attempt_with_locks_can_be_late():
-    home = Partition(steps.ATTEMPT_SPAN + 2)
+    primary = Partition(steps.ATTEMPT_SPAN + 2)
 
-    assert home.do(steps.decide, FIRST, [put()], VOTES).outcome is Outcome.GIVEN_UP
-    assert home.stored == {}
-    assert home.do(steps.decide, FIRST, [put()], NO_VOTES).outcome is Outcome.DONE
+    assert primary.do(steps.decide, FIRST, [put()], VOTES).outcome is Outcome.GIVEN_UP
+    assert primary.stored == {}
+    assert primary.do(steps.decide, FIRST, [put()], NO_VOTES).outcome is Outcome.DONE
 
 
 @pytest.mark.parametrize(
     "kind, fate, stays",
     [(ConditionCheck, 9, True), (DeleteItem, ABORTED, True), (DeleteItem, 9, False)],
 )
-def test_an_item_is_held_until_its_fate_comes(kind, fate, stays):
+def test_an_item_is_held_until_its_resolution_comes(kind, fate, stays):
     away = Partition()
     away.do(steps.decide, FIRST, [put(b=1)], NO_VOTES)
     before = dict(away.stored)
@@ -108,11 +108,13 @@ def test_an_item_is_held_until_its_fate_comes(kind, fate, stays):
 
 
 def test_items_of_one_collection_are_counted_together():
-    home, actions = Partition(), [put(sk="1"), put(sk="2")]
+    primary, actions = Partition(), [put(sk="1"), put(sk="2")]
 
-    home.do(steps.decide, FIRST, actions, NO_VOTES)
+    primary.do(steps.decide, FIRST, actions, NO_VOTES)
 
-    assert int.from_bytes(home.stored[COUNTER]) == sum(each.request.item_size for each in actions)
+    assert int.from_bytes(primary.stored[COUNTER]) == sum(
+        each.request.item_size for each in actions
+    )
 
 
 def test_a_collection_that_has_filled_up_takes_what_was_promised_and_no_more():
@@ -129,7 +131,7 @@ def test_a_collection_that_has_filled_up_takes_what_was_promised_and_no_more():
 
 def test_messages_are_read_as_they_were_meant():
     verdict = messages.Verdict(Outcome.CANCELLED, 2**63 + 1, [], [None, {"Code": "X"}])
-    finishes = [messages.Finish(FIRST.home, FIRST.id, 2**63 + 1)]
+    finishes = [messages.Finish(FIRST.primary, FIRST.id, 2**63 + 1)]
 
     assert messages.read_step(messages.step_body(FIRST, [{}], VOTES)) == (FIRST, [{}], VOTES)
     assert messages.read_verdict(orjson.dumps(verdict)) == verdict

@@ -165,7 +165,7 @@ def in_order(body: dict[str, Any]) -> dict[str, Any]:
 def test_the_steps_lead_from_any_table_to_any_other(
     first: dict[str, Any], second: dict[str, Any], broken_off_after: int
 ) -> None:
-    """Also where the wish changes while the first one is still being carried out."""
+    """Also where the spec changes while the first one is still being carried out."""
     world = World()
     for _ in range(broken_off_after):
         step = next_step(parse(first), world.table)

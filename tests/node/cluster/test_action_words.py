@@ -1,4 +1,4 @@
-"""Each action of the planner is a line that people can read, without a Python in it."""
+"""Each action of the planner is logged as a line that people can read."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Errands: whom they ask, what they try again, and when they give up."""
+"""Partition calls: whom they ask, what they try again, and when they give up."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ TABLE = music()
 
 @dataclass
 class Gateway:
-    """A view of one partition that n2 leads, and errands over it; the gateway stands in z3."""
+    """A view of one partition that n2 leads, and calls over it; the gateway stands in z3."""
 
     links: ToldLinks = field(default_factory=ToldLinks)
 
@@ -285,7 +285,7 @@ def test_a_table_without_partitions_is_waited_for() -> None:
     at_gateway(main)
 
 
-def test_an_errand_for_several_places_is_not_sent_where_one_of_them_is_not_held() -> None:
+def test_a_call_for_several_places_is_not_sent_where_one_of_them_is_not_held() -> None:
     async def main(gateway: Gateway) -> None:
         left = partition(TABLE, 1, 0, HALF, range_epoch=2)
         gateway.say(redirect(left, "n2", term=5), OK)

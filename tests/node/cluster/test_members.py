@@ -44,7 +44,7 @@ def test_it_links_to_everybody_but_itself() -> None:
     assert ports(links) == {"n2": 2, "n3": 3}
 
 
-def test_a_restart_finds_the_peers_though_nobody_steers() -> None:
+def test_a_restart_finds_the_peers_without_a_supervisor() -> None:
     store, links = MemoryItemStore(), ToldLinks(itself="n1")
     known = {"n1": member(1), "n2": member(2)}
     members(store, ToldLinks(itself="n1")).learn(known)
@@ -91,7 +91,7 @@ def met(name: str, port: int) -> tuple[Hello, Address]:
     return Hello("c", name, "node", "z"), Address("127.0.0.1", port)
 
 
-def test_a_member_that_came_back_elsewhere_is_found_while_nobody_steers() -> None:
+def test_a_member_that_came_back_elsewhere_is_found_without_a_supervisor() -> None:
     store, links = MemoryItemStore(), ToldLinks(itself="n1")
     known = members(store, links)
     known.learn({"n1": member(1), "n2": member(2)})

@@ -1,4 +1,4 @@
-"""A node's report in the words of the planner and of a merge."""
+"""A node's report is parsed into the types of the planner and of a merge."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_the_planner_reads_numbers_and_hashes() -> None:
     assert (report.byte_median, report.traffic_median) == (1 << 63, None)
 
 
-def test_a_range_that_has_just_changed_rests_and_one_of_an_earlier_life_does_not() -> None:
+def test_a_range_that_has_just_changed_rests_and_one_from_before_a_restart_does_not() -> None:
     assert of_node("n2", REPLICA).planned_by.range_since == 970.0
     assert of_node("n2", {**REPLICA, "range_since": None}).planned_by.range_since == 0.0
 

@@ -1,4 +1,4 @@
-"""What a gateway makes of the reports of pods: the newest news wins, silence is no news."""
+"""A gateway's view from pods' reports: the newest report wins, and silence changes nothing."""
 
 from __future__ import annotations
 
@@ -152,7 +152,7 @@ def test_pods_that_were_not_met_yet_are_waited_for(seen: Seen) -> None:
     assert is_informed(n1="z1", n2="z2", n3="z3")  # The other zones stay silent.
 
 
-def test_the_first_news_is_of_everybody_but_who_is_silent() -> None:
+def test_the_first_reports_are_of_everybody_but_who_is_silent() -> None:
     async def main() -> tuple[float, float]:
         links = ToldLinks(lambda _: Answer(Status.UNAVAILABLE, b""))
         view = ClusterView(links, LoopClock(), "z1")  # type: ignore[arg-type]
@@ -174,7 +174,7 @@ def test_the_first_news_is_of_everybody_but_who_is_silent() -> None:
     assert all_there < REPORT_SECONDS_MAX
 
 
-def test_who_waits_for_news_can_stop_waiting(seen: Seen) -> None:
+def test_who_waits_for_reports_can_stop_waiting(seen: Seen) -> None:
     seen.links.answer = lambda _: Answer(Status.UNAVAILABLE, b"")
     left = [True, True, False]
     run(seen.view.first_news(lambda: left.pop(0)))
@@ -355,7 +355,7 @@ def news(
     return result(members if held is None else members | {"held": held})
 
 
-def test_of_a_book_only_what_is_new_is_asked_for_and_kept_with_the_rest(seen: Seen) -> None:
+def test_of_a_report_only_what_is_new_is_asked_for_and_kept_with_the_rest(seen: Seen) -> None:
     table = music()
     left = partition(table, 1, 0, HALF)
     right = partition(table, 2, HALF, HASH_SPACE)
@@ -409,7 +409,7 @@ def test_of_two_polls_at_once_the_one_that_is_behind_changes_nothing(seen: Seen)
     assert seen.view.nodes["n1"].book == ["b", 9]
 
 
-def test_who_leaves_takes_his_word_along(seen: Seen) -> None:
+def test_a_node_that_leaves_takes_its_report_along(seen: Seen) -> None:
     table = music()
     view = seen.hear(n1=[replica(table, partition(table), leads=True)], n2=[], n3=[])
 

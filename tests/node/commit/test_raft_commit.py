@@ -1,4 +1,4 @@
-"""Groups of writes through the log: what writers see, and what everybody hears at the end."""
+"""Groups of writes through the log: what writers see, and how each is answered."""
 
 from __future__ import annotations
 

@@ -136,7 +136,7 @@ def test_a_read_that_waited_fails_if_the_sync_does() -> None:
     run(story())
 
 
-def test_conditions_are_judged_on_what_is_in_flight() -> None:
+def test_conditions_are_evaluated_on_what_is_in_flight() -> None:
     async def story() -> None:
         node = await node_with_table()
         condition = {"ConditionExpression": "attribute_not_exists(pk)"}

@@ -1,4 +1,4 @@
-"""The sync thread: not in the loop's thread, told of once each, and gone when it is closed."""
+"""The sync thread: runs beside the loop, reports each sync once, and ends when closed."""
 
 from __future__ import annotations
 

@@ -91,7 +91,7 @@ def test_a_replica_that_does_not_know_a_shard_yet_says_nothing_of_it() -> None:
     assert page(feeds(4, 5, 8), replica(), 0) == ([], False, None)
 
 
-def test_a_reader_has_come_behind_what_he_is_given_or_to_where_he_asks() -> None:
+def test_a_reader_has_come_behind_what_it_is_given_or_to_where_it_asks() -> None:
     store = feeds(4, 5, 8)
     (shard,) = stream_shards.opened((), 7, LABEL, "NEW_IMAGE", 5)
 

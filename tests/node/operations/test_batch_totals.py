@@ -8,7 +8,7 @@ from stator_core.capacity import merge_consumed
 from stator_node.operations.batch_totals import merge_metrics
 
 
-def test_every_figure_is_added_up_table_by_table_and_index_by_index() -> None:
+def test_every_number_is_added_up_table_by_table_and_index_by_index() -> None:
     one = {
         "TableName": "Music",
         "CapacityUnits": 3.0,

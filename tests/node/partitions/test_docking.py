@@ -1,4 +1,4 @@
-"""A new room brings its own entry and requests; nothing but their numbers is added elsewhere."""
+"""A new package registers its own entry and requests; only their numbers are added elsewhere."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One replica's life: it restarts where it was, and is rebuilt where it cannot be trusted."""
+"""One replica restarts where it was, and is rebuilt where it cannot be trusted."""
 
 from __future__ import annotations
 

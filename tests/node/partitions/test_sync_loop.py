@@ -137,7 +137,7 @@ def test_a_callback_may_append() -> None:
     run(story())
 
 
-def test_one_partition_s_trouble_leaves_the_others_served(caplog: pytest.LogCaptureFixture) -> None:
+def test_one_partition_s_failure_leaves_the_others_served(caplog: pytest.LogCaptureFixture) -> None:
     def trouble() -> None:
         raise RuntimeError("a bug")
 

@@ -89,7 +89,7 @@ def ask(
     return virtual_time.run(run())
 
 
-def test_the_operations_are_those_of_table_life() -> None:
+def test_the_operations_are_those_of_the_table_lifecycle() -> None:
     async def run() -> None:
         assert set(Node().life.operations()) == set(OPERATIONS)
 

@@ -59,7 +59,7 @@ def test_items_are_written_and_read_through_the_leader() -> None:
     virtual_hosts.run(run())
 
 
-def test_mistakes_are_answered_by_the_gateway_in_dynamodbs_words() -> None:
+def test_mistakes_are_answered_by_the_gateway_in_dynamodbs_messages() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
             await cluster.create_table()

@@ -1,4 +1,4 @@
-"""The router: every operation finds its executor, and the storage's troubles become answers."""
+"""The router: every operation finds its executor, and the storage's failures become answers."""
 
 from __future__ import annotations
 

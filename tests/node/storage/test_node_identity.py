@@ -55,7 +55,7 @@ def test_the_folder_of_somebody_else_is_left_alone(tmp_path: Path, member: str, 
     assert text in refusal(tmp_path, replace(OURS, **{member: "other"}))
 
 
-def test_a_damaged_or_newer_word_is_not_believed(tmp_path: Path) -> None:
+def test_a_damaged_or_newer_file_is_not_believed(tmp_path: Path) -> None:
     take(tmp_path, OURS)
     flip(tmp_path / "NODE", 30)
     assert "is damaged" in refusal(tmp_path, OURS)

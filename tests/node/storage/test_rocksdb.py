@@ -25,7 +25,7 @@ def store(tmp_path: Path) -> Iterator[RocksItemStore]:
 
 @pytest.fixture(params=["rocksdb", "memory"])
 def twin(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[ItemStore]:
-    """Both twins of the door, which must answer alike."""
+    """Both item stores, which must answer alike."""
     on_disk = request.param == "rocksdb"
     opened = RocksItemStore(tmp_path / "rocksdb") if on_disk else MemoryItemStore()
     yield opened

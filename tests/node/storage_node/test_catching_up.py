@@ -76,7 +76,7 @@ def test_pods_that_all_begin_at_once_are_ready_when_they_have_elected() -> None:
 def test_a_pod_whose_peers_are_away_waits_a_while_and_no_longer(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(catch_up, "UNTOLD_SECONDS_MAX", 1.0)
+    monkeypatch.setattr(catch_up, "UNREPORTED_SECONDS_MAX", 1.0)
 
     async def run() -> None:
         async with SmallCluster() as cluster:

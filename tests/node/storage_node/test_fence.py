@@ -1,4 +1,4 @@
-"""A fence is a word in a file: it goes up and down with it, and without it nobody is fenced."""
+"""A file raises and lowers the fence, and without the file nobody is fenced."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A storage pod's figures are sums, and as many for one table as for a thousand."""
+"""A storage pod's metrics are sums, and as many for one table as for a thousand."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def report(count: int) -> dict[str, Any]:
     }
 
 
-def test_figures_are_sums() -> None:
+def test_metrics_are_sums() -> None:
     lines = page(storage_families(report(3))).splitlines()
 
     assert [each for each in lines if not each.startswith("#")] == [
@@ -33,7 +33,7 @@ def test_figures_are_sums() -> None:
     ]
 
 
-def test_there_are_no_more_figures_for_more_partitions() -> None:
+def test_there_are_no_more_metrics_for_more_partitions() -> None:
     few, many = (page(storage_families(report(count))).splitlines() for count in (1, 1_000))
 
     assert len(few) == len(many)

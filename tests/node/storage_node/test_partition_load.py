@@ -1,4 +1,4 @@
-"""What the planner hears of load: rates, medians, hot keys, sizes; bounded, and of now."""
+"""Load as the planner gets it: rates, medians, hot keys, sizes; bounded, and current."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class Held:
 
 
 class Measured:
-    """The figures of one partition."""
+    """The metrics of one partition."""
 
     def __init__(self) -> None:
         self.clock = ManualClock()
@@ -142,7 +142,7 @@ def test_items_are_counted_and_the_middle_of_their_bytes_is_found(measured: Meas
     assert abs(int(report["byte_median"], 16) - (count // 2 << 48)) <= slices_off
 
 
-def test_a_pod_that_starts_has_figures_long_before_its_first_walk(measured: Measured) -> None:
+def test_a_pod_that_starts_has_sizes_long_before_its_first_walk(measured: Measured) -> None:
     measured.put(1, 100)
 
     measured.measure(measured.held, seconds=0.02)
@@ -212,7 +212,7 @@ def test_what_lies_outside_the_range_is_not_counted(measured: Measured) -> None:
     assert measured.report["item_count"] == 1
 
 
-def test_the_figures_of_a_partition_that_has_left_are_forgotten(measured: Measured) -> None:
+def test_the_counts_of_a_partition_that_has_left_are_forgotten(measured: Measured) -> None:
     measured.put(1, 100)
     measured.measure(measured.held)
 

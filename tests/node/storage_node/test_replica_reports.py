@@ -1,4 +1,4 @@
-"""A pod's report, as news: who keeps what he was sent has all of it, and nothing comes twice."""
+"""A pod's report as deltas: together they make the whole, and nothing comes twice."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def test_a_replica_that_rests_is_not_described_again(monkeypatch: pytest.MonkeyP
     virtual_hosts.run(run())
 
 
-def test_what_has_gone_is_told_and_a_new_life_of_the_pod_begins_a_new_book() -> None:
+def test_what_has_gone_is_told_and_a_restarted_pod_begins_a_new_series() -> None:
     async def run() -> None:
         async with SmallCluster(settings=QUIETING) as cluster:
             await cluster.create_table("One")
@@ -148,7 +148,7 @@ def test_followers_of_a_partition_that_rests_are_looked_at_now_and_then() -> Non
 
 
 @pytest.mark.parametrize("asked", [b"{}", b"[]", b'{"book": 1}', b'{"book": ["a"]}', b"{"])
-def test_a_book_that_nobody_wrote_is_refused(asked: bytes) -> None:
+def test_a_version_that_nobody_reported_is_refused(asked: bytes) -> None:
     with pytest.raises(ValueError):
         known_book(asked)
 

@@ -67,7 +67,7 @@ async def test_without_a_quorum_that_span_fails_and_the_disks_does_not(cluster):
 
 
 @on_two_tables
-async def test_a_read_that_meets_a_lock_shows_the_question_to_its_home(cluster):
+async def test_a_read_that_meets_a_lock_shows_the_question_to_its_primary(cluster):
     writing = await cluster.stop_before(OperationCode.DECIDE, cluster.write(*BOTH))
     traced = Traced(cluster)
     await traced.call("GetItem", **at(AWAY), ConsistentRead=True)

@@ -1,4 +1,4 @@
-"""From decisions to requests: each goes to the one node that can take it, with what guards it."""
+"""Actions become requests: each goes to the one node that can take it, with its preconditions."""
 
 from __future__ import annotations
 

@@ -101,7 +101,7 @@ def test_who_hangs_up_is_not_waited_for() -> None:
     with_door(waits, body)
 
 
-def test_a_door_that_closes_gives_up_what_waits() -> None:
+def test_a_server_that_closes_gives_up_what_waits() -> None:
     asked = asyncio.Event()
 
     async def waits(_: OperatorRequest) -> Members:

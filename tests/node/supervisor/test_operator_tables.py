@@ -231,7 +231,7 @@ WISHES: tuple[dict[str, Any], ...] = (
 
 
 @pytest.mark.parametrize("seed", [1, 2])
-def test_wishes_are_carried_out_by_whichever_supervisor_there_is(seed: int) -> None:
+def test_specs_are_carried_out_by_whichever_supervisor_there_is(seed: int) -> None:
     """It is ended at any moment of the way, again and again."""
     chance = random.Random(seed)
 

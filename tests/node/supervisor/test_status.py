@@ -32,7 +32,7 @@ NOW = 1_800_000_000.0
 
 
 def told(descriptor: Any, number: int, **members: Any) -> dict[str, Any]:
-    """A replica's report with its figures."""
+    """A replica's report with its metrics."""
     figures = {
         "replica_id": number,
         "applied": 10,

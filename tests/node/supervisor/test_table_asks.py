@@ -1,4 +1,4 @@
-"""Clients' changes of tables that wait for the operator's word, on one node without real time."""
+"""Clients' table changes that wait for the operator, on one node in virtual time."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def test_a_table_is_made_when_the_operator_accepts_and_not_before() -> None:
     story(tell)
 
 
-def test_an_ask_says_what_changes_and_the_answer_is_the_requests_own() -> None:
+def test_a_change_request_says_what_changes_and_the_answer_is_the_requests_own() -> None:
     async def tell(asked: Asked) -> None:
         await asked.accepted("CreateTable", **create_body())
         arn = asked.node.catalog.tables["Music"].arn
@@ -164,7 +164,7 @@ def test_a_table_has_one_request_at_a_time() -> None:
 
 
 @pytest.mark.parametrize("told", [False, True])
-def test_without_the_operators_word_a_client_is_answered_in_time_and_nothing_is_done(
+def test_without_the_operators_answer_a_client_is_answered_in_time_and_nothing_is_done(
     told: bool,
 ) -> None:
     async def tell(asked: Asked) -> None:
@@ -182,7 +182,7 @@ def test_without_the_operators_word_a_client_is_answered_in_time_and_nothing_is_
     story(tell)
 
 
-def test_a_word_that_comes_too_late_or_twice_does_nothing() -> None:
+def test_an_answer_that_comes_too_late_or_twice_does_nothing() -> None:
     async def tell(asked: Asked) -> None:
         pending = asked.waits("CreateTable", **create_body())
         ask = await asked.one()
@@ -206,7 +206,7 @@ def test_a_refusal_reaches_the_client_as_the_error_that_the_operator_names() -> 
     story(tell)
 
 
-def test_who_waits_for_asks_hears_of_one_as_soon_as_it_comes() -> None:
+def test_who_waits_for_change_requests_gets_one_as_soon_as_it_comes() -> None:
     async def tell(asked: Asked) -> None:
         loop = asyncio.get_running_loop()
         waiting = asyncio.ensure_future(asked.asks.waiting(30))

@@ -1,4 +1,4 @@
-"""What objects want of tables, brought about on one node without real time."""
+"""Tables are reconciled with their objects' specs, on one node in virtual time."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def story(tell: Callable[[Kept], Awaitable[None]]) -> None:
     run(telling())
 
 
-def test_a_wish_becomes_a_table_and_the_next_wish_changes_it() -> None:
+def test_a_spec_becomes_a_table_and_the_next_spec_changes_it() -> None:
     async def tell(kept: Kept) -> None:
         kept.want()
         assert not kept.tables.progress("Music").settled
@@ -98,7 +98,7 @@ def test_a_wish_becomes_a_table_and_the_next_wish_changes_it() -> None:
     story(tell)
 
 
-def test_a_wish_is_not_dropped_with_the_process() -> None:
+def test_a_spec_is_not_dropped_with_the_process() -> None:
     async def telling() -> None:
         kept = Kept(Node())
         kept.want()
@@ -115,7 +115,7 @@ def test_a_wish_is_not_dropped_with_the_process() -> None:
     run(telling())
 
 
-def test_a_wish_on_record_that_is_not_taken_any_more_is_told_and_nothing_is_done() -> None:
+def test_a_spec_on_record_that_is_not_taken_any_more_is_told_and_nothing_is_done() -> None:
     async def telling() -> None:
         node = Node()
         await node.create(create_body())
@@ -137,7 +137,7 @@ def test_a_wish_on_record_that_is_not_taken_any_more_is_told_and_nothing_is_done
     run(telling())
 
 
-def test_an_older_wish_is_passed_over() -> None:
+def test_an_older_spec_is_passed_over() -> None:
     async def tell(kept: Kept) -> None:
         kept.want(5, Tags=TAGS)
         kept.want(4)
@@ -177,7 +177,7 @@ def test_a_table_has_one_object_until_that_is_named_as_gone() -> None:
     story(tell)
 
 
-def test_a_wish_that_cannot_be_is_refused_in_dynamodbs_words() -> None:
+def test_a_spec_that_cannot_be_is_refused_in_dynamodbs_messages() -> None:
     async def tell(kept: Kept) -> None:
         status, reason, message = kept.refusal(BillingMode="FREE")
         assert (status, reason) == (422, "InvalidTable")
@@ -189,7 +189,7 @@ def test_a_wish_that_cannot_be_is_refused_in_dynamodbs_words() -> None:
     story(tell)
 
 
-def test_a_table_goes_with_its_items_and_its_wish_is_forgotten() -> None:
+def test_a_table_goes_with_its_items_and_its_spec_is_forgotten() -> None:
     async def tell(kept: Kept) -> None:
         kept.want()
         await kept.settle()

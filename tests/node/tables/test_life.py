@@ -1,4 +1,4 @@
-"""The life of tables: states that move, work that a crash interrupts, indexes filled under load."""
+"""The table lifecycle: states, work that a crash interrupts, indexes filled under load."""
 
 from __future__ import annotations
 

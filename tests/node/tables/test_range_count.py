@@ -1,4 +1,4 @@
-"""Figures of a range: exact where it is small, near where it is large, and seldom walked."""
+"""The size of a range: exact where it is small, close where it is large, and seldom walked."""
 
 from __future__ import annotations
 

@@ -141,7 +141,7 @@ def test_what_is_known_of_a_table_goes_with_it() -> None:
 
 
 @pytest.mark.parametrize("damaged", [False, True])
-def test_figures_outlive_a_crash_and_damaged_ones_are_counted_anew(damaged: bool) -> None:
+def test_counts_outlive_a_crash_and_damaged_ones_are_counted_anew(damaged: bool) -> None:
     async def one_round(node: Node) -> None:
         counting = asyncio.ensure_future(node.counter.run(node.catalog.tables))
         await asyncio.sleep(ROUND_SECONDS * 1.5)

@@ -1,4 +1,4 @@
-"""Figures reach a page and a collector, and neither of them holds up the loop or the end."""
+"""Metrics reach a page and a collector, and neither of them holds up the loop or the end."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def push_once(collector, families):
     asyncio.run(run())
 
 
-def test_the_last_push_has_every_kind_of_figure_and_the_resource():
+def test_the_last_push_has_every_kind_of_metric_and_the_resource():
     took = Histogram((1.0,))
     took.add(3)
     families = [

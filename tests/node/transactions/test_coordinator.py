@@ -130,7 +130,7 @@ async def test_small_updates_of_more_than_a_frame_holds(cluster):
 
 
 @on_two_tables
-async def test_a_home_whose_clock_is_far_ahead_still_commits(cluster):
+async def test_a_primary_whose_clock_is_far_ahead_still_commits(cluster):
     for pod in cluster.pods:
         pod.node.host.stamps.next(int(cluster.clock.now() + 86_400) * 1000)
 

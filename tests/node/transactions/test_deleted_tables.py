@@ -17,7 +17,7 @@ async def delete(cluster, name):
 
 
 @on_two_tables
-async def test_home_stays_until_its_commit_has_reached_every_item(cluster, monkeypatch):
+async def test_primary_stays_until_its_commit_has_reached_every_item(cluster, monkeypatch):
     with monkeypatch.context() as stalled:
         stalled.setattr(Recovery, "_look", lambda *_: None)
         await cluster.stop_before(OperationCode.FINISH, cluster.write(*BOTH))
@@ -32,7 +32,7 @@ async def test_home_stays_until_its_commit_has_reached_every_item(cluster, monke
 
 
 @on_two_tables
-async def test_a_lock_that_comes_when_its_home_is_gone_is_released(cluster):
+async def test_a_lock_that_comes_when_its_primary_is_gone_is_released(cluster):
     call = await cluster.stop_before(OperationCode.PREPARE, cluster.write(*BOTH))
     await delete(cluster, HOME)
     cluster.go_on()

@@ -1,4 +1,4 @@
-"""What requests are told that meet a lock, and what follows from a lock's end."""
+"""How requests that meet a lock are answered, and what follows from a lock's end."""
 
 from __future__ import annotations
 

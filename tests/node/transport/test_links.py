@@ -382,7 +382,7 @@ def test_a_node_that_runs_again_is_linked_to_without_a_pause(
 def test_a_node_that_speaks_before_it_listens_is_asked_again_at_once(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """A process that starts has links before it has a door."""
+    """A process that starts has links before it has a server."""
     pauses: list[float] = []
     honest = links_module.Link._rest
 

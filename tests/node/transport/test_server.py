@@ -118,7 +118,7 @@ def test_a_second_process_under_one_identity_is_refused(caplog: pytest.LogCaptur
     assert any("node a at 127.0.0.1: refused: node id a is in use" in m for m in caplog.messages)
 
 
-def test_a_process_that_connects_again_and_gateways_of_one_name_are_no_twins() -> None:
+def test_a_process_that_connects_again_and_gateways_of_one_name_are_no_duplicates() -> None:
     async def story() -> None:
         b = await Pod("b").start()
         greeting = hello_of("a")
@@ -146,7 +146,7 @@ def test_no_hello_in_time_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     run(story())
 
 
-def test_a_peer_that_went_without_a_word_is_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_peer_that_went_silently_is_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_module, "SWEEP_SECONDS", 0.01)
 
     async def story() -> None:
