@@ -62,6 +62,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/commands/auditing.py": "wiring; tests/node/audit",
     "operator/stator_operator/resources/pod_schema.py": "resource_changes.py",
     "operator/stator_operator/resources/table_settings_schema.py": "resource_changes.py",
+    "node/stator_node/access/definitions.py": "test_guard",
     "node/stator_node/access/lanes.py": "test_guard",
     "core/stator_core/references/": "node/access/test_every_operation, strict/test_regions_apart",
     "node/stator_node/operations/own_region.py": "likewise",

@@ -15,7 +15,7 @@ import botocore.session
 
 from fuzz import seeds
 from stator_core.permissions.operations import OF_THE_ACCOUNT, READERS
-from stator_node.access.guard import QUESTIONS
+from stator_node.access.definitions import QUESTIONS
 from stator_node.routing.remote_tables import RemoteTables
 from support.access_policies import allow, document
 from support.table_bodies import create_body

@@ -8,22 +8,29 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol, TypeVar
 
-from stator_core.accounts.entities import BUILT_IN, Group, Holder, ManagedPolicy, Role, User
+from stator_core.accounts.entities import BUILT_IN, Entity, Group, Holder, ManagedPolicy, Role, User
 from stator_core.policies.documents import parse
 from stator_core.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.policies.principal import Named, Principal, PrincipalType
-
-if TYPE_CHECKING:
-    from stator_core.accounts.account import Account
 
 POLICIES_KEPT_MAX: Final = 8_192
 _NOTHING: Final = '{"Statement":{"Effect":"Deny","Action":"*","Resource":"*"}}'
 _NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*"}}'
 
+E = TypeVar("E", bound=Entity)
 
-def principal_of(account: Account, who: User | Role) -> Principal:
+
+class AccountView(Protocol):
+    """The part of an `Account` that a principal is built from."""
+
+    @property
+    def number(self) -> str: ...
+    def named_by(self, entity: Entity, kind: type[E], name: str) -> E | None: ...
+
+
+def principal_of(account: AccountView, who: User | Role) -> Principal:
     """A role's has the role's own ARN and id, which a session replaces by its own."""
     policies = [*_policies(account, who)]
     for name in who.groups if isinstance(who, User) else ():
@@ -54,7 +61,7 @@ def trust_of(role: Role) -> Policy:
     return _read(role.trust, Kind.TRUST)
 
 
-def _policies(account: Account, holder: Holder) -> Iterator[Named]:
+def _policies(account: AccountView, holder: Holder) -> Iterator[Named]:
     for name, text in holder.inline.items():
         yield Named(f"{holder.WORD}_{holder.name}_{name}", _read(text, Kind.IDENTITY), holder.WORD)
     for name in holder.attached:

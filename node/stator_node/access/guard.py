@@ -7,14 +7,12 @@ Whatever it does not goes to `hearing.py`, which is not even imported until it i
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Mapping, Set
-from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE, UNUSUAL
 from stator_core.services import SCALING, named
-from stator_core.tables.table import Table
+from stator_node.access.definitions import POLICY_MEMBERS, QUESTIONS, KnownTables, LookUp, Place
 from stator_node.accounts.directory import Directory
 from stator_node.doors import Caller, Clock, Executor, TurnedAway, untold
 from stator_node.pending import Pending
@@ -24,12 +22,9 @@ if TYPE_CHECKING:
     from stator_node.access.hearing import Hearing
     from stator_node.access.lanes import Lane
 
+__all__ = ["Guard", "KnownTables", "LookUp", "Place"]
+
 KEPT_MAX: Final = 8_192  # lanes, and as many plans
-POLICY_MEMBERS: Final = {"CreateTable": "ResourcePolicy", "PutResourcePolicy": "Policy"}
-# Answered here, by `explaining.py`.
-QUESTIONS: Final = frozenset(
-    ("StatorExplainAccess", "iam:SimulatePrincipalPolicy", "iam:SimulateCustomPolicy")
-)
 # These can touch a table in another Region, whose policy binds administrators too.
 _ACROSS_REGIONS: Final = frozenset(
     (
@@ -40,29 +35,6 @@ _ACROSS_REGIONS: Final = frozenset(
         *named(SCALING, "DeregisterScalableTarget", "DeleteScalingPolicy", "DeleteScheduledAction"),
     )
 )
-
-LookUp = Callable[[dict[str, Any], Caller], Pending[bytes]]  # `Resources.look_up`
-
-
-class KnownTables(Protocol):
-    """The catalog, or a gateway's view."""
-
-    @property
-    def tables(self) -> Mapping[str, Table]: ...
-    @property
-    def with_policies(self) -> Set[str]: ...
-    def check_informed(self) -> None:
-        """Raises ServiceUnavailable while a table that is not among `tables` may exist."""
-
-
-@dataclass(frozen=True, slots=True)
-class Place:
-    """`others`: the Regions that requests are forwarded to. None: the server has no Regions."""
-
-    account: str
-    region: str
-    others: Container[str] | None = None
-    is_strict: bool = False
 
 
 class Guard:

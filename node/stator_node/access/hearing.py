@@ -30,7 +30,7 @@ from stator_core.services import IAM, MONITORING
 from stator_core.tables.arn import region_in_arns, table_arn
 from stator_core.tables.table import Table
 from stator_node.access import explaining
-from stator_node.access.guard import POLICY_MEMBERS, QUESTIONS, KnownTables, LookUp, Place
+from stator_node.access.definitions import POLICY_MEMBERS, QUESTIONS, KnownTables, LookUp, Place
 from stator_node.access.lanes import Lane, lane_of
 from stator_node.access.resources import as_judged
 from stator_node.accounts.directory import Directory

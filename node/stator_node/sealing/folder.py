@@ -98,5 +98,5 @@ class SealedFolder:
             for task in tasks:
                 task.cancel()
 
-        store.on_close, store.steward = stop, key_manager
+        store.on_close = stop
         return store, key_manager

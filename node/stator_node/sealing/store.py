@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from stator_core.formats.transaction_format import KINDS
 from stator_core.keys.key_format import IDENTIFIER_BYTES, successor
@@ -32,9 +32,6 @@ from stator_node.sealing.rings import Rings
 from stator_node.sealing.scratch import ScratchSeal
 from stator_node.sealing.unused_rings import unused
 from stator_node.sealing.walk import walk
-
-if TYPE_CHECKING:
-    from stator_node.sealing.steward import Steward
 
 MOVED_ENTRIES: Final = 100  # in one batch
 MOVED_BYTES: Final = 512 * 1024
@@ -58,8 +55,6 @@ class _Cursor(WalkCursor):
 
 class SealedStore:
     """A `doors.DiskStore` for one event loop; `sync` alone may be called by another thread."""
-
-    steward: Steward  # of a store that is served
 
     def __init__(self, store: SeekingStore, key_sets: Rings, *, syncs_moves: bool = False) -> None:
         """`syncs_moves`: for a store that reopens by itself, and might undo them unnoticed.

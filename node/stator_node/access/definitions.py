@@ -1,0 +1,40 @@
+"""Types and operation names shared by `guard.py` and `hearing.py`, which it imports lazily."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Mapping, Set
+from dataclasses import dataclass
+from typing import Any, Final, Protocol
+
+from stator_core.tables.table import Table
+from stator_node.doors import Caller
+from stator_node.pending import Pending
+
+POLICY_MEMBERS: Final = {"CreateTable": "ResourcePolicy", "PutResourcePolicy": "Policy"}
+# Answered by the gateway itself, in `explaining.py`.
+QUESTIONS: Final = frozenset(
+    ("StatorExplainAccess", "iam:SimulatePrincipalPolicy", "iam:SimulateCustomPolicy")
+)
+
+LookUp = Callable[[dict[str, Any], Caller], Pending[bytes]]  # `Resources.look_up`
+
+
+class KnownTables(Protocol):
+    """The catalog, or a gateway's view."""
+
+    @property
+    def tables(self) -> Mapping[str, Table]: ...
+    @property
+    def with_policies(self) -> Set[str]: ...
+    def check_informed(self) -> None:
+        """Raises ServiceUnavailable while a table that is not among `tables` may exist."""
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """`others`: the Regions that requests are forwarded to. None: the server has no Regions."""
+
+    account: str
+    region: str
+    others: Container[str] | None = None
+    is_strict: bool = False
