@@ -17,7 +17,7 @@ from workloads import get_item
 
 ROUNDS = 3
 LARGEST_BYTES = 16 * 1_048_576
-READ_BYTES = 1_850_000  # of values of nine bytes: as many as the door lets in
+READ_BYTES = 1_850_000  # of values of nine bytes: as many as the server lets in
 
 
 @dataclass(frozen=True, slots=True)

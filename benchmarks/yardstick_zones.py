@@ -2,7 +2,7 @@
 
     python benchmarks/yardstick_zones.py --folder DIR --port N --access-key KEY --secret SECRET
 
-A gateway with the HTTP door of `yardstick.py`, and three storage processes that it starts: the
+A gateway with the HTTP server of `yardstick.py`, and three storage processes that it starts: the
 first leads for ever. Requests travel in frames of many, a batch is synced once by the leader and by
 each follower, followers sync before they acknowledge, the leader applies at a quorum and answers.
 No elections, no repair, no checks: what Stator costs above it is what Stator's features cost.
@@ -222,7 +222,7 @@ class RemoteItems(Items):
 
     def __init__(self) -> None:
         self.key_names: dict[str, list[str]] = {}
-        self.commit = cast(Any, argparse.Namespace(connections=0))  # The door counts there.
+        self.commit = cast(Any, argparse.Namespace(connections=0))  # The server counts there.
         self.operations = {
             b"CreateTable": self.create_table,
             b"DescribeTable": self.describe_table,

@@ -1,4 +1,4 @@
-"""The house's style, as tests about the source itself.
+"""The project's style, as tests about the source itself.
 
 What ruff, mypy and import-linter cannot say: sizes that fit a mind, modules that tell their place
 in the story, words that say what they mean. A rule that a file must break stands in a table below
@@ -301,7 +301,7 @@ def test_no_line_is_wider_than_a_hundred_columns() -> None:
     assert wide == []
 
 
-def test_every_function_fits_a_screen() -> None:
+def test_no_function_is_too_long() -> None:
     long = {
         f"{path}:{function.name}": body_lines(function)
         for path in python_files(*SOURCES)
@@ -313,7 +313,7 @@ def test_every_function_fits_a_screen() -> None:
     assert set(LONG_FUNCTIONS) <= set(long), "an excuse that is no longer needed"
 
 
-def test_every_file_fits_a_mind() -> None:
+def test_no_file_is_too_long() -> None:
     long = {
         path: len(text_of(path).splitlines())
         for path in python_files(*SOURCES)
@@ -325,7 +325,7 @@ def test_every_file_fits_a_mind() -> None:
     assert known <= set(long), "an excuse that is no longer needed"
 
 
-def test_every_module_opens_by_telling_its_place_in_the_story() -> None:
+def test_every_module_has_a_docstring() -> None:
     silent = [path for path in python_files(*SOURCES) if not ast.get_docstring(tree_of(path))]
 
     assert silent == []
@@ -338,7 +338,7 @@ def test_a_file_is_named_for_what_it_holds() -> None:
 
 
 @pytest.mark.parametrize("word", BANNED_WORDS)
-def test_words_say_what_they_mean(word: str) -> None:
+def test_no_banned_word_is_used(word: str) -> None:
     pattern = re.compile(word)
     own_path = Path(__file__).relative_to(ROOT).as_posix()
     found = [
@@ -391,7 +391,7 @@ def test_test_folders_are_not_packages() -> None:
 
 
 def test_no_test_patches_a_module_from_outside() -> None:
-    """A fake is handed in at a door; a patch tests the patch."""
+    """A fake is passed in through an interface; a patch tests the patch."""
     patching = [
         path
         for path in python_files("tests")
@@ -435,7 +435,7 @@ def test_the_core_reads_no_clock_and_has_no_coroutine() -> None:
 
 
 def test_every_core_and_node_module_has_a_test_file_of_its_name() -> None:
-    """Tests lie in the same rooms as what they test, so both are easy to find."""
+    """Tests lie in the same folders as what they test, so both are easy to find."""
     untested = [
         path
         for path in python_files("core", "node")

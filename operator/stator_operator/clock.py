@@ -1,4 +1,4 @@
-"""The clock of what runs out elsewhere, whether this machine is awake or not: Lease, tokens."""
+"""The clock for Leases and tokens, which expire even while this machine is suspended."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Does what is to be done for every pool that there is, each thing in a task of its own.
+"""Runs the background loops of every pool, each in a task of its own.
 
 In: the pools of the API server, looked at every few seconds. Out: calls of what is to be done,
 again and again: `ask_listening.py`, `tables/adoption.py`, `partitions/publishing.py`,
@@ -73,6 +73,6 @@ class EachPool:
                 seconds = FAILED_SECONDS
             except Exception:
                 # A bug that one pool brings out must not end the work for the others.
-                logger.exception("pool %s/%s: what is done for it failed", namespace, pool)
+                logger.exception("pool %s/%s: a background task failed", namespace, pool)
                 seconds = FAILED_SECONDS
             await asyncio.sleep(seconds)

@@ -1,8 +1,8 @@
-"""How the operator is, for a kubelet and for Prometheus: plain HTTP on a port of its own.
+"""The operator's health and metrics server: plain HTTP on a port of its own.
 
     GET /alive      200 as long as its loop turns and its watches are not dead
     GET /ready      200 while it works, or waits for the Lease that another holds
-    GET /metrics    its figures, as Prometheus reads them
+    GET /metrics    its metrics, as Prometheus reads them
 
 Opened by `operator_process.py` before anything else.
 """
@@ -30,7 +30,7 @@ class HealthDoor:
         application = web.Application()
         application.router.add_get("/alive", self._alive)
         application.router.add_get("/ready", self._ready)
-        application.router.add_get("/metrics", self._figures)
+        application.router.add_get("/metrics", self._metrics_page)
         self._runner = web.AppRunner(application, access_log=None)
         self.port = 0
 
@@ -56,7 +56,7 @@ class HealthDoor:
             return web.Response(status=503, text="starting\n")
         return web.Response(text="ready\n")
 
-    async def _figures(self, _: web.Request) -> web.Response:
+    async def _metrics_page(self, _: web.Request) -> web.Response:
         self._freshness.measure()
         text = await asyncio.to_thread(page, self._metrics.taken())
         return web.Response(body=text.encode(), headers={"Content-Type": CONTENT_TYPE})

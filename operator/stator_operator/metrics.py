@@ -1,4 +1,4 @@
-"""The operator's own figures, as Prometheus reads them.
+"""The operator's own metrics, as Prometheus reads them.
 
 In: what the queue, the watches, the Lease and the statuses have done. Out: the text of `/metrics`.
 """
@@ -18,7 +18,7 @@ Type = Literal["counter", "gauge", "histogram"]
 
 
 class Metrics:
-    """Counts. Whoever has figures of its own writes them here."""
+    """Counts. Whoever has metrics of its own writes them here."""
 
     def __init__(self) -> None:
         self.lease_held = False
@@ -66,7 +66,7 @@ class Metrics:
         return page(self.taken())
 
     def taken(self) -> list[Family]:
-        """The figures of this moment, all of them: alerts go by every object's conditions."""
+        """The metrics of this moment, all of them: alerts go by every object's conditions."""
         return taken(self._families(), None)
 
     def _families(self) -> Iterator[Family]:

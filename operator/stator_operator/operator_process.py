@@ -92,7 +92,7 @@ class _Parts:
         self.watches = _watches(access)
         kinds = [each.kind for each in self.watches]
         self.freshness = WatchFreshness(kinds, time.monotonic, self.metrics)
-        self.door = HealthDoor(self.freshness, self.metrics)
+        self.health_server = HealthDoor(self.freshness, self.metrics)
         reconciles = self._reconciles(status_writer) | dict.fromkeys(ACCESS_KINDS, access.reconcile)
         self.queue = WorkQueue(reconciles, settings.workers, self.metrics)
         taker = AskTaker(
@@ -136,7 +136,7 @@ class _Parts:
         }
 
     async def close(self) -> None:
-        await self.door.stop()
+        await self.health_server.stop()
         await self.supervisors.close()
         await self.api.close()
         await self.lease_api.close()
@@ -161,12 +161,12 @@ async def _run(settings: OperatorSettings) -> int:
         await parts.close()
         return 1
     try:
-        await parts.door.start(settings.port)
+        await parts.health_server.start(settings.port)
     except OSError as error:
         logger.error("port %d cannot be had (--port names another): %s", settings.port, error)
         await parts.close()
         return 1
-    logger.info("answers at port %d how it is", parts.door.port)
+    logger.info("answers at port %d how it is", parts.health_server.port)
     _end_at_signals(asyncio.current_task())
     try:
         return await _serve(parts)
@@ -179,7 +179,7 @@ async def _run(settings: OperatorSettings) -> int:
 
 async def _serve(parts: _Parts) -> int:
     await _definitions(parts)
-    parts.door.is_ready = True
+    parts.health_server.is_ready = True
     await parts.lease.acquire()
     parts.metrics.lease_held = True
     begun = asyncio.Event()

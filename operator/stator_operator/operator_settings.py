@@ -1,7 +1,7 @@
 """The command line of `stator-operator`, as settings. No wiring here, no logic.
 
 Called by `__main__.py`. What a pod knows of itself comes from its environment: POD_NAME and
-POD_NAMESPACE; everything else is an option. Exit code 2: the words of the command line are wrong.
+POD_NAMESPACE; everything else is an option. Exit code 2: the arguments are wrong.
 """
 
 from __future__ import annotations
@@ -41,10 +41,10 @@ class OperatorSettings:
     pods: PodSettings
 
 
-def parse(words: list[str], environment: Mapping[str, str]) -> OperatorSettings:
-    """The settings. Exits with 2 and the reason where the words are wrong."""
+def parse(arguments: list[str], environment: Mapping[str, str]) -> OperatorSettings:
+    """The settings. Exits with 2 and the reason where the arguments are wrong."""
     parser = _parser(environment)
-    read = parser.parse_args(words)
+    read = parser.parse_args(arguments)
     if not read.own_namespace:
         parser.error("--own-namespace, or POD_NAMESPACE in the environment, is needed")
     if not read.identity:
@@ -72,7 +72,7 @@ def parse(words: list[str], environment: Mapping[str, str]) -> OperatorSettings:
 def _parser(environment: Mapping[str, str]) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="stator-operator",
-        description="Make StoragePools and Tables of a Kubernetes cluster into pods that serve.",
+        description="Run the Kubernetes operator that reconciles StoragePools and Tables.",
         epilog="The Kubernetes API is found by the pod's ServiceAccount, or else by KUBECONFIG.",
         allow_abbrev=False,
     )
@@ -82,7 +82,7 @@ def _parser(environment: Mapping[str, str]) -> argparse.ArgumentParser:
         type=_namespace,
         action="append",
         metavar="NAME",
-        help="serve the objects of this namespace; may be said several times",
+        help="serve the objects of this namespace; may be repeated",
     )
     served.add_argument(
         "--all-namespaces", action="store_true", help="serve the objects of all namespaces"
@@ -98,24 +98,24 @@ def _parser(environment: Mapping[str, str]) -> argparse.ArgumentParser:
         "--identity",
         default=environment.get("POD_NAME"),
         metavar="NAME",
-        help="who holds the Lease: a name that no other operator has (POD_NAME)",
+        help="this operator's unique name, as holder of the Lease (POD_NAME)",
     )
     parser.add_argument(
-        "--lease-name", default=LEASE_NAME, metavar="NAME", help="the Lease (%(default)s)"
+        "--lease-name", default=LEASE_NAME, metavar="NAME", help="the Lease's name (%(default)s)"
     )
     parser.add_argument(
         "--port",
         type=int,
         default=PORT,
         metavar="PORT",
-        help="where /alive, /ready and /metrics are answered (%(default)s)",
+        help="the port of /alive, /ready and /metrics (%(default)s)",
     )
     parser.add_argument(
         "--resync-seconds",
         type=_positive,
         default=RESYNC_SECONDS,
         metavar="SECONDS",
-        help="how often every object is looked at though nothing has happened (%(default)g)",
+        help="how often every object is reconciled even without a change (%(default)g)",
     )
     parser.add_argument(
         "--workers",
@@ -123,14 +123,14 @@ def _parser(environment: Mapping[str, str]) -> argparse.ArgumentParser:
         default=WORKERS,
         choices=range(1, 65),
         metavar="COUNT",
-        help="how many objects are worked on at one time (%(default)s)",
+        help="how many objects are reconciled concurrently (%(default)s)",
     )
     _add_pod_options(parser)
     return parser
 
 
 def _add_pod_options(parser: argparse.ArgumentParser) -> None:
-    pods = parser.add_argument_group("pods", "what all pods that the operator makes have")
+    pods = parser.add_argument_group("pods", "settings of all pods that the operator creates")
     pods.add_argument("--image", required=True, help="their image, where a pool names no other")
     pods.add_argument(
         "--image-pull-policy", default="IfNotPresent", choices=("Always", "IfNotPresent", "Never")
@@ -140,7 +140,7 @@ def _add_pod_options(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="NAME",
-        help="a Secret that the image is pulled with; may be said several times",
+        help="an image pull Secret; may be repeated",
     )
     pods.add_argument(
         "--volume-group",
@@ -154,15 +154,15 @@ def _add_pod_options(parser: argparse.ArgumentParser) -> None:
         type=_spread,
         default=SECRET_SPREAD_SECONDS,
         metavar="SECONDS",
-        help="the latest that a pod sees a changed Secret; steps of a change of authority lie so"
-        " far apart (%(default)g)",
+        help="how long a changed Secret may take to reach a pod; the steps of a CA rotation are"
+        " this far apart (%(default)g)",
     )
     pods.add_argument(
         "--settled-seconds",
         type=_positive,
         default=SETTLED_SECONDS,
         metavar="SECONDS",
-        help="how long all partitions must be whole before the next pod is taken (%(default)g)",
+        help="how long partitions must have all replicas before the next pod goes (%(default)g)",
     )
 
 

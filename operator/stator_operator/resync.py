@@ -1,4 +1,4 @@
-"""Looks at every object now and then, though no watch has told anything of it.
+"""Queues every object periodically, even if no watch has reported a change.
 
 In: the kinds that have a reconcile. Out: keys for the queue, and lists for `watch_freshness.py`,
 which finds by them whether a watch is dead. So what a dead watch hides is found all the same, late.

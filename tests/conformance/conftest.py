@@ -3,7 +3,7 @@
 `make_table` is `create_table` of the upper conftest for a whole module: a table takes longer to
 make than most tests run. The tables are deleted when the module is done.
 
-On the tests' own server the clients here sign as a user with a policy, so each request is judged.
+On the tests' own server the clients here sign as a user with a policy, so each request is checked.
 With `--zones 3` their reads wait until every replica and index has the writes before them.
 """
 

@@ -152,7 +152,7 @@ def test_refusals_have_cloudwatchs_codes(cloudwatch):
 
 @pytest.mark.long
 @pytest.mark.parametrize("zones", ["1", "3"])
-def test_figures_outlive_a_stop_and_verify_takes_them(start_stator, tmp_path, zones):
+def test_metrics_outlive_a_stop_and_verify_takes_them(start_stator, tmp_path, zones):
     server = start_stator("--zones", zones)
     with closing(blackbox.boto3_client(server.url)) as client:
         client.create_table(**table(NAME, "pk"))

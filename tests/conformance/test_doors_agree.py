@@ -1,8 +1,8 @@
-"""Both doors give the same answers: DynamoDB's JSON over HTTP, and its typed twin over gRPC.
+"""Both servers give the same answers: DynamoDB's JSON over HTTP, and its typed twin over gRPC.
 
 The same requests go through boto3 and through this project's own client; answers and errors are
-equal. Legacy parameters are not in the contract of the second door. Ours only: no other server has
-it, so these tests start a server of their own.
+equal. Legacy parameters are not in the contract of the second server. Ours only: no other server
+has it, so these tests start a server of their own.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ NAME = "doors"
 
 
 class Doors:
-    """One server by its two doors."""
+    """One server by its two servers."""
 
     def __init__(self, server: blackbox.Stator) -> None:
         self.client = blackbox.boto3_client(server.url)
@@ -41,7 +41,7 @@ class Doors:
         return self.loop.run_until_complete(coroutine)
 
     def http(self, method: str, **members: Any) -> Members:
-        """The answer through the HTTP door, or the error as name and message."""
+        """The answer through the HTTP server, or the error as name and message."""
         try:
             client = self.client if hasattr(self.client, method) else self.streams
             answer = getattr(client, method)(**members)
@@ -53,7 +53,7 @@ class Doors:
         return dict(answer)
 
     def grpc(self, method: str, **members: Any) -> Members:
-        """The same through the gRPC door."""
+        """The same through the gRPC server."""
         try:
             return dict(self.run(getattr(self._grpc, method)(**members)))
         except DynamoDBError as refused:
@@ -212,7 +212,7 @@ def test_account_wide_reads_are_answered_alike(doors, method):
     assert doors.grpc(method) == doors.http(method)
 
 
-def test_each_door_tells_its_own_address(doors):
+def test_each_server_tells_its_own_address(doors):
     for answer, address in (
         (doors.http("describe_endpoints"), doors.http_address),
         (doors.grpc("describe_endpoints"), doors.grpc_address),
@@ -354,7 +354,7 @@ def test_mistakes_of_other_operations_are_refused_alike(doors, method, members):
     assert doors.grpc(method, **members) == through_http
 
 
-def test_tags_written_by_one_door_are_read_by_the_other(doors):
+def test_tags_written_by_one_server_are_read_by_the_other(doors):
     arn = doors.http("describe_table", TableName=NAME)["Table"]["TableArn"]
     tags = [{"Key": "a", "Value": ""}, {"Key": "b", "Value": "c"}]
 
@@ -451,7 +451,7 @@ def test_transactions_are_answered_alike(doors):
     assert answers[3]["CancellationReasons"][0]["Item"] == put["Item"]
 
 
-def test_a_token_of_one_door_holds_at_the_other(doors):
+def test_a_token_of_one_server_holds_at_the_other(doors):
     key = {"pk": {"S": "token"}, "sk": {"N": "1"}}
     put = {"TableName": NAME, "Item": item(3) | key}
     members = {"TransactItems": [{"Put": put}], "ClientRequestToken": "both"}

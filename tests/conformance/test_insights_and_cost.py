@@ -161,7 +161,7 @@ def test_the_cost_is_of_the_units_that_were_consumed(server):
 
 
 @pytest.mark.long
-def test_the_figures_have_share_and_cost_and_no_key(server):
+def test_the_metrics_have_share_and_cost_and_no_key(server):
     names = "stator_table_hottest_key_share{", "stator_table_cost_dollars_per_month{"
 
     def look():

@@ -275,7 +275,7 @@ def test_limit_is_cut_to_32_bits(ranged, limit):
         pytest.param({"Limit": 0.5}, id="a fraction that is cut to nothing"),
     ],
 )
-def test_a_cut_number_is_judged_in_the_old_words(ranged, members):
+def test_a_cut_number_is_checked_in_the_old_words(ranged, members):
     refusal = ranged.sent_refusal("Query", **members, **BY_PK)
 
     shown = max(-2_147_483_648, int(members["Limit"]))

@@ -241,7 +241,7 @@ def test_numbers_are_cut_to_32_bits(scanned, members):
     assert scanned.send("Scan", **members).body["Count"] == 40
 
 
-def test_a_cut_number_is_judged_in_the_old_words(scanned):
+def test_a_cut_number_is_checked_in_the_old_words(scanned):
     refusal = scanned.sent_refusal("Scan", Segment=0, TotalSegments=4_294_967_296, Limit=0)
 
     assert refusal == member_errors(

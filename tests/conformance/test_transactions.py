@@ -227,7 +227,7 @@ def test_a_read_is_refused_whole(case, read, connection):
 
 
 @pytest.mark.parametrize("case", faults.WRONG_KEYS)
-def test_a_wrong_key_cancels_before_any_condition_is_judged(case, write, key):
+def test_a_wrong_key_cancels_before_any_condition_is_checked(case, write, key):
     action, message = faults.WRONG_KEYS[case]
 
     assert write.reasons(check(key, **PRESENT), action) == [FINE, fault(message)]

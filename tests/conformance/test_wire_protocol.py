@@ -1,6 +1,6 @@
 """The JSON protocol over HTTP/1.1: what a request must look like, and what every answer has.
 
-A request is judged in this order: content type, JSON, target, signature, empty body. Every answer
+A request is checked in this order: content type, JSON, target, signature, empty body. Every answer
 has an id and the CRC-32 of its bytes, which SDKs check. AWS: "DynamoDB low-level API"; the rest as
 DynamoDB answers (captured 2013 to 2026).
 """

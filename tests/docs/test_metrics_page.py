@@ -1,4 +1,4 @@
-"""The page of metrics has every figure that the source names in full."""
+"""The page of metrics has every metric that the source names in full."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import re
 from docs.pages import ROOT
 
 
-def test_every_figure_is_on_the_page():
+def test_every_metric_is_on_the_page():
     page = (ROOT / "docs" / "reference" / "metrics.md").read_text(encoding="utf-8")
     sources = [file for package in ("core", "node") for file in (ROOT / package).rglob("*.py")]
     named = {

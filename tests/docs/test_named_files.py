@@ -1,4 +1,4 @@
-"""The pages name only Python files that exist, and ARCHITECTURE.md names every room."""
+"""The pages name only Python files that exist, and ARCHITECTURE.md names every package."""
 
 from __future__ import annotations
 

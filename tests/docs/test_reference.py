@@ -126,7 +126,7 @@ def test_a_limit_is_enforced_here_exactly_where_the_page_says_so() -> None:
     assert {name for name, cells in page.items() if cells[2] == "yes"} == named
 
 
-def test_the_limits_of_the_http_door_are_on_the_page() -> None:
+def test_the_limits_of_the_http_server_are_on_the_page() -> None:
     page = rows("limits.md", "limit of the HTTP door")
     defaults = HttpLimits()
 

@@ -1,7 +1,7 @@
 """What is fuzzed: each target takes any bytes, and raises only when something is wrong.
 
-A target turns the bytes into what a client can send to one border of Stator and hands it over. The
-border may answer or refuse (a DynamoDBError, or the refusal that its module documents); anything
+A target turns the bytes into what a client can send to one parser of Stator and hands it over. The
+parser may answer or refuse (a DynamoDBError, or the refusal that its module documents); anything
 else that it raises is a finding, and so is a broken promise that a target asserts. `run.py` drives
 the targets with atheris, the tests beside it with hypothesis. `SEEDS` are inputs that reach deep.
 """
@@ -77,11 +77,11 @@ def check_text(text: str) -> None:
     assert text, "a refusal without a reason"
 
 
-# ---------------------------------------------------------------------------------- the HTTP door
+# ---------------------------------------------------------------------------------- the HTTP server
 
 
 class Requests:
-    """The sink of a parser: reads each request as the door does, and notes what came of it."""
+    """The sink of a parser: reads each request as the server does, and notes what came of it."""
 
     def __init__(self, reader: RequestReader) -> None:
         self._reader = reader
@@ -278,7 +278,7 @@ async def _play(sequence: list[Any]) -> None:
         await world.close()
 
 
-# --------------------------------------------------------------------------------- the gRPC door
+# --------------------------------------------------------------------------------- the gRPC server
 
 
 def message(data: bytes) -> None:

@@ -1,4 +1,4 @@
-"""No input makes a border of Stator raise anything but its documented refusals.
+"""No input makes a parser of Stator raise anything but its documented refusals.
 
 Bounded and repeatable here; `make fuzz` looks further, led by coverage.
 """

@@ -1,6 +1,6 @@
-"""A whole Stator without doors or disk, rebuilt for every input, and what must hold in it.
+"""A whole Stator without servers or disk, rebuilt for every input, and what must hold in it.
 
-Used by `targets.py`. `World.execute` does what a door does between parsing and answering: it
+Used by `targets.py`. `World.execute` does what a server does between parsing and answering: it
 hands a body to the router and takes bytes or a DynamoDBError. Anything else that comes out, an
 InternalServerError among it, is a finding. `check` looks at what the requests left behind: every
 stored item is canonical and of the size its header says, every index holds exactly the entries that

@@ -1,7 +1,7 @@
-"""The gateway of a pool as its clients have it: two doors, a key, and the load that is judged.
+"""The gateway of a pool as its clients have it: two servers, a key, and the load that is checked.
 
 Used by the tests in this folder that have a pool of real pods. The load is that of
-`history_load.py`: boto3 and gRPC clients at once, whose history two judges look at.
+`history_load.py`: boto3 and gRPC clients at once, whose history two checkers verify.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ MORE = 20  # writes that show that all goes on
 
 @dataclass(frozen=True, slots=True)
 class Gateway:
-    """Where its doors are found, as `host:port`, and the key of an administrator: id, secret."""
+    """Where its servers are found, as `host:port`, and the key of an administrator: id, secret."""
 
     http: str
     grpc: str
@@ -51,7 +51,7 @@ class Gateway:
 
     @contextmanager
     def under_load(self, folder: Path, seed: int) -> Iterator[Load]:
-        """Clients at work on `TABLE`; at the end their history is judged.
+        """Clients at work on `TABLE`; at the end their history is checked.
 
         A table has one load of each seed in its life: a history begins with nothing.
         """

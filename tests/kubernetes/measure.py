@@ -308,7 +308,7 @@ class Measured:
         )
 
     def _figures(self) -> dict[str, float]:
-        """The operator's figures, each summed up over its labels."""
+        """The operator's metrics, each summed up over its labels."""
         found: dict[str, float] = {}
         with (
             self.kubectl.forward(f"pod/{self._pods()['operator']}", 8080, NAMESPACE) as port,

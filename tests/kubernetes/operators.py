@@ -158,7 +158,7 @@ class OperatorProcess:
             time.sleep(0.1)
 
     def figure(self, name: str, **labels: str) -> float:
-        """A figure of /metrics, summed up over what has these labels."""
+        """A metric of /metrics, summed up over what has these labels."""
         port = PORT.findall(self.says())[-1]
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as answer:
             lines = answer.read().decode().splitlines()

@@ -347,7 +347,7 @@ def figures() -> set[str]:
 
 
 @pytest.mark.parametrize("who", ["operator", "gateway", "storage"])
-def test_prometheus_reads_the_figures_and_finds_no_fault_with_their_names(
+def test_prometheus_reads_the_metrics_and_finds_no_fault_with_their_names(
     promtool: Path, who: str
 ) -> None:
     done = subprocess.run(
@@ -362,7 +362,7 @@ def test_prometheus_reads_the_figures_and_finds_no_fault_with_their_names(
 
 
 @pytest.mark.parametrize("file", ["dashboard.json", "alerts.yaml"])
-def test_dashboard_and_alerts_ask_for_figures_that_there_are(file: str) -> None:
+def test_dashboard_and_alerts_ask_for_metrics_that_there_are(file: str) -> None:
     known = {f"{name}{end}" for name in figures() for end in ("", "_bucket", "_sum", "_count")}
     content = (CHART / "monitoring" / file).read_text()
 
@@ -372,7 +372,7 @@ def test_dashboard_and_alerts_ask_for_figures_that_there_are(file: str) -> None:
     assert asked <= known
 
 
-def test_every_figure_is_on_its_page() -> None:
+def test_every_metric_is_on_its_page() -> None:
     page = (ROOT / "docs" / "reference" / "metrics.md").read_text()
 
     assert {name for name in figures() if f"`{name}`" not in page} == set()

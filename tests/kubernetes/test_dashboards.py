@@ -20,7 +20,7 @@ from testbed.chart import CHART, Helm, of_kind, values
 MONITORING = CHART / "monitoring"
 FILES = {"stator.json": "dashboard", "stator-pool.json": "pool", "stator-table.json": "table"}
 VARIABLES = {"$namespace": "a", "$pool": "one", "$table": "Small", "$__rate_interval": "5m"}
-# test_chart.py has the figures of operator and storage pods.
+# test_chart.py has the metrics of operator and storage pods.
 NAME = re.compile(r"\bstator_(?!dev_|operator_|storage_)\w+")
 UNSCRAPED = (
     "core/stator_core/exposition.py",
@@ -57,7 +57,7 @@ def ask(promtool, folder, words, content):
 
 
 def use(server):
-    """Give each kind of figure something to tell."""
+    """Give each kind of metric something to tell."""
     client = server.client(REGION)
     flood_a_small_table(client, "Small")
     client.update_contributor_insights(TableName="Small", ContributorInsightsAction="ENABLE")
@@ -77,7 +77,7 @@ def use(server):
 
 
 def scrape(server, port):
-    """The page, once it has the figures that are worked out in the background."""
+    """The page, once it has the metrics that are worked out in the background."""
     client, key = server.client(REGION), {"TableName": "Small", "Key": {"pk": {"S": "hot"}}}
     client.get_item(**key)
     with contextlib.suppress(client.exceptions.ProvisionedThroughputExceededException):
@@ -133,8 +133,8 @@ def test_every_query_finds_something_in_real_scrapes(promtool, tmp_path, scraped
 
 
 @pytest.mark.parametrize("file", sorted(each.name for each in MONITORING.iterdir()))
-def test_every_figure_that_is_named_is_one_that_the_product_gives(scraped, file):
-    """Figures of Regions, of a gateway's account and of a cut page are in the source alone."""
+def test_every_metric_that_is_named_is_one_that_the_product_gives(scraped, file):
+    """Metrics of Regions, of a gateway's account and of a cut page are in the source alone."""
     given = {each.partition("{")[0] for each in scraped}
     for module in UNSCRAPED:
         source = (CHART.parents[1] / module).read_text()
@@ -148,7 +148,7 @@ def test_every_figure_that_is_named_is_one_that_the_product_gives(scraped, file)
     assert asked - given == set()
 
 
-def test_the_alerts_on_tables_ask_for_labels_that_their_figures_have(scraped):
+def test_the_alerts_on_tables_ask_for_labels_that_their_metrics_have(scraped):
     labels, words = {}, {f'limit="{each.value}"' for each in Limit}
     for each in scraped:
         labels.setdefault(each.partition("{")[0], set()).update(re.findall(r'(\w+)="', each))

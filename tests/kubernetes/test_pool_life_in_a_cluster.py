@@ -1,7 +1,7 @@
-"""A pool's life in a real cluster: its operator and pods are killed, it grows, shrinks and sleeps.
+"""A pool's lifecycle in a real cluster: operator and pods are killed, it grows, shrinks, sleeps.
 
 One pool for all tests of this file, with an operator beside the cluster as an account with just its
-rules. Each test disturbs it while clients of both doors are at work; at its end their history is
+rules. Each test disturbs it while clients of both servers are at work; at its end their history is
 linearizable, their counters add up, and the pool is well again.
 """
 

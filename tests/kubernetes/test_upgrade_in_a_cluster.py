@@ -1,4 +1,4 @@
-"""From a release, with its own chart and image, to today's: `helm upgrade`, under judged load."""
+"""From a release, with its own chart and image, to today's: `helm upgrade`, under checked load."""
 
 from __future__ import annotations
 

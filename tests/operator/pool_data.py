@@ -1,7 +1,7 @@
 """What lies on the volumes of `pool_world.py`: replicas of partitions, and who moves them.
 
 A volume has an identity, the node's. A partition has a member in each zone; one is good where the
-node answers and its volume holds a whole copy. The pretended supervisor moves members off nodes
+node answers and its volume holds a whole copy. The fake supervisor moves members off nodes
 that are drained or given up, from a majority of good copies and never without.
 """
 

@@ -1,4 +1,4 @@
-"""A pool on the pretended API with an operator at work, and what tests ask of it."""
+"""A pool on the fake API with an operator at work, and what tests ask of it."""
 
 from __future__ import annotations
 

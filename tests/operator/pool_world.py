@@ -1,7 +1,7 @@
-"""A pool in a pretended Kubernetes, with the data on its volumes; things go wrong in it.
+"""A pool in a fake Kubernetes, with the data on its volumes; things go wrong in it.
 
 Pods, claims and StatefulSets are as Kubernetes' controllers keep them; volumes have identities and
-replicas, and a pretended supervisor moves those. The planner's actions are carried out here, in
+replicas, and a fake supervisor moves those. The planner's actions are carried out here, in
 part where the operator is killed, and every one of them is held against what a planner promises.
 `pools/test_plan.py` drives it. The world itself loses a volume only while all others are whole, so
 that what else is lost is the planner's doing.

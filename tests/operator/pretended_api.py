@@ -1,4 +1,4 @@
-"""A pretended Kubernetes API on a port of loopback: objects, versions, watches, and bad days.
+"""A fake Kubernetes API on a port of loopback: objects, versions, watches, and bad days.
 
 It keeps what it is given by kind, namespace and name; knows versions, generations, uids and their
 preconditions, statuses apart from specs, server-side apply as a merge of members, evictions, watch

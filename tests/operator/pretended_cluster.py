@@ -1,4 +1,4 @@
-"""Kubernetes' controllers over a pretended API, and an operator that can be killed at any write.
+"""Kubernetes' controllers over a fake API, and an operator that can be killed at any write.
 
 `settle` does what StatefulSet controllers and kubelets would have done after a while: pods and
 claims are there, pods serve. `Operators` runs reconciles, each in an operator of its own where the

@@ -1,7 +1,7 @@
-"""A pretended Kubernetes API, and behind it a real supervisor with real storage pods in one loop.
+"""A fake Kubernetes API, and behind it a real supervisor with real storage pods in one loop.
 
 `Kept` is both, with an operator's parts for Tables between them; `client` sends what boto3 would,
-past the doors. Used by the tests of what the operator does about tables: what it says to the
+past the servers. Used by the tests of what the operator does about tables: what it says to the
 supervisor is answered by the supervisor's own code.
 """
 

@@ -357,7 +357,7 @@ NEW = (
     Case("a partition of no table", partition, _drop("tableName"), "tableName: Required value"),
 )
 
-# Of an object that is there. `status` is changed by its own door.
+# Of an object that is there. `status` is changed by its own subresource.
 _OLD_KMS = {"keysSecretName": "keys", "oldKmsSocketName": "kms.sock"}
 CHANGES = (
     Case("a global index more", rich_table, lambda made: global_indexes(made).append(

@@ -1,4 +1,4 @@
-"""The operator's figures are text that Prometheus reads."""
+"""The operator's metrics are text that Prometheus reads."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def test_durations_are_counted_up_to_each_bound() -> None:
     assert f'{name}_sum{{kind="StoragePool"}} 99.21' in lines
 
 
-def test_every_figure_says_what_it_is() -> None:
+def test_every_metric_says_what_it_is() -> None:
     metrics = Metrics()
     metrics.wrote("Service")
     metrics.worked("StoragePool", 1.0, failed=True)
@@ -36,7 +36,7 @@ def test_every_figure_says_what_it_is() -> None:
     assert 'stator_operator_api_writes_total{kind="Service"} 1.0' in lines
 
 
-def test_a_certificates_end_is_a_figure_until_its_pool_is_gone() -> None:
+def test_a_certificates_end_is_a_metric_until_its_pool_is_gone() -> None:
     metrics = Metrics()
     metrics.certificate_ends("music", "default", 1_795_000_000.0)
     name = "stator_operator_certificate_end_timestamp_seconds"
@@ -46,7 +46,7 @@ def test_a_certificates_end_is_a_figure_until_its_pool_is_gone() -> None:
     assert f"{name}{{" not in metrics.text()
 
 
-def test_conditions_are_figures_and_go_with_their_object() -> None:
+def test_conditions_are_metrics_and_go_with_their_object() -> None:
     metrics = Metrics()
     conditions = [{"type": "Ready", "status": "False"}, {"type": "Accepted", "status": "True"}]
     metrics.said("StoragePool", "music", "default", conditions)

@@ -1,4 +1,4 @@
-"""`stator-operator` as a process against a pretended API: it begins, works, and ends."""
+"""`stator-operator` as a process against a fake API: it begins, works, and ends."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ WORDS = (
 )
 
 
-def test_a_watch_that_cannot_be_closed_is_no_complaint(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_watch_that_cannot_be_closed_logs_no_warning(caplog: pytest.LogCaptureFixture) -> None:
     """At the end of a process, asyncio closes the generators that were left in a step."""
 
     generators: list[AsyncIterator[int]] = []  # Held, or else Python closes it before asyncio does.

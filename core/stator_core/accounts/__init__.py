@@ -1,4 +1,4 @@
-"""Who exists: users, groups, roles, managed policies, access keys and providers of tokens.
+"""The IAM account: users, groups, roles, managed policies, access keys and token providers.
 
 In: IAM's requests, and what is declared in a file or by objects. Out: an `Account`, the snapshot of
 both, and the `Principal` of each user and role.

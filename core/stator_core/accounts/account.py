@@ -39,7 +39,7 @@ Change = tuple[str, str, Entity | None]  # a kind, a name, and what has that nam
 
 @dataclass(frozen=True, eq=False)
 class Account:
-    """`number`: its 12 digits. `version` differs between snapshots. `secret` seals sessions."""
+    """`number`: its 12 digits. `version` differs between snapshots. `secret` encrypts sessions."""
 
     number: str
     version: str = ""

@@ -1,4 +1,4 @@
-"""One request to IAM while it is answered: what it may read, what it changes, and IAM's errors.
+"""The state of one IAM request: what it reads, the changes it collects, and IAM's errors.
 
 AWS: IAM API Reference.
 """

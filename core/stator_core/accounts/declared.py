@@ -1,4 +1,4 @@
-"""What is declared, by a file or by objects: one JSON form, read into entities.
+"""Reads a declaration, from a file or from objects, into entities. It has one JSON form.
 
     {"users":     {NAME: {"groups": [NAME], HOLDER}},
      "groups":    {NAME: {"inline": {NAME: DOCUMENT}, "attached": [POLICY]}},

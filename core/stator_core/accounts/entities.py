@@ -1,4 +1,4 @@
-"""What an account holds, and its JSON: the same on the disk, in a snapshot and in a declaration.
+"""The entities of an account, and their JSON: the same on disk, in snapshots and declarations.
 
 An entity's JSON has the fields below but for `name`. Entities name each other by name, and
 policies are kept as the text that was given. Times are epoch seconds. Golden bytes in

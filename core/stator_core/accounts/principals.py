@@ -1,4 +1,4 @@
-"""A user or role as policies know it, with all policies that speak for it.
+"""Builds the `Principal` of a user or role, with all policies that apply to it.
 
 Invariant: who names a group or policy that is missing, or has one that cannot be read, is refused
 everything, because what is missing may have been a Deny.

@@ -1,4 +1,4 @@
-"""Who names whom in an account, so that IAM's operations need not walk through it.
+"""An index of which entities refer to which, so that IAM's operations need no full scan.
 
 It is kept beside the newest `Account` by whoever changes that. Gateways have none.
 """

@@ -1,4 +1,4 @@
-"""What kind of act a request is, which tables it names, and whether it is to be recorded."""
+"""Classifies a request for the audit: its kind, its tables, and whether it is recorded."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The requestParameters of an act on data: names and expressions, and values only as asked.
+"""The requestParameters of a data event: names and expressions, and values only as configured.
 
 `values` is "none", "keys" (those of primary keys, as CloudTrail shows them) or "all".
 """

@@ -1,4 +1,4 @@
-"""The requestParameters and responseElements of a management act: the members that may be shown.
+"""The requestParameters and responseElements of a management event: the members that are shown.
 
 Left out on purpose: secret keys, session and web identity tokens, ExternalId, TokenCode, the
 tokens of pages, and all that is answered to a read.

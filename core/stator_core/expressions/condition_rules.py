@@ -1,4 +1,4 @@
-"""What a condition must keep to, beyond its grammar: operands of the right number, kind and type.
+"""Validates a parsed condition: operands of the right number, kind and type.
 
 In: one condition (a leaf of the tree) with the request's names and values. Out: nothing, or the
 first broken rule in DynamoDB's order: undefined names and values, number of operands, operands that

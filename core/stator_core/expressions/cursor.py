@@ -40,7 +40,7 @@ UPDATE_FUNCTIONS: Final = frozenset(("if_not_exists", "list_append"))
 
 
 class Cursor:
-    """A position in the tokens of one expression, and the first complaint of each lower rank."""
+    """A position in the tokens of one expression, and the first error of each lower rank."""
 
     __slots__ = (
         "deep_path",

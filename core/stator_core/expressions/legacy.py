@@ -1,4 +1,4 @@
-"""The older parameters, brought to the types that the expressions compile to.
+"""Compiles the legacy parameters (Expected, QueryFilter, …) to the same types as expressions.
 
 In: Expected, QueryFilter, ScanFilter, AttributeUpdates and KeyConditions as the request has them,
 JSON types checked. Out: `Condition`, `Update` and `KeyConditionClauses`. Called by the request

@@ -1,4 +1,4 @@
-"""Document paths: their names resolved, their values looked up, their quarrels found.
+"""Document paths: resolves their names, looks up their values, and finds overlaps and conflicts.
 
 In: paths as parsed, and the request's ExpressionAttributeNames. Out: resolved elements, the value
 at a path, or the error of two paths that overlap or conflict. Used by every module that compiles.

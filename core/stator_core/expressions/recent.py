@@ -1,4 +1,4 @@
-"""The expressions compiled lately, so that a request pays for parsing only once per text.
+"""A cache of compiled expressions, so that each text is parsed only once.
 
 In: a key (texts) and what was made from it. Out: the same thing for the same key, until newer
 entries push it out. Used by the modules that compile. The bound is on the length of the texts: a

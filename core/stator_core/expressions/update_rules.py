@@ -1,4 +1,4 @@
-"""What an update must keep to, beyond its grammar.
+"""Validates a parsed update expression.
 
 In: the parsed actions with the request's names and values. Out: nothing, or the first broken rule
 in DynamoDB's order: undefined names, undefined values, overlapping paths, conflicting paths,

@@ -1,4 +1,4 @@
-"""What a key is to a table: from key attributes to stored keys, ranges of them, and back.
+"""Converts a table's key attributes to stored keys and key ranges, and back.
 
 In: a table, one of its indexes or None, and key attributes that `rules.py` has accepted. Out:
 the bytes of `key_format.py` that the storage reads and writes. Called by the partition for each

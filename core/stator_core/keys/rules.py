@@ -1,4 +1,4 @@
-"""Whether an item's key attributes fit the table: DynamoDB's checks and their words.
+"""Validates an item's key attributes against the table, with DynamoDB's error messages.
 
 In: a table and a canonical item or key (`item.py`). Out: nothing, or the ValidationException that
 DynamoDB answers. Called by the request modules (through `keys.py`) after the table is known, before

@@ -1,4 +1,4 @@
-"""SET and REMOVE as the actions of an update expression, held against that language's rules.
+"""Translates SET and REMOVE into the actions of an update expression, and validates them.
 
 Called by `statement.py`. `set_add` and `set_delete` become ADD and DELETE.
 """

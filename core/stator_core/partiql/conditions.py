@@ -1,4 +1,4 @@
-"""A WHERE clause as the tree of a condition expression, held against that language's rules.
+"""Translates a WHERE clause into the tree of a condition expression, and validates it.
 
 Called by `statement.py`. Chains of AND and of OR come out flat, whatever their parentheses.
 """

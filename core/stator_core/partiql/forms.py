@@ -1,4 +1,4 @@
-"""A request with its expressions written out, waiting for the values of one call.
+"""A request template: its expressions are written out, and each call fills in the values.
 
 Made by `select.py` and `writes.py` from the trees of a `Statement`. A form names just the
 placeholders that it uses and has no needless parentheses, so a node of an older release takes it.

@@ -134,7 +134,7 @@ def _is_text(text: Any, characters_max: int) -> bool:
 
 
 def _usual(body: dict[str, Any]) -> Asked | None:
-    """The fast lane: what is asked, if every member is as it should be."""
+    """The fast path: what is asked, if every member is as it should be."""
     text, parameters = body.get("Statement"), body.get("Parameters")
     if type(text) is not str or not 0 < len(text) <= STATEMENT_CHARACTERS_MAX:
         return None

@@ -1,4 +1,4 @@
-"""The statements seen lately, each with its plan, so that a text is read and planned once.
+"""A cache of statements and their plans, so that a text is parsed and planned once.
 
 A plan holds for one descriptor of its table and is made again for another. Texts that differ only
 in their strings and numbers share a statement, as if those had been sent as parameters. Whatever

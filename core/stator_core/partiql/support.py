@@ -1,4 +1,4 @@
-"""What reads well as PartiQL, but DynamoDB does not run.
+"""Refuses valid PartiQL that DynamoDB does not support.
 
 In: a `Parsed`. Out: the values of its constants, or the refusal of the first such thing in the
 text. Called by `statement.py`, before the parameters are counted.

@@ -1,4 +1,4 @@
-"""What backups, restores, exports and imports need. Backups and jobs are found by exact ARNs."""
+"""The permissions of backups, restores, exports and imports, which are found by exact ARNs."""
 
 from __future__ import annotations
 
@@ -17,92 +17,105 @@ def _on_backup(action: str) -> Reader:
     return lambda body, _: [Need(f"dynamodb:{action}", backup.parse_arn(body))]
 
 
-def _on_target(body: Body, ground: Ground) -> list[Need]:
+def _on_target(body: Body, table_lookup: Ground) -> list[Need]:
     """Who restores must be allowed to read and write the new table, as at AWS."""
     name = body["TargetTableName"]
-    return [need for action in ON_ITEMS for need in ground.on_new_table(action, name)]
+    return [need for action in ON_ITEMS for need in table_lookup.on_new_table(action, name)]
 
 
-def _from_backup(body: Body, ground: Ground) -> list[Need]:
+def _from_backup(body: Body, table_lookup: Ground) -> list[Need]:
     action, arn = "RestoreTableFromBackup", restore.parse_from_backup(body)
-    new = implied(*ground.on_new_table(action, body["TargetTableName"]))
-    return [Need(f"dynamodb:{action}", arn), *_on_target(body, ground), *new]
+    new = implied(*table_lookup.on_new_table(action, body["TargetTableName"]))
+    return [Need(f"dynamodb:{action}", arn), *_on_target(body, table_lookup), *new]
 
 
-def _to_point(body: Body, ground: Ground) -> list[Need]:
+def _to_point(body: Body, table_lookup: Ground) -> list[Need]:
     action, arn = "RestoreTableToPointInTime", body.get("SourceTableArn")
-    name, _ = restore.parse_to_point(body, ground.account, ground.signed)
-    if ground.has_regions and arn is not None and ground.is_foreign(arn):
-        return [*_on_target(body, ground), ground.on_replica(action, name, region_of(arn))]
-    return [*_on_target(body, ground), ground.on_table(action, name)]
+    name, _ = restore.parse_to_point(body, table_lookup.account, table_lookup.signed)
+    if table_lookup.has_regions and arn is not None and table_lookup.is_foreign(arn):
+        return [
+            *_on_target(body, table_lookup),
+            table_lookup.on_replica(action, name, region_of(arn)),
+        ]
+    return [*_on_target(body, table_lookup), table_lookup.on_table(action, name)]
 
 
-def _own_restore(body: Body, ground: Ground) -> list[Need]:
+def _own_restore(body: Body, table_lookup: Ground) -> list[Need]:
     """A table that is gone, or another cluster's, has no ARN here by which to deny it."""
     if body.get("BackupArn") is not None:
-        return _also("StatorRestore", _from_backup)(body, ground)
-    needs = _also("StatorRestore", _to_point)(body, ground)
+        return _also("StatorRestore", _from_backup)(body, table_lookup)
+    needs = _also("StatorRestore", _to_point)(body, table_lookup)
     return [*needs, Need("dynamodb:StatorRestore", "*")]
 
 
 def _also(operation: str, read: Reader) -> Reader:
-    """One of Stator's that is judged as AWS's: a Deny of its own name stops it too."""
+    """One of Stator's that is evaluated as AWS's: a Deny of its own name stops it too."""
 
-    def needs_of(body: Body, ground: Ground) -> list[Need]:
-        needs = read(body, ground)
+    def needs_of(body: Body, table_lookup: Ground) -> list[Need]:
+        needs = read(body, table_lookup)
         own = {need.resource: need.of_action(f"dynamodb:{operation}") for need in needs}
         return needs + implied(*own.values())
 
     return needs_of
 
 
-def _list_backups(body: Body, ground: Ground) -> list[Need]:
+def _list_backups(body: Body, table_lookup: Ground) -> list[Need]:
     name = "*" if body.get("TableName") is None else table_name(body)
-    return [Need("dynamodb:ListBackups", f"{ground.arn(name)}/backup/*")]
+    return [Need("dynamodb:ListBackups", f"{table_lookup.arn(name)}/backup/*")]
 
 
-def _export(body: Body, ground: Ground) -> list[Need]:
+def _export(body: Body, table_lookup: Ground) -> list[Need]:
     asked = export_table.parse(body)
-    name = table_name_in(asked["TableArn"], ground.account)
+    name = table_name_in(asked["TableArn"], table_lookup.account)
     prefix = asked.get("S3Prefix")
     folder = f"{prefix.removesuffix('/')}/AWSDynamoDB/" if prefix else "AWSDynamoDB/"
     writing = _in_bucket("PutObject", asked["S3Bucket"], folder)
-    return [ground.on_table("ExportTableToPointInTime", name), writing]
+    return [table_lookup.on_table("ExportTableToPointInTime", name), writing]
 
 
-def _import(body: Body, ground: Ground) -> list[Need]:
+def _import(body: Body, table_lookup: Ground) -> list[Need]:
     asked = import_table.parse(body)
     source = asked["S3BucketSource"]
     reading = _in_bucket("GetObject", source["S3Bucket"], source.get("S3KeyPrefix", ""))
-    return [*ground.on_new_table("ImportTable", table_name(asked[import_table.TABLE])), reading]
+    return [
+        *table_lookup.on_new_table("ImportTable", table_name(asked[import_table.TABLE])),
+        reading,
+    ]
 
 
 def _in_bucket(action: str, bucket: str, prefix: str) -> Need:
-    """The server's own key reads and writes buckets. Its job judges each object: `requester.py`."""
+    """The server's own key reads and writes buckets. Its job checks each object: `requester.py`."""
     return Need(f"s3:{action}", f"arn:aws:s3:::{bucket}/{prefix}*")
 
 
 def _on_job(kind: str) -> Reader:
     action = f"dynamodb:Describe{kind.title()}"
-    return lambda body, ground: [Need(action, lookups.described_arn(body, kind, ground.account))]
+    return lambda body, table_lookup: [
+        Need(action, lookups.described_arn(body, kind, table_lookup.account))
+    ]
 
 
 def _cancel(kind: str, like: str) -> Reader:
-    """It is judged on the job's table, `like` one of AWS's actions."""
+    """It is evaluated on the job's table, `like` one of AWS's actions."""
 
-    def read(body: Body, ground: Ground) -> list[Need]:
-        arn = lookups.described_arn(body, kind, ground.account)
-        return [ground.on_table(like, arn.split("/")[1]), *implied(Need(f"dynamodb:{like}", arn))]
+    def read(body: Body, table_lookup: Ground) -> list[Need]:
+        arn = lookups.described_arn(body, kind, table_lookup.account)
+        return [
+            table_lookup.on_table(like, arn.split("/")[1]),
+            *implied(Need(f"dynamodb:{like}", arn)),
+        ]
 
     return _also(f"StatorCancel{kind.title()}", read)
 
 
 def _list_jobs(action: str) -> Reader:
-    def read(body: Body, ground: Ground) -> list[Need]:
+    def read(body: Body, table_lookup: Ground) -> list[Need]:
         check(body, lookups.LIST_EXPORTS if action == "ListExports" else lookups.LIST_IMPORTS)
         if "TableArn" not in body:
             return [Need(f"dynamodb:{action}", "*")]
-        return [ground.on_table(action, table_name_in(body["TableArn"], ground.account))]
+        return [
+            table_lookup.on_table(action, table_name_in(body["TableArn"], table_lookup.account))
+        ]
 
     return read
 

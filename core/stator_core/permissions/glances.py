@@ -1,8 +1,8 @@
-"""The partition keys of the usual request, seen without parsing it: the fast lane of the guard.
+"""Reads LeadingKeys from an unparsed request, for the authorizer's fast path.
 
-A glance takes only a value that is one string, which no parser rewrites. It raises one of
+It takes only a value that is one string, which no parser rewrites. It raises one of
 `UNUSUAL` for anything else, and the request is then read in full. A property test holds the two
-lanes together.
+paths together.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ def _text(value: Any) -> str:
 
 
 def _in(member: str) -> Glance:
-    def glance(body: Any, name: str) -> tuple[str, ...]:
+    def leading_keys(body: Any, name: str) -> tuple[str, ...]:
         value = body[member][name]
         text = value["S"]
         if type(text) is not str or len(value) != 1:  # `_text`, without its call
             raise ValueError
         return (text,)
 
-    return glance
+    return leading_keys
 
 
 def _query(body: Any, name: str) -> tuple[str, ...]:

@@ -1,7 +1,7 @@
 """StatorExplainAccess: why a user or role may, or may not, do an action or make a whole request.
 
 In: the body, the account and the tables. Out: for each permission that is needed, the decision and
-the statements. A request is read as the guard reads it, and is not executed.
+the statements. A request is read as the authorizer reads it, and is not executed.
 """
 
 from __future__ import annotations
@@ -52,16 +52,16 @@ def needs_of(body: Body, account: Account) -> list[Need]:
     return [Need(f"{IAM}:SimulatePrincipalPolicy", arn), Need("dynamodb:StatorExplainAccess", "*")]
 
 
-def answer(body: Body, account: Account, ground: Ground, setting: Context) -> Body:
+def answer(body: Body, account: Account, table_lookup: Ground, setting: Context) -> Body:
     """`setting` has the keys of the asker's connection and time. Raises DynamoDBError."""
     principal, given = _principal(body, account, setting), _context(body.get("Context") or {})
     action = body.get("Action") or ""
     if not re.fullmatch(r"(?:[\w-]{1,64}:)?\w{1,128}", action):
         raise ValidationException("Action must be one such as GetItem or iam:CreateUser")
     if body.get("Request") is None:
-        needs = [_of_action(action, body.get("Resource") or "*", ground)]
+        needs = [_of_action(action, body.get("Resource") or "*", table_lookup)]
     elif body.get("Resource") is None:
-        needs = _of_request(action, body["Request"], account, ground)
+        needs = _of_request(action, body["Request"], account, table_lookup)
     else:
         raise ValidationException("A Request names its own resources; leave Resource out")
     results = []
@@ -128,7 +128,7 @@ def _context(given: dict[str, Any]) -> dict[str, Value]:
     return context
 
 
-def _of_action(action: str, resource: str, ground: Ground) -> Need:
+def _of_action(action: str, resource: str, table_lookup: Ground) -> Need:
     action = action if ":" in action else f"dynamodb:{action}"
     if reason := unknown_action(action, Kind.IDENTITY):
         raise ValidationException(f"In Action, {reason}")
@@ -139,17 +139,19 @@ def _of_action(action: str, resource: str, ground: Ground) -> Need:
         raise ValidationException(f"Resource may have {CHARACTERS_MAX} characters")
     head, _, tail = resource.rpartition(":table/")
     found = _OF_A_TABLE.fullmatch(tail)
-    if found is None or head not in ("", ground.arn(found[1]).rpartition(":table/")[0]):
+    if found is None or head not in ("", table_lookup.arn(found[1]).rpartition(":table/")[0]):
         if resource != "*" and not resource.startswith("arn:"):
             raise ValidationException(f"{quoted(resource)} is no ARN, TABLE or TABLE/index/INDEX")
         return Need(action, resource)
     name, kind, part = found.groups()
     if kind == "stream":
-        return replace(ground.on_stream("", f"{ground.arn(name)}/stream/{part}"), action=action)
-    return replace(ground.on_table("", name, index=part), action=action)
+        return replace(
+            table_lookup.on_stream("", f"{table_lookup.arn(name)}/stream/{part}"), action=action
+        )
+    return replace(table_lookup.on_table("", name, index=part), action=action)
 
 
-def _of_request(action: str, text: str, account: Account, ground: Ground) -> list[Need]:
+def _of_request(action: str, text: str, account: Account, table_lookup: Ground) -> list[Need]:
     try:
         request = orjson.loads(text)
     except orjson.JSONDecodeError as error:
@@ -161,4 +163,4 @@ def _of_request(action: str, text: str, account: Account, ground: Ground) -> lis
         return needs_in_account(operation, request, account, "")
     if operation not in READERS or operation.startswith(f"{STS}:"):
         raise ValidationException(f"{action} is no operation whose Request can be explained")
-    return READERS[operation](request, ground)
+    return READERS[operation](request, table_lookup)

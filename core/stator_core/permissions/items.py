@@ -1,4 +1,4 @@
-"""What requests on items need: single ones, pages, batches, and transactions by their members.
+"""The permissions of item requests: single ones, pages, batches, and transactions by member.
 
 Values are canonical once parsed, so a number has one form in LeadingKeys however it was written.
 """
@@ -73,45 +73,47 @@ def _names(*parts: Condition | Projection | None) -> list[str]:
     return [name for part in parts if part is not None for name in part.top_level_names]
 
 
-def _of_get(request: GetItem, ground: Ground, keys: Keys) -> Need:
+def _of_get(request: GetItem, table_lookup: Ground, keys: Keys) -> Need:
     keys = {SELECT: selection(request.projection is not None), **keys}
-    need = ground.on_table("GetItem", request.table_name, keys)
+    need = table_lookup.on_table("GetItem", request.table_name, keys)
     return name_items(need, [request.key], _names(request.projection))
 
 
-def _of_write(action: str, request: Write, ground: Ground, keys: Keys) -> list[Need]:
+def _of_write(action: str, request: Write, table_lookup: Ground, keys: Keys) -> list[Need]:
     names = _names(request.condition)
     if isinstance(request, UpdateItem) and request.update is not None:
         names += request.update.target_names
-    need = ground.on_table(action, request.table_name, dict(keys))
+    need = table_lookup.on_table(action, request.table_name, dict(keys))
     name_items(need, [request.key_item()], names)
     return returning(need, request.return_values, request.return_values_on_condition_check_failure)
 
 
-def _get(body: Body, ground: Ground) -> list[Need]:
+def _get(body: Body, table_lookup: Ground) -> list[Need]:
     request = get_item.parse(body)
-    return [_of_get(request, ground, {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity})]
+    return [
+        _of_get(request, table_lookup, {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity})
+    ]
 
 
-def _single(action: str, request: Write, ground: Ground) -> list[Need]:
+def _single(action: str, request: Write, table_lookup: Ground) -> list[Need]:
     return _of_write(
-        action, request, ground, {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
+        action, request, table_lookup, {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
     )
 
 
-def _of_page(action: str, request: query.Query | scan.Scan, ground: Ground) -> Need:
+def _of_page(action: str, request: query.Query | scan.Scan, table_lookup: Ground) -> Need:
     select = request.select or selection(request.projection is not None, request.index_name)
     keys: Keys = {SELECT: select, RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
-    return ground.on_table(action, request.table_name, keys, request.index_name)
+    return table_lookup.on_table(action, request.table_name, keys, request.index_name)
 
 
-def _query(body: Body, ground: Ground) -> list[Need]:
+def _query(body: Body, table_lookup: Ground) -> list[Need]:
     request = query.parse(body)
     if isinstance(request, query.PartitionQuery):
         keys: Keys = {SELECT: selection(False), RETURN_CONSUMED_CAPACITY: NONE}
-        need = ground.on_table("Query", request.table_name, keys)
+        need = table_lookup.on_table("Query", request.table_name, keys)
         return [name_items(need, [{request.attribute: request.value}])]
-    need, clauses = _of_page("Query", request, ground), request.key_condition.clauses
+    need, clauses = _of_page("Query", request, table_lookup), request.key_condition.clauses
     names = [*clauses, *_names(request.filter, request.projection)]
     names += request.exclusive_start_key or ()
     if (table := need.table) is not None:
@@ -124,55 +126,63 @@ def _query(body: Body, ground: Ground) -> list[Need]:
     return [name_items(need, (), names)]
 
 
-def _scan(body: Body, ground: Ground) -> list[Need]:
+def _scan(body: Body, table_lookup: Ground) -> list[Need]:
     request = scan.parse(body)
     names = [*_names(request.filter, request.projection), *(request.exclusive_start_key or ())]
-    return [name_items(_of_page("Scan", request, ground), (), names)]
+    return [name_items(_of_page("Scan", request, table_lookup), (), names)]
 
 
-def _batch_get(body: Body, ground: Ground) -> list[Need]:
+def _batch_get(body: Body, table_lookup: Ground) -> list[Need]:
     request, needs = batch_get_item.parse(copied(body)), []
     for each in request.tables:
         select = selection(each.projection is not None)
         keys: Keys = {SELECT: select, RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
-        need = ground.on_table("BatchGetItem", each.table_name, keys)
+        need = table_lookup.on_table("BatchGetItem", each.table_name, keys)
         needs.append(name_items(need, each.keys, _names(each.projection)))
     return needs
 
 
-def _batch_write(body: Body, ground: Ground) -> list[Need]:
+def _batch_write(body: Body, table_lookup: Ground) -> list[Need]:
     request, needs = batch_write_item.parse(copied(body)), []
     for each in request.tables:
         keys: Keys = {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
-        need = ground.on_table("BatchWriteItem", each.table_name, keys)
+        need = table_lookup.on_table("BatchWriteItem", each.table_name, keys)
         needs.append(name_items(need, (write.key_item() for write in each.writes)))
     return needs
 
 
-def _transact_get(body: Body, ground: Ground) -> list[Need]:
-    request = transact_get_items.parse(body, ground.is_foreign)
+def _transact_get(body: Body, table_lookup: Ground) -> list[Need]:
+    request = transact_get_items.parse(body, table_lookup.is_foreign)
     keys: Keys = {
         ENCLOSING_OPERATION: "TransactGetItems",
         RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity,
     }
-    return [_of_get(get, ground, keys) for get in request.gets]
+    return [_of_get(get, table_lookup, keys) for get in request.gets]
 
 
-def _transact_write(body: Body, ground: Ground) -> list[Need]:
-    request = transact_write_items.parse(body, ground.is_foreign)
+def _transact_write(body: Body, table_lookup: Ground) -> list[Need]:
+    request = transact_write_items.parse(body, table_lookup.is_foreign)
     keys: Keys = {
         ENCLOSING_OPERATION: "TransactWriteItems",
         RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity,
     }
     members = zip(request.writes, request.sent, strict=True)
-    return [n for write, sent in members for n in _of_write(_ACTIONS[sent[0]], write, ground, keys)]
+    return [
+        n
+        for write, sent in members
+        for n in _of_write(_ACTIONS[sent[0]], write, table_lookup, keys)
+    ]
 
 
 READERS: Final[dict[str, Reader]] = {
     "GetItem": _get,
-    "PutItem": lambda body, ground: _single("PutItem", put_item.parse(body), ground),
-    "UpdateItem": lambda body, ground: _single("UpdateItem", update_item.parse(body), ground),
-    "DeleteItem": lambda body, ground: _single("DeleteItem", delete_item.parse(body), ground),
+    "PutItem": lambda body, table_lookup: _single("PutItem", put_item.parse(body), table_lookup),
+    "UpdateItem": lambda body, table_lookup: _single(
+        "UpdateItem", update_item.parse(body), table_lookup
+    ),
+    "DeleteItem": lambda body, table_lookup: _single(
+        "DeleteItem", delete_item.parse(body), table_lookup
+    ),
     "Query": _query,
     "Scan": _scan,
     "BatchGetItem": _batch_get,

@@ -1,4 +1,4 @@
-"""Holding a need against policies, with a plan that is made once for all needs like it.
+"""Evaluates a required permission against policies, with one cached plan for all like it.
 
 Invariants: a plan is found by everything that it was made of, so none outlives a change; a key that
 cannot be known refuses whom it could matter to; only a resource policy's Deny binds an

@@ -1,4 +1,4 @@
-"""What a gateway must ask before it can judge: another Region's table, a scalable target, an alarm.
+"""Resources that a gateway must look up: another Region's table, a scalable target, an alarm.
 
 The process with the catalog answers, or passes the question on to the Region that it is about.
 Invariant: the Allows of another Region's resource policy grant nothing, since each Region has its

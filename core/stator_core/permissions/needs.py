@@ -1,6 +1,6 @@
-"""A permission that a request needs, and the tables from which its resource is named.
+"""A permission that a request requires, and the table lookup that names its resource.
 
-Invariant: a table that exists is judged by its own ARN, whatever Region or account the request
+Invariant: a table that exists is evaluated by its own ARN, whatever Region or account the request
 writes, because that table is the one that will be reached.
 """
 
@@ -83,7 +83,7 @@ class Need:
 
 @dataclass(eq=False)
 class Ground:
-    """The tables as a request meets them that is judged in `region`, and was `signed` for a Region.
+    """Finds tables for a request that is evaluated in `region`, and was `signed` for a Region.
 
     `is_remote`: they are another Region's. Of those only the keys of replicas are known here.
     """

@@ -1,4 +1,4 @@
-"""The Region in which a request is judged where all Regions are one, and it finds no table.
+"""Picks the Region to authorize a request in, where all Regions are one and it finds no table.
 
 A client can then sign for any Region and reach the same, so the signature must not decide.
 """
@@ -29,7 +29,7 @@ def judged_in(principal: Principal, own: str, signed: str) -> str:
 
 
 def denied_in(principal: Principal) -> list[str]:
-    """A Region for each that the resources of a Deny name. The request is judged in these too."""
+    """The Regions that the resources of a Deny name. The request is evaluated in these too."""
     found = (
         "".join("" if it is Wild.ANY else "x" if it is Wild.ONE else it for it in pattern)
         for match in statements(principal, None)

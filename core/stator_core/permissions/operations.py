@@ -1,4 +1,4 @@
-"""Every operation by its name, and how its needs are read. A new operation must be added here.
+"""Maps each operation to the reader of its permissions. A new operation must be added here.
 
 One that is missing is refused to all but administrators, and test_every_operation.py fails.
 """
@@ -24,7 +24,7 @@ READERS: Final[dict[str, Reader]] = {
     **replicas.READERS,
     **backups.READERS,
     **services.READERS,
-    **dict.fromkeys(_OF_SESSIONS, lambda _body, _ground: []),
+    **dict.fromkeys(_OF_SESSIONS, lambda _body, _table_lookup: []),
 }
 OF_THE_ACCOUNT: Final = frozenset(actions.OPERATIONS)
 

@@ -1,4 +1,4 @@
-"""Who asked for an export or import, so that its job can judge each object that it meets.
+"""Records who requested an export or import, so that its job can authorize each S3 object.
 
     {"version": 1, "principal": […], "context": {…}, "policies": […], "boundary": …, "session": …}
 
@@ -60,17 +60,21 @@ class Requester:
             raise ValidationException(_UNREADABLE) from None
 
     def refusal(self, action: str, bucket: str, key: str) -> str | None:
-        return self._judged(Ask(f"s3:{action}", f"arn:aws:s3:::{bucket}/{key}"), needs_allow=True)
+        return self._evaluated(
+            Ask(f"s3:{action}", f"arn:aws:s3:::{bucket}/{key}"), needs_allow=True
+        )
 
     def denial(self, action: str, bucket: str, key: str) -> str | None:
         """For what needs no Allow."""
-        return self._judged(Ask(f"s3:{action}", f"arn:aws:s3:::{bucket}/{key}"), needs_allow=False)
+        return self._evaluated(
+            Ask(f"s3:{action}", f"arn:aws:s3:::{bucket}/{key}"), needs_allow=False
+        )
 
     def denial_of_listing(self, bucket: str, prefix: str) -> str | None:
         ask = Ask("s3:ListBucket", f"arn:aws:s3:::{bucket}", {"s3:prefix": prefix})
-        return self._judged(ask, needs_allow=False)
+        return self._evaluated(ask, needs_allow=False)
 
-    def _judged(self, ask: Ask, *, needs_allow: bool) -> str | None:
+    def _evaluated(self, ask: Ask, *, needs_allow: bool) -> str | None:
         if self._principal is None:
             return None
         decision = decide(self._principal, ask)

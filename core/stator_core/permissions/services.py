@@ -1,4 +1,4 @@
-"""What the operations of CloudWatch, auto scaling and KMS need.
+"""The permissions of the operations of CloudWatch, auto scaling and KMS.
 
 A gateway does not know alarms and scalable targets, so their ARNs and tags are looked up.
 AWS: Service Authorization Reference, for each of the two services.
@@ -35,25 +35,29 @@ from stator_core.tables.arn import kms_key_arn
 _LIKE_DELETION: Final = ("EnableInsightRules", "DisableInsightRules")  # in their members
 
 
-def _monitoring(operation: str, body: Body, ground: Ground) -> list[Need]:
+def _monitoring(operation: str, body: Body, table_lookup: Ground) -> list[Need]:
     known = monitoring.checked(
         "DeleteInsightRules" if operation in _LIKE_DELETION else operation, body
     )
     action, keys = f"cloudwatch:{operation}", _tag_keys(known)
     if actions := tuple(each for name in monitoring.ACTIONS for each in known.get(name, ())):
         keys[ALARM_ACTIONS] = actions
-    head = f"arn:{ground.arn('*').split(':')[1]}:cloudwatch:{ground.region}:{ground.account}:"
+    partition = table_lookup.arn("*").split(":")[1]
+    head = f"arn:{partition}:cloudwatch:{table_lookup.region}:{table_lookup.account}:"
     alarms, rules = (_names(known, member) for member in ("AlarmName", "RuleName"))
     if "ResourceARN" in known:
         alarms.append(known["ResourceARN"].partition(":alarm:")[2])
     needs = [
-        *(ground.looked_up(Need(action, f"{head}alarm:{it}", keys), ALARM, it) for it in alarms),
+        *(
+            table_lookup.looked_up(Need(action, f"{head}alarm:{it}", keys), ALARM, it)
+            for it in alarms
+        ),
         *(Need(action, f"{head}insight-rule/{each}", keys) for each in rules),
     ]
     return _with_tagging(needs, "cloudwatch", known) or [Need(action, "*")]
 
 
-def _scaling(operation: str, body: Body, ground: Ground) -> list[Need]:
+def _scaling(operation: str, body: Body, table_lookup: Ground) -> list[Need]:
     """Who sets how units change must be allowed to change them."""
     scaling.check_members(operation, body)
     action, members = f"{SCALING}:{operation}", scaling.MEMBERS[operation]
@@ -65,19 +69,19 @@ def _scaling(operation: str, body: Body, ground: Ground) -> list[Need]:
         keys[SCALABLE_DIMENSION] = known["ScalableDimension"]
     if operation.startswith("Describe"):
         return [Need(action, "*", keys)]
-    new = f"arn:aws:{SCALING}:{ground.region}:{ground.account}:scalable-target/*"
+    new = f"arn:aws:{SCALING}:{table_lookup.region}:{table_lookup.account}:scalable-target/*"
     if "ResourceARN" in known:
-        return [ground.looked_up(Need(action, new, keys), TARGET, known["ResourceARN"])]
+        return [table_lookup.looked_up(Need(action, new, keys), TARGET, known["ResourceARN"])]
     key = scaling.key_of(body)
-    on_target = ground.looked_up(Need(action, new, keys), TARGET, key.text)
-    shared = ground.on_peers("UpdateTable", key.table) if key.direction == "write" else []
+    on_target = table_lookup.looked_up(Need(action, new, keys), TARGET, key.text)
+    shared = table_lookup.on_peers("UpdateTable", key.table) if key.direction == "write" else []
     needs = _with_tagging([on_target], SCALING, known)
-    return [*needs, ground.on_table("UpdateTable", key.table), *shared]
+    return [*needs, table_lookup.on_table("UpdateTable", key.table), *shared]
 
 
-def _describe_key(body: Body, ground: Ground) -> list[Need]:
+def _describe_key(body: Body, table_lookup: Ground) -> list[Need]:
     """An alias, an identifier and an ARN of any Region all reach the key of that name here."""
-    place = ground.arn("*")
+    place = table_lookup.arn("*")
     name = encryption.name_of_key(place, encryption.asked_key(body))
     managed = kms_key_arn(place, None)
     return [Need(f"{KMS}:DescribeKey", f"{managed.rpartition('/')[0]}/{name}" if name else managed)]

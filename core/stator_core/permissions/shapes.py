@@ -20,7 +20,9 @@ class Shapes:
     def __init__(self) -> None:
         self._known: Recent[list[Keys]] = Recent()
 
-    def keys_of(self, operation: str, ground: Ground, schema: Hashable, body: Body) -> list[Keys]:
+    def keys_of(
+        self, operation: str, table_lookup: Ground, schema: Hashable, body: Body
+    ) -> list[Keys]:
         """Those of each need. `schema` names the keys of the table and index that are asked."""
         members = body.copy()
         members.pop("ExpressionAttributeValues", None)
@@ -33,7 +35,7 @@ class Shapes:
         found = self._known.entries.get(shape)
         if found is None:
             try:
-                found = [need.keys for need in READERS[operation](copied(body), ground)]
+                found = [need.keys for need in READERS[operation](copied(body), table_lookup)]
             except DynamoDBError as error:
                 raise ValueError from error
             for keys in found:

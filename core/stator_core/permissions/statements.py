@@ -1,4 +1,4 @@
-"""What PartiQL's statements need. Their partition keys are those of the plans that will run.
+"""The permissions of PartiQL statements, with the partition keys of the plans that will run.
 
 A statement that does not fit its table has no plan and so no LeadingKeys: who is allowed that gets
 its error. A NextToken is only a position among the statement's own reads, so it adds nothing.
@@ -42,18 +42,18 @@ _ACTIONS: Final = {
 }
 
 
-def _needs(asked: members.Asked, ground: Ground, enclosing: str | None) -> list[Need]:
+def _needs(asked: members.Asked, table_lookup: Ground, enclosing: str | None) -> list[Need]:
     """Raises ValidationException for a statement that cannot be read."""
-    known, values = ground.plans.read(asked)
+    known, values = table_lookup.plans.read(asked)
     statement = known.statement
     keys: Keys = {RETURN_CONSUMED_CAPACITY: asked.capacity}
     if enclosing is not None:
         keys[ENCLOSING_OPERATION] = enclosing
     name = table_name_of(statement.table)
-    need = ground.on_table(_ACTIONS[statement.verb], name, keys, statement.index)
+    need = table_lookup.on_table(_ACTIONS[statement.verb], name, keys, statement.index)
     names, plan = [*_names(statement)], None
     with suppress(DynamoDBError):
-        plan = ground.plans.plan(known, in_transaction=enclosing == TRANSACTION)
+        plan = table_lookup.plans.plan(known, in_transaction=enclosing == TRANSACTION)
     if statement.verb == "SELECT":
         need.keys[SELECT] = selection(bool(statement.selected), statement.index)
         return _of_select(need, names, plan if isinstance(plan, Select) else None, values)
@@ -97,26 +97,28 @@ def _numbered(needs: list[Need], member: int) -> list[Need]:
     return needs
 
 
-def _single(body: Body, ground: Ground) -> list[Need]:
-    return _needs(members.of_single(copied(body)), ground, None)
+def _single(body: Body, table_lookup: Ground) -> list[Need]:
+    return _needs(members.of_single(copied(body)), table_lookup, None)
 
 
-def _batch(body: Body, ground: Ground) -> list[Need]:
+def _batch(body: Body, table_lookup: Ground) -> list[Need]:
     """A statement that cannot be read needs nothing: it fails by itself."""
     needs = []
     for number, asked in enumerate(members.of_batch(copied(body))):
         with suppress(ValidationException):
-            needs += _numbered(_needs(asked, ground, BATCH), number)
+            needs += _numbered(_needs(asked, table_lookup, BATCH), number)
     return needs
 
 
-def _transaction(body: Body, ground: Ground) -> list[Need]:
+def _transaction(body: Body, table_lookup: Ground) -> list[Need]:
     needs = []
     for number, asked in enumerate(members.of_transaction(copied(body))):
         try:
-            needs += _numbered(_needs(asked, ground, TRANSACTION), number)
+            needs += _numbered(_needs(asked, table_lookup, TRANSACTION), number)
         except ValidationException:
-            Transaction(copied(body), ground.plans)  # It has the words, and may have an earlier.
+            Transaction(
+                copied(body), table_lookup.plans
+            )  # It has the words, and may have an earlier.
             raise
     return needs
 

@@ -1,4 +1,4 @@
-"""What the operations on tables, their streams, tags, policies and insights need."""
+"""The permissions of operations on tables, their streams, tags, policies and insights."""
 
 from __future__ import annotations
 
@@ -39,76 +39,82 @@ def table_name(body: Body) -> str:
 
 
 def on_named(action: str, name_in: Callable[[Body], str] = table_name) -> Reader:
-    return lambda body, ground: [ground.on_table(action, name_in(body))]
+    return lambda body, table_lookup: [table_lookup.on_table(action, name_in(body))]
 
 
 def on_all(action: str) -> Reader:
-    return lambda _body, _ground: [Need(f"dynamodb:{action}", "*")]
+    return lambda _body, _table_lookup: [Need(f"dynamodb:{action}", "*")]
 
 
 def on_named_or_each(action: str, name_in: Callable[[Body], str | None] | None = None) -> Reader:
     """Stator's own, which tell of every table where none is named: no Deny is passed by that."""
 
-    def read(body: Body, ground: Ground) -> list[Need]:
+    def read(body: Body, table_lookup: Ground) -> list[Need]:
         if name_in is not None:
             name = name_in(body)
         else:
             name = None if body.get("TableName") is None else table_name(body)
         if name is not None:
-            return [ground.on_table(action, name)]
-        return [Need(f"dynamodb:{action}", "*"), *ground.on_each_table(action)]
+            return [table_lookup.on_table(action, name)]
+        return [Need(f"dynamodb:{action}", "*"), *table_lookup.on_each_table(action)]
 
     return read
 
 
-def on_resource(action: str, arn: ResourceArn, ground: Ground, keys: Keys | None = None) -> Need:
+def on_resource(
+    action: str, arn: ResourceArn, table_lookup: Ground, keys: Keys | None = None
+) -> Need:
     if arn.stream_label is None:
-        return ground.on_table(action, arn.table_name, keys)
-    return ground.on_stream(action, stream_arn(ground.arn(arn.table_name), arn.stream_label), keys)
+        return table_lookup.on_table(action, arn.table_name, keys)
+    return table_lookup.on_stream(
+        action, stream_arn(table_lookup.arn(arn.table_name), arn.stream_label), keys
+    )
 
 
-def _create(body: Body, ground: Ground) -> list[Need]:
+def _create(body: Body, table_lookup: Ground) -> list[Need]:
     request = create_table.parse(body)
-    needs = ground.on_new_table("CreateTable", request.table_name, request_tags(request.tags))
+    needs = table_lookup.on_new_table("CreateTable", request.table_name, request_tags(request.tags))
     if request.resource_policy is not None:
-        needs += ground.on_new_table("PutResourcePolicy", request.table_name)
+        needs += table_lookup.on_new_table("PutResourcePolicy", request.table_name)
     return needs
 
 
-def _steer(body: Body, ground: Ground) -> list[Need]:
-    needs = on_named_or_each("StatorUpdateReplication")(body, ground)
+def _steer(body: Body, table_lookup: Ground) -> list[Need]:
+    needs = on_named_or_each("StatorUpdateReplication")(body, table_lookup)
     names = [need.table.name for need in needs if need.table is not None]
-    return needs + [need for name in names for need in of_steering(name, body, ground)]
+    return needs + [need for name in names for need in of_steering(name, body, table_lookup)]
 
 
-def _tag(body: Body, ground: Ground) -> list[Need]:
+def _tag(body: Body, table_lookup: Ground) -> list[Need]:
     request = tags.parse_tag_resource(body)
-    return [on_resource("TagResource", request.resource, ground, request_tags(request.tags))]
+    return [on_resource("TagResource", request.resource, table_lookup, request_tags(request.tags))]
 
 
-def _untag(body: Body, ground: Ground) -> list[Need]:
+def _untag(body: Body, table_lookup: Ground) -> list[Need]:
     request = tags.parse_untag_resource(body)
-    return [on_resource("UntagResource", request.resource, ground, {TAG_KEYS: request.tag_keys})]
+    return [
+        on_resource("UntagResource", request.resource, table_lookup, {TAG_KEYS: request.tag_keys})
+    ]
 
 
 def _on_arn(action: str, arn_in: Callable[[Body], ResourceArn]) -> Reader:
-    return lambda body, ground: [on_resource(action, arn_in(body), ground)]
+    return lambda body, table_lookup: [on_resource(action, arn_in(body), table_lookup)]
 
 
 def _on_stream(action: str, arn_in: Callable[[Body], str]) -> Reader:
     """A stream is found by its exact ARN alone, and a shard only within it."""
-    return lambda body, ground: [ground.on_stream(action, arn_in(body))]
+    return lambda body, table_lookup: [table_lookup.on_stream(action, arn_in(body))]
 
 
-def _list_streams(body: Body, ground: Ground) -> list[Need]:
+def _list_streams(body: Body, table_lookup: Ground) -> list[Need]:
     name = list_streams.parse(body).table_name
-    return [Need("dynamodb:ListStreams", stream_arn(ground.arn(name or "*"), "*"))]
+    return [Need("dynamodb:ListStreams", stream_arn(table_lookup.arn(name or "*"), "*"))]
 
 
 def _insights(action: str, target_in: Callable[[Body], contributor_insights.Target]) -> Reader:
-    def read(body: Body, ground: Ground) -> list[Need]:
+    def read(body: Body, table_lookup: Ground) -> list[Need]:
         target = target_in(body)
-        return [ground.on_table(action, target.table_name, index=target.index_name)]
+        return [table_lookup.on_table(action, target.table_name, index=target.index_name)]
 
     return read
 
@@ -137,10 +143,10 @@ READERS: Final[dict[str, Reader]] = {
     "CreateTable": _create,
     "TagResource": _tag,
     "UntagResource": _untag,
-    "ListTables": lambda _, ground: [Need("dynamodb:ListTables", ground.arn("*"))],
+    "ListTables": lambda _, table_lookup: [Need("dynamodb:ListTables", table_lookup.arn("*"))],
     "ListStreams": _list_streams,
     "DescribeLimits": on_all("DescribeLimits"),
-    "DescribeEndpoints": lambda _body, _ground: [],
+    "DescribeEndpoints": lambda _body, _table_lookup: [],
     "DescribeContributorInsights": _insights(
         "DescribeContributorInsights", contributor_insights.parse_describe
     ),

@@ -1,4 +1,4 @@
-"""What a statement asks of a request's context: its resources and its conditions.
+"""Matches a statement's resources and conditions against a request's context.
 
 Each is compiled when the policy is read. One with variables is compiled when their values are
 known, which for the principal's keys is once for each plan.

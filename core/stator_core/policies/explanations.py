@@ -1,4 +1,4 @@
-"""Why a decision fell as it did: for each statement, whether it applies, or what does not match."""
+"""Explains a decision: for each statement, whether it applies, or what does not match."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Statements that are meant to keep somebody out and never will: a Deny of `tables/Secrets`.
+"""Finds statements that are meant to deny access and never can: a Deny of `tables/Secrets`.
 
 Earlier releases accepted them. So `documents.parse` does too: a request that writes one is refused,
 and one that is stored or declared is loaded with a warning.
@@ -27,7 +27,7 @@ _WRITES: Final = _actions("PutItem UpdateItem DeleteItem ConditionCheckItem")
 _PARTIQL: Final = _actions("PartiQLSelect PartiQLInsert PartiQLUpdate PartiQLDelete")
 _OF_ITEMS: Final = _READS | _WRITES | _PARTIQL | _actions("BatchWriteItem")
 _OF_STREAMS: Final = _actions("DescribeStream GetShardIterator GetRecords")
-# No request is judged by these. Each stands for its parts.
+# No request is evaluated by these. Each stands for its parts.
 _PARTS: Final = {
     "dynamodb:transactgetitems": _actions("GetItem"),
     "dynamodb:transactwriteitems": _WRITES,
@@ -35,7 +35,7 @@ _PARTS: Final = {
         _actions("ExecuteStatement BatchExecuteStatement ExecuteTransaction"), _PARTIQL
     ),
 }
-# What an action of DynamoDB's is judged on, unless that is a table alone. All may be denied on `*`.
+# The resources of a DynamoDB action, unless that is a table alone. All may be denied on `*`.
 _FORMS: Final[dict[str, tuple[str, ...]]] = {
     action: found
     for actions, found in (

@@ -1,4 +1,4 @@
-"""What is well formed but cannot be meant: unknown actions and keys, and impossible conditions.
+"""Finds mistakes in well-formed policies: unknown actions and keys, and impossible conditions.
 
 AWS stores most of these without a word. But a misspelt action in a Deny denies nothing, and a
 misspelt key under `ForAllValues:` allows everything. Each function gives the reason, or None.

@@ -1,4 +1,4 @@
-"""A decision made ahead, for all requests of one principal, action and resource.
+"""A precomputed decision for all requests of one principal, action and resource.
 
 Whatever the fixed keys settle is folded away. What is left is nothing, or a test of a few keys.
 """

@@ -1,4 +1,4 @@
-"""A policy that has been read: its statements, ready to be asked. `documents.py` makes them."""
+"""A parsed policy: its statements, ready to be evaluated. `documents.py` makes them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who asks: a principal, with every policy that speaks for it and its own context keys."""
+"""The caller as policies see it: a principal, with its policies and its own context keys."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who may begin a session of a role: the trust policy's word, then the limits of a session.
+"""Decides who may assume a role: first the trust policy, then the limits of a session.
 
 Invariant: a role that refuses and one that does not exist are answered alike, and nothing else is
 said of a role, or read of a session policy, before it has agreed.

@@ -16,7 +16,7 @@ from typing import Final
 
 import orjson
 
-# A token is sent as a header, and the doors take 16 KB of those.
+# A token is sent as a header, and the servers take 16 KB of those.
 PACKED_BYTES_MAX: Final = 4_096
 SKEW_SECONDS: Final = 300  # by which the clock of whoever issued a token may be ahead
 _LENGTH: Final = struct.Struct(">H")
@@ -85,7 +85,7 @@ class Session:
 
     @classmethod
     def decoded(cls, data: bytes) -> Session:
-        """Of bytes whose seal was whole."""
+        """Of bytes that passed authenticated decryption."""
         end = _LENGTH.size + _LENGTH.unpack_from(data)[0]
         *plain, web, context = orjson.loads(data[_LENGTH.size : end])
         terms = Terms()

@@ -1,4 +1,4 @@
-"""Whom a session stands for, by the account as it is now.
+"""Resolves a session to its principal, in the account as it is now.
 
 A token has no rights in it, only what narrows them. So a role's changed policies hold for its
 sessions, and a role that is deleted or made again has none.

@@ -1,4 +1,4 @@
-"""Which key a table has: from a KMSMasterKeyId to a key's name, and DynamoDB's words about it.
+"""A table's encryption key: from a KMSMasterKeyId to a key's name, and DynamoDB's errors.
 
 An alias and a key's identifier are both the name of a key. The name "" is the default key, which
 stands for the service's own and for the account's managed key.

@@ -1,4 +1,4 @@
-"""The life of a table and of its indexes: which state follows which, and what each state allows.
+"""The lifecycle of tables and indexes: which state follows which, and what each state allows.
 
 In: a table descriptor and what happened, or what somebody wants to do with the table. Out: the next
 descriptor, or the exact refusal. `requests/tables/update_table.py`, `delete_table.py`, `tags.py`

@@ -92,7 +92,7 @@ def validate_item(item: Any) -> int:
 
 
 def accept_item(item: Any) -> int | None:
-    """The same for a fast lane: the size, or None where the ordered checks have to look."""
+    """The same for a fast path: the size, or None where the ordered checks have to look."""
     try:
         return _accept_members(item, 0)
     except _STUMBLES:

@@ -1,4 +1,4 @@
-"""What is wrong with a value: the slow lane of `item.py`, in DynamoDB's order and words.
+"""Finds what is wrong with a value: the slow path of `item.py`, with DynamoDB's order and texts.
 
 `item.py` accepts the usual values in one tight pass and comes here with everything else. `check_*`
 change nothing and raise the error that DynamoDB answers; if none does, the value is legal though

@@ -1,4 +1,4 @@
-"""Questions about policies, answered by the gateway that would judge, from what it knows now."""
+"""Answers StatorExplainAccess and IAM's simulator from this gateway's current state."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ def answer(
     body: Body,
     caller: Caller,
     account: Account,
-    ground: Ground,
+    table_lookup: Ground,
     judge: Judge,
     now: float,
 ) -> bytes:
     """Raises AccessDeniedException if the caller may not ask, and other DynamoDBErrors."""
-    setting = connection_keys(caller, now, ground.region)
+    setting = connection_keys(caller, now, table_lookup.region)
     is_simulation = operation in simulations.OPERATIONS
     if is_simulation:
         needs = [Need(operation, simulations.resource_of(operation, body))]
@@ -34,4 +34,4 @@ def answer(
             raise error
     if is_simulation:
         return orjson.dumps(simulations.simulate(operation, body, account))
-    return orjson.dumps(inquiries.answer(body, account, ground, setting))
+    return orjson.dumps(inquiries.answer(body, account, table_lookup, setting))

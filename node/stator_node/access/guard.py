@@ -1,8 +1,8 @@
-"""The executor in front of everything: it passes on what the caller may do, and refuses the rest.
+"""The authorizer: an executor that passes on what the caller may do, and refuses the rest.
 
-Only the doors ask it, and Regions for what they forward, so what processes ask of each other is not
-judged again. The usual request on items takes a lane (`lanes.py`), which can only let through.
-Whatever it does not goes to `hearing.py`, which is not even imported until it is needed.
+Only the servers call it, and Regions for what they forward, so what processes ask of each other is
+not evaluated again. The usual request on items takes the fast path (`lanes.py`), which can only let
+through. Whatever it does not goes to `hearing.py`, which is not even imported until it is needed.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Guard", "KnownTables", "LookUp", "Place"]
 
-KEPT_MAX: Final = 8_192  # lanes, and as many plans
+KEPT_MAX: Final = 8_192  # fast paths, and as many plans
 # These can touch a table in another Region, whose policy binds administrators too.
 _ACROSS_REGIONS: Final = frozenset(
     (
@@ -59,20 +59,20 @@ class Guard:
         self._directory = directory
         self._place = place
         self._others = place.others or ()
-        self._heard_of_all = QUESTIONS.union(POLICY_MEMBERS)
+        self._always_evaluated = QUESTIONS.union(POLICY_MEMBERS)
         if place.others is not None:
-            self._heard_of_all |= _ACROSS_REGIONS
+            self._always_evaluated |= _ACROSS_REGIONS
         self._clock = clock
         self._turned_away = turned_away
-        self._lanes: dict[tuple[Principal | None, str, str, str | None], Lane] = {}
-        directory.watch(self._lanes.clear)
+        self._fast_paths: dict[tuple[Principal | None, str, str, str | None], Lane] = {}
+        directory.watch(self._fast_paths.clear)
 
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller
     ) -> bytes | Pending[bytes]:
         principal = caller.principal
         if principal is None and not self._known.with_policies:
-            if operation not in self._heard_of_all or (
+            if operation not in self._always_evaluated or (
                 operation in POLICY_MEMBERS and POLICY_MEMBERS[operation] not in body
             ):
                 return self._execute(operation, body, caller)
@@ -81,10 +81,10 @@ class Guard:
                 passes = False
             elif operation in OF_ONE_TABLE:
                 name, index = body["TableName"], body.get("IndexName")
-                lane = self._lanes.get((principal, operation, name, index))
-                if lane is None or lane.table is not self._known.tables[name]:
-                    lane = self._lane(principal, operation, name, index)
-                passes = lane.passes(body, caller)
+                fast_path = self._fast_paths.get((principal, operation, name, index))
+                if fast_path is None or fast_path.table is not self._known.tables[name]:
+                    fast_path = self._fast_path(principal, operation, name, index)
+                passes = fast_path.passes(body, caller)
             else:
                 passes = operation in OF_BATCHES and self._batch_passes(operation, body, caller)
         except UNUSUAL:
@@ -96,19 +96,24 @@ class Guard:
     def _batch_passes(self, operation: str, body: dict[str, Any], caller: Caller) -> bool:
         parts = body["RequestItems"].items()
         return bool(parts) and all(
-            self._lane(caller.principal, operation, name, None).passes(part, caller)
+            self._fast_path(caller.principal, operation, name, None).passes(part, caller)
             for name, part in parts
         )
 
-    def _lane(self, who: Principal | None, operation: str, name: str, index: str | None) -> Lane:
+    def _fast_path(
+        self, who: Principal | None, operation: str, name: str, index: str | None
+    ) -> Lane:
         """Raises KeyError for what is not the name of a table, or of an index that is read."""
-        table, lane = self._known.tables[name], self._lanes.get((who, operation, name, index))
-        if lane is None or lane.table is not table:
-            lane = self._hearing.lane(who, operation, table, index)
-            if len(self._lanes) >= self._kept_max:
-                del self._lanes[next(iter(self._lanes))]
-            self._lanes[who, operation, name, index] = lane
-        return lane
+        table, fast_path = (
+            self._known.tables[name],
+            self._fast_paths.get((who, operation, name, index)),
+        )
+        if fast_path is None or fast_path.table is not table:
+            fast_path = self._hearing.fast_path(who, operation, table, index)
+            if len(self._fast_paths) >= self._kept_max:
+                del self._fast_paths[next(iter(self._fast_paths))]
+            self._fast_paths[who, operation, name, index] = fast_path
+        return fast_path
 
     @cached_property
     def _hearing(self) -> Hearing:

@@ -1,6 +1,6 @@
-"""A request that no lane lets through: read in full, judged need by need, refused in AWS's words.
+"""Full evaluation: parses a request, checks each required permission, and refuses as AWS does.
 
-What is signed for another Region is judged here by the caller's own policies, and there by the
+What is signed for another Region is evaluated here by the caller's own policies, and there by the
 table's (`borders/callers.py`). What else a request touches is looked up first (`resources.py`).
 """
 
@@ -65,21 +65,25 @@ class Hearing:
         self._turned_away = turned_away
         self._look_up = look_up
         self._tasks = Tasks()
-        self._judge = judge.Judge(plans_max)
+        self._evaluator = judge.Judge(plans_max)
         self._shapes = Shapes()
         self._administrator = administrator(place.account)
-        self._ground = lru_cache(GROUNDS_MAX)(self._new_ground)
-        directory.watch(self._judge.plans.clear)
+        self._table_lookup = lru_cache(GROUNDS_MAX)(self._new_table_lookup)
+        directory.watch(self._evaluator.plans.clear)
 
-    def lane(self, who: Principal | None, operation: str, table: Table, index: str | None) -> Lane:
+    def fast_path(
+        self, who: Principal | None, operation: str, table: Table, index: str | None
+    ) -> Lane:
         """Raises KeyError for an index that is not there, or that the operation ignores."""
         read = table if index is None else table.index(index)
         if read is None or (index is not None and operation not in ("Query", "Scan")):
             raise KeyError(index)
-        ground, schema = self._own_ground(), read.key_schema
-        need = ground.on_table(operation, table.name, index=index)
-        plan = self._judge.plan_of(who or self._administrator, need)
-        shared = partial(self._shapes.keys_of, operation, ground, (table.key_names, schema.names))
+        table_lookup, schema = self._own_table_lookup(), read.key_schema
+        need = table_lookup.on_table(operation, table.name, index=index)
+        plan = self._evaluator.plan_of(who or self._administrator, need)
+        shared = partial(
+            self._shapes.keys_of, operation, table_lookup, (table.key_names, schema.names)
+        )
         if operation in OF_BATCHES:
             return lane_of(plan, table, schema, OF_BATCHES[operation], None, self._clock)
         return lane_of(plan, table, schema, OF_ONE_TABLE[operation], shared, self._clock)
@@ -87,19 +91,21 @@ class Hearing:
     def execute(self, operation: str, body: Body, caller: Caller) -> Answer:
         """Raises AccessDeniedException, and what the operation's parser raises."""
         if operation in QUESTIONS:
-            parts = self._directory.account(), self._own_ground(), self._judge
+            parts = self._directory.account(), self._own_table_lookup(), self._evaluator
             return explaining.answer(operation, body, caller, *parts, self._clock.now())
         with self._counting(operation, body):
-            ground = self._ground_of(operation, caller)
-            if caller.principal is None and (ground.is_remote or operation not in READERS):
+            table_lookup = self._table_lookup_of(operation, caller)
+            if caller.principal is None and (table_lookup.is_remote or operation not in READERS):
                 needs = []
             else:
-                needs = self._needs(operation, body, caller, ground)
+                needs = self._permissions(operation, body, caller, table_lookup)
         # Only a table has a policy that can bind an administrator.
         asked = dict.fromkeys(it.lookup for it in needs)
         if lookups := [it for it in asked if it and (caller.principal or it.kind == TABLE)]:
-            return self._tasks.start(self._after(lookups, operation, body, caller, ground, needs))
-        return self._judged(operation, body, caller, ground, needs)
+            return self._tasks.start(
+                self._after(lookups, operation, body, caller, table_lookup, needs)
+            )
+        return self._authorized(operation, body, caller, table_lookup, needs)
 
     async def _after(
         self,
@@ -107,13 +113,15 @@ class Hearing:
         operation: str,
         body: Body,
         caller: Caller,
-        ground: Ground,
+        table_lookup: Ground,
         needs: list[Need],
     ) -> bytes:
         with self._counting(operation, body):
             found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
             needs = list(completed(needs, found, self._place.account))
-        return await wait(as_pending(self._judged(operation, body, caller, ground, needs)))
+        return await wait(
+            as_pending(self._authorized(operation, body, caller, table_lookup, needs))
+        )
 
     async def _found(self, lookups: list[Lookup], caller: Caller) -> list[Found]:
         if self._look_up is not None:
@@ -122,16 +130,16 @@ class Hearing:
                 return [*map(found_of, orjson.loads(answer)["Found"])]
         return [None] * len(lookups)
 
-    def _judged(
-        self, operation: str, body: Body, caller: Caller, ground: Ground, needs: list[Need]
+    def _authorized(
+        self, operation: str, body: Body, caller: Caller, table_lookup: Ground, needs: list[Need]
     ) -> Answer:
         with self._counting(operation, body):
-            refused = self._refusals(operation, body, caller, ground, needs) if needs else {}
+            refused = self._refusals(operation, body, caller, table_lookup, needs) if needs else {}
         if refused:
             return self._partly(operation, body, caller, refused)
         who = caller.principal
         if operation in requester.OPERATIONS and who is not None and not is_stand_in(who):
-            setting = connection_keys(caller, self._clock.now(), ground.region)
+            setting = connection_keys(caller, self._clock.now(), table_lookup.region)
             body = requester.with_requester(body, who, setting)
         return self._execute(operation, body, caller)
 
@@ -144,17 +152,17 @@ class Hearing:
             raise
 
     def _refusals(
-        self, operation: str, body: Body, caller: Caller, ground: Ground, needs: list[Need]
+        self, operation: str, body: Body, caller: Caller, table_lookup: Ground, needs: list[Need]
     ) -> Refusals:
         """Of a batch's statements. Raises DynamoDBError where the whole request is refused."""
         principal, now = caller.principal or self._administrator, self._clock.now()
         refused: Refusals = {}
         settings: dict[str, Context] = {}
         for need in needs:
-            region = need.requested_region or need.region or ground.region
+            region = need.requested_region or need.region or table_lookup.region
             if region not in settings:
                 settings[region] = connection_keys(caller, now, region)
-            error = self._judge.refusal(principal, need, settings[region])
+            error = self._evaluator.refusal(principal, need, settings[region])
             if error is not None and operation not in (statements.BATCH, statements.TRANSACTION):
                 raise error
             if error is not None:
@@ -163,21 +171,23 @@ class Hearing:
             numbers = range(len(body["TransactStatements"]))
             raise cancelled([reason_of(refused[n][1]) if n in refused else None for n in numbers])
         document = body.get(POLICY_MEMBERS[operation]) if operation in POLICY_MEMBERS else None
-        if document is not None and not ground.is_remote:
+        if document is not None and not table_lookup.is_remote:
             judge.check_principals(document, self._directory.account())
             judge.check_effective(document, needs[-1].resource, self._place.account)
             if operation == "PutResourcePolicy" and not body.get(CONFIRM):
                 judge.check_not_shut_out(principal, needs[0], document, settings[needs[0].region])
         return refused
 
-    def _needs(self, operation: str, body: Body, caller: Caller, ground: Ground) -> list[Need]:
+    def _permissions(
+        self, operation: str, body: Body, caller: Caller, table_lookup: Ground
+    ) -> list[Need]:
         principal = caller.principal or self._administrator
         if operation in READERS:
-            needs = READERS[operation](body, ground)
+            needs = READERS[operation](body, table_lookup)
             if self._are_regions_one(operation) and any(it.table is None for it in needs):
                 for region in one_region.denied_in(principal):
-                    there = READERS[operation](body, replace(ground, region=region))
-                    needs += one_region.renamed(needs, there, ground.region)
+                    there = READERS[operation](body, replace(table_lookup, region=region))
+                    needs += one_region.renamed(needs, there, table_lookup.region)
             return needs
         if operation in OF_THE_ACCOUNT:
             return needs_in_account(operation, body, self._directory.account(), caller.access_key)
@@ -202,20 +212,24 @@ class Hearing:
         is_apart = place.is_strict and not operation.startswith(("Stator", *_IN_NO_REGION))
         return place.others is None and not is_apart
 
-    def _ground_of(self, operation: str, caller: Caller) -> Ground:
+    def _table_lookup_of(self, operation: str, caller: Caller) -> Ground:
         place, signed = self._place, region_in_arns(caller.region)
         if place.others is not None:
             is_remote = caller.region in place.others and operation not in OF_THE_ACCOUNT
-            return self._ground(caller.region, caller.region) if is_remote else self._own_ground()
+            return (
+                self._table_lookup(caller.region, caller.region)
+                if is_remote
+                else self._own_table_lookup()
+            )
         if self._are_regions_one(operation):
             principal = caller.principal or self._administrator
-            return self._ground(one_region.judged_in(principal, place.region, signed), signed)
-        return self._ground(signed, signed)
+            return self._table_lookup(one_region.judged_in(principal, place.region, signed), signed)
+        return self._table_lookup(signed, signed)
 
-    def _own_ground(self) -> Ground:
-        return self._ground(self._place.region, self._place.region)
+    def _own_table_lookup(self) -> Ground:
+        return self._table_lookup(self._place.region, self._place.region)
 
-    def _new_ground(self, region: str, signed: str) -> Ground:
+    def _new_table_lookup(self, region: str, signed: str) -> Ground:
         others, where = self._place.others, (self._place.account, region, signed)
         if others is not None and region in others:
             find = partial(self._replica, region)
@@ -242,8 +256,8 @@ class Hearing:
 
 
 def _with_refusals(refused: Refusals, answer: bytes) -> bytes:
-    told: dict[str, Any] = orjson.loads(answer)
+    response: dict[str, Any] = orjson.loads(answer)
     for number, (need, error) in sorted(refused.items()):
         name = need.resource.split("/")[1]
-        told["Responses"].insert(number, {"Error": reason_of(error), "TableName": name})
-    return orjson.dumps(told)
+        response["Responses"].insert(number, {"Error": reason_of(error), "TableName": name})
+    return orjson.dumps(response)

@@ -1,6 +1,6 @@
-"""What is left to ask of one principal's requests of one kind to one table, without parsing them.
+"""The fast path: authorizes one principal's requests of one kind to one table, without parsing.
 
-A lane asks its plan with the partition keys, the connection, the time, and the keys that follow
+It evaluates its plan with the partition keys, the connection, the time, and the keys that follow
 from the request's shape: each only if the plan needs it. It holds for one descriptor of its table.
 """
 
@@ -40,7 +40,12 @@ class Lane:
 
 
 def lane_of(
-    plan: Plan, table: Table, read: KeySchema, glance: Glance, shared: Shared | None, clock: Clock
+    plan: Plan,
+    table: Table,
+    read: KeySchema,
+    leading_keys: Glance,
+    shared: Shared | None,
+    clock: Clock,
 ) -> Lane:
     """`read` is the key of the table or index. `shared` is None for the parts of a batch."""
     allows, name, region = plan.allows, read.hash[0].name, region_of(table.arn)
@@ -50,12 +55,12 @@ def lane_of(
         always = bool(plan.always)
         return Lane(table, lambda _part, _caller: always)
     if not needs_setting and not needs_shape:
-        return Lane(table, lambda part, _: allows({LEADING_KEYS: glance(part, name)}))
+        return Lane(table, lambda part, _: allows({LEADING_KEYS: leading_keys(part, name)}))
 
     def passes(part: Any, caller: Caller) -> bool:
         context = connection_keys(caller, clock.now(), region) if needs_setting else {}
         if needs_keys:
-            context[LEADING_KEYS] = glance(part, name)
+            context[LEADING_KEYS] = leading_keys(part, name)
         if shared is None or not needs_shape:
             return allows(context)
         for each in shared(part):  # noqa: SIM110 -- the loop costs half of all()

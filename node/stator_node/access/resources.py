@@ -1,4 +1,4 @@
-"""Answers what gateways must know before they can judge a request. Runs where the catalog is.
+"""Looks up the ARNs, tags and policies that gateways need to authorize. Runs with the catalog.
 
     asked      {"Lookups": [[REGION, KIND, NAME]]}
     answered   {"Found": [[[ARN, TAGS, POLICY]], or why the Region is away, or null]}

@@ -1,13 +1,13 @@
-"""The account where the catalog is: IAM's requests change it, and declarations are handed in.
+"""Stores the account beside the catalog, and applies IAM requests and declarations to it.
 
     account/KIND/NAME   an entity that the API made (`stator_core/accounts/entities.py`)
-    account/secret      what seals sessions; written with the first of the others
+    account/secret      what encrypts sessions; written with the first of the others
     account/declared    the last declaration, if it was to be kept
     account/role-ids    of the roles of a declaration that is not kept
     account/uses/KEY    when a key was last used
 
 These are `usage/records.py`. Secrets of keys are in them as they are. Invariant: a change is synced
-before a gateway or its client hears of it.
+before a gateway or its client learns of it.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ _SECRET, _DECLARED, _ROLE_IDS, _USES = "secret", "declared", "role-ids", "uses/"
 
 
 class Book:
-    """`directory` is that of this process' doors: it has each change at once."""
+    """`directory` is that of this process' servers: it has each change at once."""
 
     account: Account
     _references: References

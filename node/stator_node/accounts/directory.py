@@ -1,8 +1,8 @@
-"""What one gateway knows of the account: the newest snapshot, and how old it is.
+"""A gateway's cache of the account: the newest snapshot, and its age.
 
 In: snapshots, from the `Book` of the same process or from `fetching.py`. Out: the keys that are no
-administrator's, for both doors (`gateway/access_keys.py`). Invariant: nobody is found, and nobody
-is called unknown, by a snapshot that is missing or older than the patience: that is a 503.
+administrator's, for both servers (`gateway/access_keys.py`). Invariant: nobody is found, and nobody
+is called unknown, by a snapshot that is missing or too old: that is a 503.
 """
 
 from __future__ import annotations
@@ -47,12 +47,12 @@ class Directory:
         self.uses: dict[str, Use] = {}  # by access key id; whoever keeps them takes them away
         self._clock = clock
         self._patience = patience_seconds
-        self._heard = clock.monotonic()
+        self._received_at = clock.monotonic()
         self._is_overdue = False
         self._watchers: list[Callable[[], None]] = []
 
     def account(self) -> Account:
-        """The snapshot to judge by. Raises ServiceUnavailable."""
+        """The snapshot to authorize by. Raises ServiceUnavailable."""
         if self.newest is None:
             raise ServiceUnavailable(NEVER_HEARD)
         if self.age() > self._patience:
@@ -61,11 +61,11 @@ class Directory:
 
     def age(self) -> float:
         """Seconds since the snapshot was known to be the newest; without one, since the start."""
-        return max(0.0, self._clock.monotonic() - self._heard)
+        return max(0.0, self._clock.monotonic() - self._received_at)
 
     def take(self, account: Account, as_of: float | None = None) -> None:
         """This was the newest at that monotonic time, or is now."""
-        self._heard = self._clock.monotonic() if as_of is None else as_of
+        self._received_at = self._clock.monotonic() if as_of is None else as_of
         if self._is_overdue:
             self._is_overdue = False
             logger.info("the account is known again")
@@ -82,7 +82,7 @@ class Directory:
         if not self._is_overdue and self.age() > self._patience:
             self._is_overdue = True
             logger.error(
-                "no word of the account for %d s: only administrators are served", self.age()
+                "the account was not updated for %d s: only administrators are served", self.age()
             )
             self._tell()
 

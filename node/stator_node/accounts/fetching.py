@@ -52,7 +52,7 @@ class Fetching:
         self._clock = clock
         self._nobody = Account(number)
         self._turn = asyncio.Lock()
-        self._has_heard = asyncio.Event()
+        self._has_received = asyncio.Event()
         self._unreadable = ""
         self._tasks = Tasks()
 
@@ -61,7 +61,7 @@ class Fetching:
         if has_supervisor:
             return [asyncio.create_task(self._run())]
         self._directory.take(self._nobody, math.inf)
-        self._has_heard.set()
+        self._has_received.set()
         return []
 
     async def _run(self) -> None:
@@ -73,7 +73,7 @@ class Fetching:
         """Wait a moment for the first snapshot: a gateway starts without its supervisor too."""
         with suppress(TimeoutError):
             async with asyncio.timeout(FIRST_SECONDS_MAX):
-                await self._has_heard.wait()
+                await self._has_received.wait()
 
     def following(self, operations: Mapping[str, StreamOperation]) -> dict[str, StreamOperation]:
         """The same operations; a change of the account holds here when it is answered."""
@@ -106,7 +106,7 @@ class Fetching:
                 return False
             directory.uses = dict(directory.uses.items() - uses.items())
             directory.take(account, asked_at)
-            self._has_heard.set()
+            self._has_received.set()
             return True
 
     def _read(self, answer: Answer, known: Account | None) -> Account | None:

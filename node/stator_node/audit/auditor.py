@@ -1,4 +1,4 @@
-"""The executor that puts requests on record, refused or not.
+"""The executor that writes an audit record for each request, refused or not.
 
 A management change is on record before it is carried out, and is answered when its outcome is too,
 or cannot be. All else is recorded when it has ended, and never waits.

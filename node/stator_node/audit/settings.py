@@ -1,4 +1,4 @@
-"""What is audited, and where to. All that a process without an audit imports of this room."""
+"""Audit settings: the only module of this package that is imported when the audit is off."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""The sink that is a table of the pool, made when it is missed.
+"""The audit sink that writes to a table of the pool, and creates it if it is missing.
 
 A record is an item for each table that it names. Only the first has `principal`, so the index has
-it once. These writes begin behind the guard and the auditor: no policy stops them, and they are
-not recorded.
+it once. These writes begin behind the authorizer and the auditor: no policy stops them, and they
+are not recorded.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Records on their way to a sink: a bounded queue, and one task that writes batches from it.
+"""A bounded queue of audit records, and one task that writes them to the sink in batches.
 
 A record that is insisted on goes with the next batch, however long the queue is. A batch that fails
 is written again, so a sink may get a record twice; its eventID tells.
@@ -46,15 +46,15 @@ class Trail:
         self._queue: deque[Record] = deque()  # A batch stays in it until it is written.
         self._urgent: dict[asyncio.Future[str | None], Record] = {}  # told why not, or None
         self._owed: list[Record] = []  # outcomes of changes, which are never dropped
-        self._trouble: str | None = None
-        self._dropped_told = 0
+        self._problem: str | None = None
+        self._dropped_logged = 0
         self._any, self._hurry, self._idle = asyncio.Event(), asyncio.Event(), asyncio.Event()
         self._writing = asyncio.create_task(self._run())
 
     def offer(self, record: Record) -> None:
         """It is dropped if the queue is full."""
         if len(record.line) > self._room:
-            if self.dropped == self._dropped_told:
+            if self.dropped == self._dropped_logged:
                 log.error("the audit's queue is full: records of items and reads are dropped")
             self.dropped += 1
             return
@@ -72,7 +72,7 @@ class Trail:
         self._urgent.pop(told, None)
         if not told.done():
             self._fails(f"the audit has taken nothing for {PATIENCE_SECONDS:g} seconds")
-        if (why := told.result() if told.done() else self._trouble) is not None:
+        if (why := told.result() if told.done() else self._problem) is not None:
             if keeps:
                 self._owed.append(record)
                 self._any.set()
@@ -90,7 +90,7 @@ class Trail:
         self._tell_of_dropped()
 
     def families(self) -> list[Family]:
-        fails = int(self._trouble is not None)
+        fails = int(self._problem is not None)
         return [
             Family("stator_audit_written_total", "counter", "Records written.", one(self.written)),
             Family("stator_audit_dropped_total", "counter", "Records lost.", one(self.dropped)),
@@ -139,19 +139,19 @@ class Trail:
             self._queue.popleft()
         self._room += size
         self.written += len(owed) + len(queued) + len(urgent)
-        if self._trouble is not None:
+        if self._problem is not None:
             log.warning("the audit is written again")
-        if self._trouble is not None or not self._queue:
+        if self._problem is not None or not self._queue:
             self._tell_of_dropped()
-        self._trouble = None
+        self._problem = None
         return True
 
     def _fails(self, why: str) -> None:
-        if self._trouble is None:
-            log.error("management changes are refused until they can be put on record: %s", why)
-        self._trouble = why
+        if self._problem is None:
+            log.error("management changes are refused until the audit can be written: %s", why)
+        self._problem = why
 
     def _tell_of_dropped(self) -> None:
-        if self.dropped > self._dropped_told:
-            log.error("%d records of the audit were dropped", self.dropped - self._dropped_told)
-            self._dropped_told = self.dropped
+        if self.dropped > self._dropped_logged:
+            log.error("%d records of the audit were dropped", self.dropped - self._dropped_logged)
+            self._dropped_logged = self.dropped

@@ -1,4 +1,4 @@
-"""YAML or JSON as mappings and lists that know their lines.
+"""Parses YAML or JSON into mappings and lists that remember their line numbers.
 
 A scalar stays the text that was written, or is None: `2012-10-17` is no date, and `0123` no
 number. Invariants: nesting and what aliases expand to are bounded; a key that is there twice is

@@ -1,4 +1,4 @@
-"""What a file or folder declares: Kubernetes' manifests, the short form, and policies beside them.
+"""Reads access files and folders: Kubernetes manifests, the short form, and policy files.
 
     policies: {NAME: DOCUMENT}
     groups, roles: {NAME: SPEC}

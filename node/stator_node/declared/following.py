@@ -1,4 +1,4 @@
-"""Hands the files' account to the `Book`, at the start and whenever they have changed.
+"""Watches the access files, and loads them into the `Book` at the start and after each change.
 
 Invariant: a change is taken when two looks in a row have found the same files, and only if all of
 it is sound. So a file that is being written, or has become bad, changes nothing.
@@ -32,11 +32,11 @@ class AccessFiles:
         self._opened: set[Path] = set()
         self._declaration = read(path, number, self._opened)
         self._seen = self._now()
-        self._judged: _Seen | None = None
+        self._last_read: _Seen | None = None
 
     def hand_to(self, book: Book, is_administrators: Callable[[str], bool]) -> None:
         """Now, and after each change that `run` finds."""
-        self._book, self._is_administrators = book, is_administrators
+        self._store, self._is_administrators = book, is_administrators
         self._declare(self._declaration)
 
     async def run(self) -> None:
@@ -51,7 +51,7 @@ class AccessFiles:
     def look(self) -> Members | None:
         """The declaration, if there is a new one. It reads files, and touches nothing else."""
         before, self._seen = self._seen, self._now()
-        if self._seen != before or self._seen == self._judged:
+        if self._seen != before or self._seen == self._last_read:
             return None
         declaration, refusal, self._opened = None, None, set()
         try:
@@ -59,9 +59,9 @@ class AccessFiles:
         except FileRefused as refused:
             refusal = refused
         finally:
-            self._judged, self._seen = self._seen, self._now()
-        if self._seen != self._judged:  # It has changed meanwhile, or names other files now.
-            self._judged = None
+            self._last_read, self._seen = self._seen, self._now()
+        if self._seen != self._last_read:  # It has changed meanwhile, or names other files now.
+            self._last_read = None
             return None
         if refusal is not None:
             logger.error("access unchanged: %s", refusal)
@@ -80,7 +80,7 @@ class AccessFiles:
 
     def _declare(self, declaration: Members) -> None:
         self._declaration = declaration
-        for problem in self._book.declare(declaration):
+        for problem in self._store.declare(declaration):
             logger.error("%s: %s %s: %s", self._path, problem.kind, problem.name, problem.message)
         for key_id in filter(self._is_administrators, declaration.get("keys", ())):
             logger.error("%s is an administrator's key too, so no policy holds for it", key_id)

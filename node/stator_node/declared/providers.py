@@ -1,4 +1,4 @@
-"""A file's issuer of tokens. Objects declare none: the operator brings the cluster's.
+"""Reads a token issuer from a file. On Kubernetes the operator supplies the cluster's.
 
 URL, with or without https://: {audiences: [NAME], jwks: its public key set}
 """

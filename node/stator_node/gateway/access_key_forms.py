@@ -1,4 +1,4 @@
-"""Access keys out of text, in the forms in which people have them.
+"""Parses access keys from the text formats that people keep them in.
 
 Called by `access_keys.py`. A file is JSON as AWS's commands print it, a table with a heading,
 settings or labels, or else lines of `access_key_id secret_access_key`. Invariants: what is not

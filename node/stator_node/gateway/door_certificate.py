@@ -1,7 +1,7 @@
-"""The certificate that both doors show to clients, and its replacement while they are open.
+"""The TLS certificate of the HTTP and gRPC servers, reloaded while they run.
 
-In: two PEM files, from the command line. Out: a context for the HTTP door and credentials for the
-gRPC door. The files are looked at every second: a connection that begins afterwards is shown the
+In: two PEM files, from the command line. Out: a context for the HTTP server and credentials for the
+gRPC server. The files are looked at every second: a connection that begins afterwards is shown the
 new certificate, those that are open stay. Clients show no certificate: their signatures say who
 they are. Made by `front_doors.py`. Invariant: files that do not fit each other change nothing.
 """
@@ -26,7 +26,7 @@ class CertificateRefused(Exception):
 
 
 class DoorCertificate:
-    """What the doors show. Raises CertificateRefused where the files cannot be used."""
+    """What the servers show. Raises CertificateRefused where the files cannot be used."""
 
     def __init__(self, files: DoorFiles) -> None:
         self._files = files
@@ -56,10 +56,10 @@ class DoorCertificate:
             pair = self._read()
             self.context.load_cert_chain(self._files.certificate, self._files.key)
         except (CertificateRefused, OSError) as error:
-            logger.error("the doors' certificate stays as it is: %s", error)
+            logger.error("TLS certificate unchanged: %s", error)
             return
         self._pair = pair
-        logger.info("the doors show the certificate of %s anew", self._files.certificate)
+        logger.info("TLS certificate reloaded from %s", self._files.certificate)
 
     def _read(self) -> tuple[bytes, bytes]:
         return self._files.key.read_bytes(), self._files.certificate.read_bytes()

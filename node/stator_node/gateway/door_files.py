@@ -1,4 +1,4 @@
-"""The files of the certificate that clients are shown, as the command line names them.
+"""The paths of the servers' TLS certificate and key, as the command line gives them.
 
 Apart from `door_certificate.py`, which reads them: a command line is read without gRPC.
 """

@@ -1,6 +1,6 @@
 """The id that an SDK gives to all attempts of one call, for `--deduplicate-retries`.
 
-Both doors put it into the `Caller`; `transactions/repeats.py` then does such a write once.
+Both servers put it into the `Caller`; `transactions/repeats.py` then does such a write once.
 """
 
 from __future__ import annotations

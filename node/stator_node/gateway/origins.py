@@ -1,4 +1,4 @@
-"""Where a request came from, for conditions and the audit: both doors put it into the `Caller`.
+"""Where a request came from, for conditions and the audit: both servers put it into the `Caller`.
 
 The address is the connection's. No header can name another, so behind a proxy it is the proxy's.
 """

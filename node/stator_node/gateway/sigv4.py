@@ -1,10 +1,10 @@
-"""Signature Version 4: did the holder of a known key sign this request?
+"""Verifies AWS Signature Version 4.
 
 Called by `gateway/http/request.py` for every request. In: the request as received. Out: a `Caller`,
-or one of DynamoDB's authentication errors. Two lanes: `Prepared.accepts` takes a request whose
+or one of DynamoDB's authentication errors. Two paths: `Prepared.accepts` takes a request whose
 Authorization prefix was seen before, with one hash of the body, one of the canonical request and
 one prepared HMAC; everything else goes through `_verify_in_order`, which raises the right error.
-Invariants: the quick lane accepts only what the key's secret signed within 15 minutes; signatures
+Invariants: the fast path accepts only what the key's secret signed within 15 minutes; signatures
 and tokens are compared in constant time; caches are bounded, and forgotten when the keys change.
 """
 
@@ -131,7 +131,7 @@ class Prepared:
         """Whether this is a well-signed request of the usual form; False is no verdict yet.
 
         Header values stand here as received: a signer that collapsed blanks gets its answer from
-        the other lane, and a signer that did not collapse them has still signed just these bytes.
+        the other path, and a signer that did not collapse them has still signed just these bytes.
         """
         date = headers.get(b"x-amz-date")
         if self.key is None or date is None:
@@ -290,7 +290,7 @@ class SignatureVerifier:
         access_key: AccessKey | None,
         seconds: float,
     ) -> Caller:
-        """Prepare the quick lane for the requests that follow; the caller of this one."""
+        """Prepare the fast path for the requests that follow; the caller of this one."""
         principal = None if access_key is None else access_key.principal
         expiration = None if access_key is None else access_key.expiration
         region = text(credential.region)

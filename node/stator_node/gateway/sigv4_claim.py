@@ -1,6 +1,6 @@
-"""What a request says about its signature, read from its Authorization header or its query string.
+"""Parses a request's SigV4 parameters from its Authorization header or its query string.
 
-Called by `sigv4.py` on its ordered lane. In: query pairs, headers. Out: a `Claim`, nothing of it
+Called by `sigv4.py` on its ordered path. In: query pairs, headers. Out: a `Claim`, nothing of it
 believed yet. The wordings and their order are DynamoDB's (captured 2013 to 2026).
 """
 

@@ -1,4 +1,4 @@
-"""How much work a gateway does for those who have proved nothing yet.
+"""Rate-limits the work that a gateway does for unauthenticated clients.
 
 A token must be read before it can be refused. So each address, and all together, get a number of
 units a second: one for a request, and one more for each 2 KB of it.

@@ -1,6 +1,7 @@
-"""The client's `traceparent`, where tracing is on: both doors put what comes of it in the `Caller`.
+"""Reads the client's `traceparent` into the `Caller`, where tracing is on.
 
-They ask after the signature is accepted, so strangers cannot use up what may be traced.
+They ask after the signature is accepted, so unauthenticated clients cannot use up what may be
+traced.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ TRACEPARENT: Final = "traceparent"  # an HTTP header, or gRPC metadata
 
 
 def noting_traces(verify: Verify, sample: Sample) -> Verify:
-    """The HTTP door's check of a signature, whose caller says whether the request is traced."""
+    """The HTTP server's check of a signature, whose caller says whether the request is traced."""
     header = TRACEPARENT.encode()
 
     def noting(method: bytes, url: bytes, headers: Headers, body: bytes | bytearray) -> Caller:

@@ -1,5 +1,5 @@
-"""`kubectl stator`: a running pool seen, and steered, from where `kubectl` works.
+"""`kubectl stator`: inspects and operates a running pool, wherever `kubectl` works.
 
-In: a person's words, through `kubectl`. Out: tables and reports to read, and calls of `kubectl`,
-also of `stator cluster` in the supervisor's pod. No other room imports it.
+In: command-line arguments, through `kubectl`. Out: tables and reports to read, and calls of
+`kubectl`, also of `stator cluster` in the supervisor's pod. No other package imports it.
 """

@@ -1,4 +1,4 @@
-"""`kubectl stator`: one question, one answer. Wiring, and the words that follow a deed.
+"""The entry point of `kubectl stator`: runs one command and prints its result.
 
 Called by `kubectl`, which finds the program `kubectl-stator` on the path. Returns 0, or 1 where the
 cluster cannot be reached or says no; the reason is on standard error.

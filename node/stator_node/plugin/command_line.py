@@ -1,7 +1,7 @@
-"""What `kubectl stator …` means, as settings. No wiring here (`__main__.py`), no logic.
+"""Parses the arguments of `kubectl stator` into settings.
 
 Options that `kubectl` itself has mean the same and are handed on to it. Exit codes are those of
-`stator`: 0 done, 1 it failed (the reason is on standard error), 2 the words are wrong.
+`stator`: 0 done, 1 it failed (the reason is on standard error), 2 the arguments are wrong.
 """
 
 from __future__ import annotations
@@ -35,28 +35,28 @@ class PluginSettings:
 
 
 def parse(words: list[str]) -> PluginSettings:
-    """Read the command line. Prints usage and raises SystemExit(2) for wrong words."""
+    """Read the command line. Prints usage and raises SystemExit(2) for wrong arguments."""
     parser = Parser(
-        prog="kubectl stator", description="Look at pools of storage pods, and steer them."
+        prog="kubectl stator", description="Inspect and operate Stator's storage pools."
     )
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
     status = actions.add_parser("status", help="pools, nodes, partitions: leaders, zones, lag")
-    partitions = actions.add_parser("partitions", help="partitions alone")
-    partitions.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
-    backups = actions.add_parser("backups", help="what can be restored from the pool's store")
-    backups.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
+    partitions = actions.add_parser("partitions", help="list only the partitions")
+    partitions.add_argument("subject", nargs="?", metavar="TABLE", help="only those of this table")
+    backups = actions.add_parser("backups", help="list what can be restored from the archive")
+    backups.add_argument("subject", nargs="?", metavar="TABLE", help="only those of this table")
     hot = actions.add_parser("hot", help=HOT_PURPOSE)
     add_ranking(hot)
     drain = actions.add_parser("drain", help="move leaders and replicas off a storage pod")
     drain.add_argument("node", metavar="POD", help=POD_NAMES)
-    drain.add_argument("--cancel", action="store_true", help="it stays after all")
-    replace = actions.add_parser("replace", help="give a storage pod another volume, at once")
+    drain.add_argument("--cancel", action="store_true", help="cancel the drain")
+    replace = actions.add_parser("replace", help="replace a storage pod's volume now")
     replace.add_argument("node", metavar="POD", help="the pod's name")
-    replace.add_argument("--cancel", action="store_true", help="if it has not begun yet")
-    transfer = actions.add_parser("transfer", help="have another storage pod lead a partition")
+    replace.add_argument("--cancel", action="store_true", help="cancel it, if it has not begun")
+    transfer = actions.add_parser("transfer", help="transfer a partition's leadership to a pod")
     transfer.add_argument("subject", metavar="PARTITION", type=_partition)
     transfer.add_argument("node", metavar="POD", help=POD_NAMES)
-    report = actions.add_parser("report", help="write what helps to find a fault into one file")
+    report = actions.add_parser("report", help="write a support bundle, without secrets")
     report.add_argument("--file", type=Path, help="the file (stator-report-NAMESPACE-TIME.tar.gz)")
     report.add_argument(
         "--log-lines",
@@ -68,7 +68,7 @@ def parse(words: list[str]) -> PluginSettings:
         _add_common(action)
     for action in (status, partitions, backups, hot):
         action.add_argument(
-            "--output", "-o", choices=("table", "json"), default="table", help="how to print it"
+            "--output", "-o", choices=("table", "json"), default="table", help="the output format"
         )
     members = vars(parser.parse_args(words))
     options = _kubectl_options(members)

@@ -1,7 +1,7 @@
-"""`kubectl` as the plugin uses it: objects, logs, and commands in pods.
+"""Runs `kubectl` for the plugin: gets objects and logs, and executes commands in pods.
 
-In: words. Out: JSON or text. The plugin has no client of its own for the Kubernetes API: it may do
-what the person's `kubectl` may, and nothing more. Invariant: no Secret is ever asked for.
+In: arguments. Out: JSON or text. The plugin has no client of its own for the Kubernetes API: it may
+do what the person's `kubectl` may, and nothing more. Invariant: no Secret is ever asked for.
 """
 
 from __future__ import annotations

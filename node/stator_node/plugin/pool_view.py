@@ -1,4 +1,4 @@
-"""One pool, out of its Kubernetes objects and of what its supervisor says.
+"""Formats a pool's status from its Kubernetes objects and its supervisor's report.
 
 In: objects as `kubectl` gives them, and the answer of `stator cluster status`. Out: tables for
 people, and JSON with the same in it. Pure. Invariant: a pool whose supervisor cannot be asked is

@@ -1,4 +1,4 @@
-"""Pools as they are found, and questions to their supervisors.
+"""Finds pools and queries their supervisors.
 
 In: `kubectl`. Out: `PoolView`. A supervisor is asked by `stator cluster` in its own pod, so nothing
 of it is reachable from outside that was not before, and what may be asked is what may be executed.

@@ -1,4 +1,4 @@
-"""A support bundle: what helps to find a fault, in one file that can be sent to somebody.
+"""Writes a support bundle: one file with what helps to diagnose a fault.
 
 In: `kubectl`. Out: a .tar.gz of objects, events, logs and what supervisors say. What could not be
 had is said in the file `missing.txt`, and the rest is there all the same. Invariant: no Secret is
@@ -61,7 +61,7 @@ def write_report(kubectl: Kubectl, file: Path, log_lines: int, version: str) -> 
             words = ("logs", pod, f"--container={container}", f"--tail={log_lines}")
             gather(f"logs/{pod}/{container}.log", kubectl, *words)
             gather(f"logs/{pod}/{container}.previous.log", kubectl, *words, "--previous")
-    # A container that was never started again has no log before this one: that is no news.
+    # A container that was never started again has no log before this one: that is expected.
     missing = [each for each in missing if ".previous.log" not in each]
     if missing:
         contents["missing.txt"] = "".join(f"{each}\n" for each in missing)

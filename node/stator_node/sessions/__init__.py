@@ -1,5 +1,5 @@
-"""Temporary credentials at a gateway: STS, and who a session or a bearer token is.
+"""Temporary credentials at a gateway: STS, session tokens and bearer tokens.
 
-In: the account that the gateway knows, and tokens. Out: sealed sessions, and callers. Nothing here
-is stored, and nothing asks another process.
+In: the account that the gateway knows, and tokens. Out: encrypted sessions, and callers. Nothing
+here is stored, and nothing asks another process.
 """

@@ -74,13 +74,13 @@ class Bearers:
             if verdict.version == account.version and self._clock.monotonic() < verdict.until:
                 return verdict.caller
             del self._verdicts[asked]
-        verdict = self._judge(account, token, role, nobody)
+        verdict = self._evaluate(account, token, role, nobody)
         if len(self._verdicts) >= KNOWN_MAX:
             del self._verdicts[next(iter(self._verdicts))]
         self._verdicts[asked] = verdict
         return verdict.caller
 
-    def _judge(self, account: Account, token: str, role: str, nobody: Caller) -> _Verdict:
+    def _evaluate(self, account: Account, token: str, role: str, nobody: Caller) -> _Verdict:
         now = self._clock.now()
         web = _verified(account, token, now)
         # Without the signature, which has more than one spelling.

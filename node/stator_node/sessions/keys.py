@@ -1,8 +1,8 @@
-"""The keys of sessions: issued, and found again by their tokens alone.
+"""Issues the access keys of sessions, and recovers them from their tokens alone.
 
-Both doors' verifiers ask `find`, through the `Directory`. Invariants: what is kept is bounded, and
-forgotten when the account or an administrator's key changes; a session that was seen to have ended
-stays so, wherever the clock goes next.
+Both servers' verifiers ask `find`, through the `Directory`. Invariants: what is kept is bounded,
+and forgotten when the account or an administrator's key changes; a session that was seen to have
+ended stays so, wherever the clock goes next.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ INVALID: Final = "The security token included in the request is invalid."
 
 
 class Ends:
-    """Judges ends by the wall clock, and remembers the latest of those that have passed."""
+    """Checks expiry by the wall clock, and remembers the latest of those that have passed."""
 
     def __init__(self, clock: Clock) -> None:
         self._now = clock.now
@@ -59,7 +59,7 @@ class SessionKeys:
         self._clock = clock
         self._noise = noise
         self._ends = Ends(clock)
-        # The same principal each time, so that the guard keeps its decisions.
+        # The same principal each time, so that the authorizer keeps its decisions.
         self._known: dict[tuple[str, str], tuple[Session, AccessKey]] = {}
         access_keys.watch(self._known.clear)
 

@@ -37,7 +37,7 @@ def seal(secret: bytes, key_id: str, session: Session, nonce: bytes) -> str:
 
 
 def unseal(secret: bytes, key_id: str, token: bytes) -> Session | None:
-    """None: it was not sealed with this secret for this id."""
+    """None: it was not encrypted with this secret for this id."""
     from cryptography.exceptions import InvalidTag
 
     try:

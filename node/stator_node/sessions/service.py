@@ -1,7 +1,7 @@
 """STS: the executor that answers its four operations, and passes all others on.
 
-It stands before the guard: whether a role may be assumed is the trust policy's word, and the other
-two need no permission. Invariant: no other process is asked.
+It stands before the authorizer: whether a role may be assumed is up to the trust policy, and the
+other two need no permission. Invariant: no other process is asked.
 """
 
 from __future__ import annotations

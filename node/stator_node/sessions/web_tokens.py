@@ -1,4 +1,4 @@
-"""Whose OpenID Connect token is this? Verified offline, by the keys of the account's providers.
+"""Verifies OpenID Connect tokens offline, with the keys of the account's providers.
 
 Invariants: nothing is fetched, whatever a token names; the algorithm follows from the provider's
 key, never from the token, and is never a symmetric one; no error repeats a token's text.

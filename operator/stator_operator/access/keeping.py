@@ -1,4 +1,4 @@
-"""Keeps each pool's supervisor supplied with all that the objects of its namespace declare.
+"""Sends each pool's supervisor everything that the access objects of its namespace declare.
 
 Run by `each_pool.py`, so that no queue of other objects stands before a key that is disabled. A
 watch wakes it. Invariant: a declaration is made of whole lists of all five kinds, or not at all.

@@ -1,4 +1,4 @@
-"""What is said of an object of access. Pure.
+"""Computes the status of an access object. Pure.
 
 `Accepted`: it has no flaw. `Ready`: the pool's supervisor has it as it is written, and it works.
 """

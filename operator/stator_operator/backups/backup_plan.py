@@ -1,4 +1,4 @@
-"""What is asked for a Backup, and what the answers mean. Pure."""
+"""Plans a Backup: the request to the supervisor, and the status from its answer. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One look at an object whose work a supervisor does: read it, take a step, write its status."""
+"""The shared reconcile of objects whose work a supervisor does: read, take a step, write status."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ class Looking(ABC):
 
     async def __call__(self, key: Key) -> float | None:
         """Look at the object once. Raises ApiError."""
-        around = Surroundings(self.observer, self.status_writer.metrics, key.namespace)
-        body = await around.get(key.kind, key.name)
+        context = Surroundings(self.observer, self.status_writer.metrics, key.namespace)
+        body = await context.get(key.kind, key.name)
         if body is None:
-            around.metrics.said(key.kind, key.namespace, key.name, [])
+            context.metrics.said(key.kind, key.namespace, key.name, [])
             return None
         try:
-            outcome = await self.step(around, body)
+            outcome = await self.step(context, body)
         except Held as held:
             outcome = self.hindered(held)
         except (Refused, WebhookFails) as error:
@@ -47,7 +47,7 @@ class Looking(ABC):
         return outcome.again
 
     @abstractmethod
-    async def step(self, around: Surroundings, body: Object) -> Outcome | None:
+    async def step(self, context: Surroundings, body: Object) -> Outcome | None:
         """None: the object was let go. Raises Held."""
 
     @abstractmethod

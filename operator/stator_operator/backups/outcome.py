@@ -1,4 +1,4 @@
-"""What one look at an object of this room comes to, and the status that says it. Pure."""
+"""The outcome of one reconcile of this package's objects, and the status made from it. Pure."""
 
 from __future__ import annotations
 

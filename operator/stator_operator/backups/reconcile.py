@@ -1,4 +1,4 @@
-"""The reconcile of Backups, ScheduledBackups, Restores and Rehearsals: ask, plan, say how it is.
+"""Reconciles Backups, ScheduledBackups, Restores and Rehearsals.
 
 The supervisor does the work and remembers it by a token that follows from the object. So a
 reconcile may be broken off anywhere and begin again in another process.
@@ -31,11 +31,11 @@ class BackupReconcile(Looking):
 
     ends = True
 
-    async def step(self, around: Surroundings, body: Object) -> Outcome | None:
+    async def step(self, context: Surroundings, body: Object) -> Outcome | None:
         if "deletionTimestamp" in body["metadata"]:
-            await _let_go(around, body)
+            await _let_go(context, body)
             return None
-        return await _STEPS[body["kind"]](around, body, self.wall())
+        return await _STEPS[body["kind"]](context, body, self.wall())
 
     def hindered(self, held: Held) -> Outcome:
         return _waiting(held, Outcome())
@@ -46,69 +46,69 @@ def _waiting(held: Held, outcome: Outcome) -> Outcome:
     return replace(outcome, conditions=conditions, again=HELD_SECONDS)
 
 
-async def _backup(around: Surroundings, body: Object, _: datetime) -> Outcome:
-    await around.set_finalizers(body, backup_plan.finalizers(body))
+async def _backup(context: Surroundings, body: Object, _: datetime) -> Outcome:
+    await context.set_finalizers(body, backup_plan.finalizers(body))
     arn = backup_plan.arn_of(body)
     if arn is None and succeeded(body) is False:
         return Outcome()
-    pool = body["status"]["pool"] if arn else await around.pool_of(body["spec"]["tableName"])
+    pool = body["status"]["pool"] if arn else await context.pool_of(body["spec"]["tableName"])
     try:
         if arn is not None:
-            found = await around.run(pool, "DescribeBackup", {"BackupArn": arn})
+            found = await context.run(pool, "DescribeBackup", {"BackupArn": arn})
             details = found["BackupDescription"]["BackupDetails"]
             if details["BackupStatus"] == "AVAILABLE":
                 return backup_plan.outcome(pool, details)
         # Asked again, this also tells of a backup that will never end.
-        made = await around.run(pool, "StatorCreateBackup", backup_plan.request(body))
+        made = await context.run(pool, "StatorCreateBackup", backup_plan.request(body))
     except Held as held:
         return backup_plan.hindered(body, held)
     return backup_plan.outcome(pool, made["BackupDetails"])
 
 
-async def _let_go(around: Surroundings, body: Object) -> None:
+async def _let_go(context: Surroundings, body: Object) -> None:
     if body["kind"] == "Backup":
         if backup_plan.takes_backup_along(body):
-            await _delete_from_store(around, body)
-        await around.set_finalizers(body, backup_plan.finalizers(body))
+            await _delete_from_store(context, body)
+        await context.set_finalizers(body, backup_plan.finalizers(body))
 
 
-async def _delete_from_store(around: Surroundings, backup: Object) -> None:
+async def _delete_from_store(context: Surroundings, backup: Object) -> None:
     """Where no pool is left to delete it, as in a namespace that goes, it stays."""
     arn = backup_plan.arn_of(backup)
     try:
         if arn is not None:
-            await around.run(backup["status"]["pool"], "DeleteBackup", {"BackupArn": arn})
+            await context.run(backup["status"]["pool"], "DeleteBackup", {"BackupArn": arn})
     except Held as held:
         is_out_of_reach = held.reason in ("PoolUnknown", "NoArchive")
         if not is_out_of_reach and held.error != "BackupNotFoundException":
             raise
 
 
-async def _scheduled_backup(around: Surroundings, body: Object, now: datetime) -> Outcome:
-    labelled = await around.backups(f"{scheduled_plan.SCHEDULE_LABEL}={body['metadata']['name']}")
+async def _scheduled_backup(context: Surroundings, body: Object, now: datetime) -> Outcome:
+    labelled = await context.backups(f"{scheduled_plan.SCHEDULE_LABEL}={body['metadata']['name']}")
     plan = scheduled_plan.plan(body, labelled, now)
     # A mistake is told now, not at the first run.
-    await around.pool(await around.pool_of(body["spec"]["tableName"]))
+    await context.pool(await context.pool_of(body["spec"]["tableName"]))
     if plan.make is not None:
-        await around.make(plan.make)
+        await context.make(plan.make)
     for backup in plan.delete:
         try:
-            await _delete_from_store(around, backup)
+            await _delete_from_store(context, backup)
         except Held as held:
             return _waiting(held, plan.outcome)
-        await around.delete(backup)
+        await context.delete(backup)
     return plan.outcome
 
 
-async def _rehearsal(around: Surroundings, body: Object, now: datetime) -> Outcome:
-    pool = await around.pool_of(body["spec"]["tableName"])
-    await around.pool(pool)
+async def _rehearsal(context: Surroundings, body: Object, now: datetime) -> Outcome:
+    pool = await context.pool_of(body["spec"]["tableName"])
+    await context.pool(pool)
     request = rehearsal_plan.request(body)
-    answer = None if request is None else await around.run(pool, "StatorRehearse", request)
+    answer = None if request is None else await context.run(pool, "StatorRehearse", request)
     return rehearsal_plan.outcome(body, answer, now)
 
 
-async def _restore(around: Surroundings, body: Object, _: datetime) -> Outcome:
+async def _restore(context: Surroundings, body: Object, _: datetime) -> Outcome:
     if succeeded(body) is not None:
         return Outcome()
     pool, target = body["spec"]["pool"], body["spec"]["tableName"]
@@ -119,16 +119,16 @@ async def _restore(around: Surroundings, body: Object, _: datetime) -> Outcome:
             return restore_plan.CANCELLED
         else:
             name = body["spec"]["source"].get("backup")
-            backup = None if name is None else await around.get("Backup", name)
+            backup = None if name is None else await context.get("Backup", name)
             request = restore_plan.dry_run(
-                body, await around.pool(pool), await around.tables(target), backup
+                body, await context.pool(pool), await context.tables(target), backup
             )
-        restore = (await around.run(pool, "StatorRestore", request))["Restore"]
+        restore = (await context.run(pool, "StatorRestore", request))["Restore"]
     except Held as held:
         return restore_plan.hindered(body, held)
     if restore["Status"] == "IN_PROGRESS" and body["spec"].get("cancel"):
-        await around.run(pool, "StatorCancelRestore", {"TableName": target})
-    tables = await around.adopt(pool, target) if restore["Status"] == "COMPLETED" else []
+        await context.run(pool, "StatorCancelRestore", {"TableName": target})
+    tables = await context.adopt(pool, target) if restore["Status"] == "COMPLETED" else []
     return restore_plan.outcome(restore, tables)
 
 

@@ -1,4 +1,4 @@
-"""What is asked for a Rehearsal, and what the answers mean. Pure.
+"""Plans a Rehearsal: the request to the supervisor, and the status from its answer. Pure.
 
 A run stands in the status before it is asked for, so the next operator asks about the same one.
 """

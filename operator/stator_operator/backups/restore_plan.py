@@ -1,4 +1,4 @@
-"""What is asked for a Restore, and what the answers mean. Pure.
+"""Plans a Restore: the requests to the supervisor, and the status from its answers. Pure.
 
 Until its status says Feasible, only dry runs are asked for. The Table object comes last: an
 earlier one would make an empty table.

@@ -1,4 +1,4 @@
-"""What the reconciles of this room read and write: objects of one namespace, and its supervisors.
+"""The context of a reconcile: access to the objects of one namespace and to its supervisors.
 
 Whatever keeps a supervisor from doing what is asked is raised as Held. ApiError goes through.
 """

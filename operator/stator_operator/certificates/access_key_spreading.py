@@ -1,4 +1,4 @@
-"""Has a changed access key reach the gateways of a pool within seconds.
+"""Propagates a changed access key to the gateways of a pool within seconds.
 
 A kubelet brings a changed Secret into a pod when it next looks at the pod: every minute or two, and
 at once when the pod's object changes. So the version of the Secret is written onto the gateways'

@@ -1,4 +1,4 @@
-"""How the operator and a pool's supervisor prove to each other who they are.
+"""Mutual TLS between the operator and a pool's supervisor.
 
 In: the supervisor's pod, and the Secret that it shows its certificate from. Out: a TLS context, in
 which the operator shows the same certificate: who has it is of the pool. Read by `observe.py`, used

@@ -1,1 +1,1 @@
-"""GlobalTable objects: a pure planner, and the shell that tells the supervisor."""
+"""GlobalTable objects: a pure planner, and the reconcile that calls the supervisor."""

@@ -1,6 +1,6 @@
-"""What is asked for a GlobalTable, and the status that the answer makes. Pure.
+"""Plans a GlobalTable: the request to the supervisor, and the status from its answer. Pure.
 
-Requests and answers are those of the node's `regions/own_operations.py`. Invariant: figures that
+Requests and answers are those of the node's `regions/own_operations.py`. Invariant: statistics that
 only waver change no status.
 """
 

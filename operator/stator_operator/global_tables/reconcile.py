@@ -1,4 +1,4 @@
-"""The reconcile of a GlobalTable: tell this cluster's supervisor what is wanted, say how it is.
+"""Reconciles a GlobalTable: sends its spec to this cluster's supervisor, and writes its status.
 
 The supervisors of the Regions agree among themselves, and no operator speaks to another cluster.
 Invariant: the finalizer is there before the Region joins, and stays while it has to leave.
@@ -19,47 +19,47 @@ _LETS_GO = ("NameInUse", "TableUnknown", "PoolUnknown", "NoRegion")
 class GlobalTableReconcile(Looking):
     ends = False
 
-    async def step(self, around: Surroundings, body: Object) -> Outcome | None:
+    async def step(self, context: Surroundings, body: Object) -> Outcome | None:
         try:
-            if outcome := await _want(around, body):
+            if outcome := await _want(context, body):
                 return outcome
         except Held as held:
             if not (plan.is_ending(body) and held.reason in _LETS_GO):
                 raise
-        await around.set_finalizers(body, plan.finalizers(body, holds=False))
+        await context.set_finalizers(body, plan.finalizers(body, holds=False))
         return None
 
     def hindered(self, held: Held) -> Outcome:
         return plan.hindered(held)
 
 
-async def _want(around: Surroundings, body: Object) -> Outcome | None:
+async def _want(context: Surroundings, body: Object) -> Outcome | None:
     """None: the object may go. Raises Held."""
     if plan.is_ending(body) and plan.FINALIZER not in body["metadata"].get("finalizers", ()):
         return None
-    speaker = plan.speaker(body, await around.namesakes(body))
+    speaker = plan.speaker(body, await context.namesakes(body))
     if speaker != body["metadata"]["name"]:
         raise Held("NameInUse", f"GlobalTable {speaker} has this tableName: delete one of them")
-    pool = await _pool_of(around, body)
-    spec = (await around.any_pool(pool))["spec"]
+    pool = await _pool_of(context, body)
+    spec = (await context.any_pool(pool))["spec"]
     if "region" not in spec:
         raise Held("NoRegion", f"StoragePool {pool} is no Region: set its spec.region")
     own = spec["region"]["name"]
-    await around.set_finalizers(body, plan.finalizers(body, holds=True))
-    table = await around.ask(pool, "PUT", "/v1/replicas", plan.request(body, own))
+    await context.set_finalizers(body, plan.finalizers(body, holds=True))
+    table = await context.ask(pool, "PUT", "/v1/replicas", plan.request(body, own))
     if plan.is_ending(body) and not plan.has_to_leave(table):
         return None
     return plan.outcome(body, pool, own, table)
 
 
-async def _pool_of(around: Surroundings, body: Object) -> str:
+async def _pool_of(context: Surroundings, body: Object) -> str:
     """A witness has no Table object. A retained table outlives its own, and is still a replica."""
     if witness := body["spec"].get("witness"):
-        pool = await around.get("StoragePool", witness["pool"])
+        pool = await context.get("StoragePool", witness["pool"])
         if pool and pool["spec"].get("region", {}).get("name") == witness["region"]:
             return str(witness["pool"])
     try:
-        return await around.pool_of(body["spec"]["tableName"])
+        return await context.pool_of(body["spec"]["tableName"])
     except Held as held:
         if "pool" not in body.get("status", {}):
             if witness and not held.passes:

@@ -1,4 +1,4 @@
-"""What the operator may do in a cluster: the rules of its roles, and nothing that it does not need.
+"""The operator's RBAC rules, with nothing that it does not need.
 
 In: nothing. Out: rules as RBAC has them, for the chart, whose test compares, and for the tests
 against a real API server. `served_rules` go into a Role of each namespace that it serves, or into

@@ -1,4 +1,4 @@
-"""What was applied, and what came of it: so that nothing is written while nothing changes.
+"""Remembers what was applied and its result, so that nothing is written while nothing changes.
 
 In: what `apply.py` sent and what the API server made of it. Out: whether an object is still just
 that. The API server fills in and normalizes, so what is there is compared with its own answer and

@@ -1,4 +1,4 @@
-"""What is said of an object in its status, and since when.
+"""Merges an object's status conditions, keeping their transition times.
 
 In: the conditions that hold now, those in the present status, the time. Out: the list that is
 written. Invariant: `lastTransitionTime` moves only when the status of a condition does, so a

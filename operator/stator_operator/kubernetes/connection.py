@@ -1,4 +1,4 @@
-"""How the Kubernetes API is reached, and as whom.
+"""Loads the address and credentials of the Kubernetes API, and keeps them fresh.
 
 In: the ServiceAccount of the pod that this runs in, or else the files that KUBECONFIG names, as the
 `kubernetes` package loads them. Out: its client, for `api.py`. `watches.py` has kopf log in with

@@ -1,4 +1,4 @@
-"""What the Kubernetes API may answer instead of doing what was asked, as exceptions.
+"""The errors of the Kubernetes API, as exceptions.
 
 In: an `ApiException` of the `kubernetes` package, from `api.py`. Out: the subclass of it that says
 what can be done, in one line that fits a condition. Caught by those who ask, and in the end by

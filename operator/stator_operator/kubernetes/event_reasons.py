@@ -1,4 +1,4 @@
-"""Which changes of an object's conditions people are told of by an Event: a closed list. Pure.
+"""The closed list of condition changes that produce an Event. Pure.
 
 In: the conditions that an object has and those that it is to have. Out: what is to be said. People,
 alerts and runbooks know the reasons by name, so each stands in `EVENTS` once; a change for a reason
@@ -146,7 +146,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "StatementIneffective": "Warning",
     "Disabled": "Normal",
 }
-# At the beginning nothing serves yet: that is no news.
+# At the beginning nothing serves yet: that is expected.
 _NO_NEWS_AT_FIRST: Final = frozenset({"Ready", "FullyReplicated"})
 
 

@@ -1,4 +1,4 @@
-"""One active operator: who holds the Lease works, who does not waits, who loses it ends.
+"""Leader election by a Lease: the holder works, the others wait, and one that loses it exits.
 
 In: the Lease object, as it is read every few seconds, and a clock that no one sets. Out: whether to
 take it, renew it, wait, or end (`next_step`, pure); `LeaseHolder` asks the API accordingly. Used by

@@ -1,4 +1,4 @@
-"""Writes an object's status where it has changed, and says by Events what has.
+"""Writes an object's status if it has changed, and posts Events for the changes.
 
 In: an object as it was read, and its status as it should be. Out: one write, or none. Called at the
 end of a reconcile, and nowhere else, so a status never says what was not carried out.

@@ -1,4 +1,4 @@
-"""Who signs the tokens of the cluster's service accounts, and with which keys.
+"""Discovers the issuer of the cluster's service account tokens, and its public keys.
 
 In: the API server, which tells every service account both. Out: a provider of a pool's account, so
 that gateways verify tokens without asking anybody. Invariant: an API server that is away takes no
@@ -52,7 +52,7 @@ class TokenIssuer:
         self._renew_at = float("-inf")
 
     async def current(self) -> Issuer | None:
-        """None: the cluster tells of none. Raises ApiError while it has never been heard."""
+        """None: the cluster tells of none. Raises ApiError while it has never answered."""
         if self._clock() < self._renew_at:
             return self._known
         try:

@@ -1,4 +1,4 @@
-"""Whether the watches still tell what happens: a stream may be open and dead.
+"""Detects stale watches: a stream may be open and deliver nothing.
 
 In: what the watches told (`watches.py`), and now and then a list of the same objects, which is
 always true (`resync.py`). Out: how old each watch's last word is, and whether one is behind. A
@@ -59,7 +59,7 @@ class WatchFreshness:
         )
 
     def measure(self) -> None:
-        """Write the figures down, as they are now."""
+        """Write the metrics down, as they are now."""
         now = self._clock()
         for kind, last in self._last_word.items():
             self._metrics.watch_ages[kind] = now - last

@@ -1,4 +1,4 @@
-"""The watches: something has happened to an object, so whoever is concerned is to be looked at.
+"""Watches objects, and queues a reconcile for each one that an event concerns.
 
 In: events, from kopf, which lists and watches, begins again after 410 and dead connections, and is
 used for nothing else: no handler of it holds state, writes annotations or sets finalizers. Out:

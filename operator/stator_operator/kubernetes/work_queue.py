@@ -1,4 +1,4 @@
-"""Which object is looked at next: each by one worker at a time, as soon as something has happened.
+"""The queue of objects to reconcile: each by one worker at a time, as soon as it changes.
 
 In: keys, from `watches.py` (something happened), from the resync (time has passed) and from
 reconciles (look again then). Out: calls of a reconcile. `Backlog` decides, without a clock of its
@@ -118,12 +118,12 @@ class WorkQueue:
         self._metrics = metrics
         self._backlog = Backlog()
         self._failures: dict[Key, int] = {}
-        self._news: dict[Key, float] = {}  # since when nothing has happened to what is waited for
+        self._quiet_since: dict[Key, float] = {}  # of each key that is waited for
         self._woken = asyncio.Event()
 
     def wake(self, key: Key) -> None:
         """Something has happened to an object: have it looked at."""
-        self._news[key] = self._now()
+        self._quiet_since[key] = self._now()
         self._add(key, 0.0)
 
     def look(self, key: Key) -> None:
@@ -184,10 +184,10 @@ class WorkQueue:
 
     def _again(self, key: Key, asked_for: float | None) -> float | None:
         if asked_for is None:
-            self._news.pop(key, None)
+            self._quiet_since.pop(key, None)
             return None
         now = self._now()
-        return again_seconds(asked_for, now - self._news.setdefault(key, now))
+        return again_seconds(asked_for, now - self._quiet_since.setdefault(key, now))
 
     def _failed(self, key: Key, asked_for: float) -> float:
         self._failures[key] = self._failures.get(key, 0) + 1

@@ -1,7 +1,7 @@
 """The Deployment of a pool's gateways: HTTP and gRPC, no volume, any number of them.
 
 In: a `Pool`. Out: the object. A gateway finds the storage pods by the headless Service's name and
-is ready as soon as it has heard them, so it needs neither the operator nor the Kubernetes API.
+is ready as soon as it has reached them, so it needs neither the operator nor the Kubernetes API.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ Object = dict[str, Any]
 HTTP_PORT = 8_000
 GRPC_PORT = 8_001
 GRACE_SECONDS = 30
-# The nodes send new connections to a pod that ends until they have heard of it.
+# The nodes send new connections to a pod that ends until they have learnt of it.
 PAUSE_SECONDS = 2
 HTTPS = "https"
 HTTPS_PATH = "/etc/stator/https"

@@ -1,4 +1,4 @@
-"""Who may connect to whom: storage pods hear their own pool, gateways everybody.
+"""A pool's NetworkPolicies: storage pods admit their own pool, gateways everybody.
 
 The kubelet's probes come from the node itself, which policies let in.
 """
@@ -57,7 +57,7 @@ def _port(port: int) -> Object:
 
 
 def policy(pool: Pool, name: str, component: str, *ingress: Object) -> Object:
-    """Pods of a component hear what these rules let in, and everybody who asks for their figures.
+    """Pods of a component accept what these rules let in, and everybody who asks for their metrics.
 
     What changes anything on that port is answered to the pod itself alone.
     """

@@ -1,4 +1,4 @@
-"""What pods of every kind share: security, where they stand, ports and probes.
+"""What pods of every kind share: security context, placement, ports and probes.
 
 In: a `Pool`. Out: parts of pod templates, for `stateful_set.py` and `gateway_deployment.py`.
 Invariant: every pod passes the level `restricted` of the Pod Security Standards, and no template

@@ -1,4 +1,4 @@
-"""What may be disturbed at one time: one storage pod of a pool over all its zones, one gateway.
+"""A pool's PodDisruptionBudgets: one storage pod at a time over all zones, and one gateway.
 
 Two storage pods in different zones may hold two replicas of one partition, so a budget for each
 zone would allow what must not happen. Kubernetes counts pods that are ready, and a pod is ready

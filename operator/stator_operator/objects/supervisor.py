@@ -1,4 +1,4 @@
-"""The one pod of a pool that steers: its StatefulSet, Service and policy.
+"""The StatefulSet, Service and NetworkPolicy of a pool's supervisor.
 
 In: a `Pool`. Out: the objects. What it must remember is on a small volume; while it is away, items
 are read and written all the same, so it is one pod and has no budget. Two of it never run at one

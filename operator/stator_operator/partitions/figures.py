@@ -1,7 +1,7 @@
-"""Figures that move with every write: shown when they have moved enough to matter. Pure.
+"""Decides when statistics that move with every write have moved enough to be published. Pure.
 
-In: figures as they are, and as a status has them. Out: those that the status is to have. Called by
-`tables/status.py` and `objects.py`. Invariant: figures that grow are written a number of
+In: statistics as they are, and as a status has them. Out: those that the status is to have. Called
+by `tables/status.py` and `objects.py`. Invariant: statistics that grow are written a number of
 times that follows their logarithm, so busy tables do not keep the API server busy.
 """
 

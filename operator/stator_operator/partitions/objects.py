@@ -1,10 +1,10 @@
-"""Partitions as objects, for people: what to write so that the objects say what there is. Pure.
+"""Plans the writes that bring Partition objects up to date. Pure.
 
 In: the supervisor's lines about partitions (GET /v1/partitions), the pods, and the objects as they
 were written last. Out: actions, a bounded number at a time, the ones that people wait for first.
 Called by `publishing.py`. Invariants: an object is written when a leader, a replica, a
-range or what is lacking has changed; figures alone have it written when they have moved by a tenth;
-a lag counts when it is long, and then by its order of magnitude.
+range or what is lacking has changed; statistics alone have it written when they have moved by a
+tenth; a lag counts when it is long, and then by its order of magnitude.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Publishes the partitions of each pool as Partition objects: a view for people, with restraint.
+"""Publishes each pool's partitions as Partition objects, for people, with few writes.
 
 In: what a pool's supervisor says of its partitions, every few seconds. Out: few writes
 (`objects.py` says which). What was written is remembered, and read anew only now and

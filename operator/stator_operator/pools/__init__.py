@@ -1,4 +1,4 @@
-"""The reconcile of a StoragePool: observe, plan, apply, say.
+"""Reconciles a StoragePool: observe, plan, apply, write the status.
 
 In: a pool's key, from the queue. Out: its children and its status. Begin with `reconcile.py`.
 """

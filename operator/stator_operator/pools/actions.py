@@ -1,4 +1,4 @@
-"""What may be done to a pool, and what is said where something is not: the planner's words.
+"""The planner's output types: actions on a pool, and reasons to wait.
 
 In: nothing; `plan.py` and its parts give these, `apply.py` carries the actions out one by one.
 Each is safe to repeat, and names what it is about by its uid where a name may have passed on.

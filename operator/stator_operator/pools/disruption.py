@@ -1,4 +1,4 @@
-"""When a storage pod may be taken down: what a restart and a replacement both ask first.
+"""Decides when a storage pod may be taken down, for a restart or a replacement.
 
 In: what is there. Out: None, or the reason why not, for people; and how many pods must stay.
 Invariants: never two pods of a pool at one time; none while a partition lacks a replica, except one

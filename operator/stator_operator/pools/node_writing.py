@@ -1,4 +1,4 @@
-"""Carries out what a plan asks of a pool's storage nodes: by their supervisor.
+"""Carries out a plan's actions on storage nodes, through their supervisor.
 
 In: an action of `plan.py` that names a node, from `apply.py`, and where that supervisor is.
 Out: requests, each of which may be repeated; for what it refuses, the reason, as a plan has it.

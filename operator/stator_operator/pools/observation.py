@@ -1,4 +1,4 @@
-"""What is there of a pool: pods, StatefulSets, claims, and the storage nodes that run in the pods.
+"""The observed state of a pool: pods, StatefulSets, claims, and the storage nodes in the pods.
 
 In: filled in by whoever reads the Kubernetes API and asks the pool's supervisor. Out: what
 `plan.py` and its parts decide by. Nothing here decides. Invariant: what nobody could tell is
@@ -113,7 +113,7 @@ class ObservedNode:
 
 @dataclass(frozen=True, slots=True)
 class ObservedArchive:
-    """The supervisor's word on the store. `trouble`: reason and message. `lags`: by table."""
+    """The supervisor's report on the store. `trouble`: reason and message. `lags`: by table."""
 
     trouble: tuple[str, str] | None
     lags: dict[str, float]
@@ -121,7 +121,7 @@ class ObservedArchive:
 
 @dataclass(frozen=True, slots=True)
 class ObservedKeys:
-    """The supervisor's word on encryption, in sentences: keys that are away, and what is left."""
+    """The supervisor's report on encryption, in sentences: keys that are away, and what is left."""
 
     away: tuple[str, ...]
     left: tuple[str, ...]

@@ -1,4 +1,4 @@
-"""Reads what is there: of the Kubernetes API, and of a pool's supervisor. Decides nothing.
+"""Reads the observed state from the Kubernetes API and a pool's supervisor. Decides nothing.
 
 In: the key of an object, from a reconcile. Out: objects, as they are now; what is not there is None
 or absent. ApiError goes through: without a whole picture nothing is planned.

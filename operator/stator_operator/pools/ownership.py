@@ -1,4 +1,4 @@
-"""Whose an object is: what somebody else made under a name of ours is left alone. Pure.
+"""Checks ownership: an object that somebody else made under one of our names is left alone. Pure.
 
 In: what is to be applied and what has those names now. Out: what may be applied, and the reasons
 why the rest may not, which a pool's status and Events say.

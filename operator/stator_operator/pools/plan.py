@@ -1,4 +1,4 @@
-"""What to do next for a pool: from what is wanted and what is there to actions, nothing else.
+"""Plans a pool: from its desired and observed state to actions. Pure.
 
 In: a `Pool` and an `ObservedPool`. Out: actions that may all be carried out now, in this order, and
 the reasons why others must wait. Called again and again; whoever carries the actions out may stop

@@ -21,8 +21,8 @@ MESSAGE_CHARACTERS_MAX = 500
 def lost_seconds(pod: Object, now: datetime) -> float | None:
     """How long the pod's machine or volume has been out of reach; None: it is not.
 
-    A pod that should have ended and is still there stands on a machine that nobody hears; one that
-    Kubernetes finds no place for has its volume where nothing can run.
+    A pod that should have ended and is still there stands on a machine that is unreachable; one
+    that Kubernetes finds no place for has its volume where nothing can run.
     """
     deadline = pod["metadata"].get("deletionTimestamp")
     if deadline is not None:

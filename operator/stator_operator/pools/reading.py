@@ -1,4 +1,4 @@
-"""What a pool's objects and its supervisor say, as the planner takes it. Pure.
+"""Converts a pool's objects and its supervisor's report into the planner's types. Pure.
 
 In: objects as the API gives them (`observe.py` has read them) and the supervisor's answer to
 GET /v1/pool. Out: `ObservedPool`, and the cluster's id that pods and volumes carry. Invariant: what

@@ -1,4 +1,4 @@
-"""The reconcile of a StoragePool: observe, plan, apply, say how it is.
+"""Reconciles a StoragePool: observe, plan, apply, write the status.
 
 In: a pool's key, from the queue. Out: nothing but what `apply.py` and `status_writing.py` write.
 Level-triggered: it asks what is there, never what has happened, so it may be called at any time,
@@ -62,7 +62,7 @@ class PoolReconcile:
             raise
         if found is None:
             self.writer.applied.forget(key)
-            self._forget_figures(key)
+            self._forget_metrics(key)
             return None
         if "deletionTimestamp" in found.body["metadata"]:
             return None  # Kubernetes deletes its children; nothing of ours has to be done before.
@@ -119,7 +119,7 @@ class PoolReconcile:
         others = [each for each in conditions if each["type"] != accepted.type]
         await self.status_writer.write(body, {**before, "conditions": [*said, *others]})
 
-    def _forget_figures(self, key: Key) -> None:
+    def _forget_metrics(self, key: Key) -> None:
         metrics = self.status_writer.metrics
         metrics.said(key.kind, key.namespace, key.name, [])
         metrics.certificate_ends(key.namespace, key.name, None)

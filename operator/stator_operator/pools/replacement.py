@@ -1,4 +1,4 @@
-"""A pod gets another volume: its machine or volume is lost, or a person asks for it.
+"""Plans the replacement of a pod's volume: when its machine or volume is lost, or on request.
 
 In: a `Pool` and what is there. Out: actions into the plan of `plan.py`. The new volume is
 empty, so the pod becomes another node; the old one is given up as soon as the new one answers, and

@@ -1,4 +1,4 @@
-"""A newer template comes to the pods: zone by zone, one pod at a time.
+"""Plans rolling restarts for a new pod template: zone by zone, one pod at a time.
 
 In: a `Pool` and what is there. Out: at most one RestartPod into the plan of `plan.py`. What
 the pod leads is led by others before it ends: its preStop hook sees to it. Invariants: those of

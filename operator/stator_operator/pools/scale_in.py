@@ -1,4 +1,4 @@
-"""Fewer pods per zone, in two phases: what they hold is moved away, then they go.
+"""Plans a scale-in in two phases: the pods' replicas are moved away, then the pods are removed.
 
 In: a `Pool` and what is there. Out: actions into the plan of `plan.py`; the StatefulSet is
 made smaller by `sets.py` when a pod's claim is marked EMPTY here and the node still is. Each
@@ -55,7 +55,7 @@ def _stay(claim: ObservedClaim, observed: ObservedPool, draft: Draft) -> None:
     if claim.departure is Departure.EMPTY:
         draft.do(MarkClaim(claim.name, claim.uid, Departure.LEAVING))
     elif node is None or not node.is_heard:
-        return  # It is started again, and heard then.
+        return  # It is started again, and reports then.
     elif node.is_draining:
         draft.do(KeepNode(node.node_id))
     else:
@@ -93,7 +93,7 @@ def _held(nodes: list[ObservedNode], observed: ObservedPool) -> str | None:
     if nodes:
         held = sum(each.replicas for each in nodes)
         return f"it still holds {held} replicas" if held else None
-    # It never was heard, as a pod that never started: whole partitions have nothing there.
+    # It never reported, as a pod that never started: whole partitions have nothing there.
     return None if observed.lacking == 0 else "it has not been heard, and replicas are lacking"
 
 

@@ -1,7 +1,7 @@
-"""What a reconcile asks of a pool's supervisor: JSON over HTTP, one request at a time.
+"""The client of a supervisor's operator API: JSON over HTTP, one request at a time.
 
 In: the address of the supervisor's pod, as `supervisor_address` reads it off the pod, and what is
-asked for; the supervisor's own door, in the node package, says what may be. Out: the answer's
+asked for; the supervisor's operator API, in the node package, says what may be. Out: the answer's
 members; `SupervisorRefused` with the reason, where it says no, `SupervisorAway` where nobody
 answers. The operator asks, the supervisor never does: so storage pods need no access to the
 Kubernetes API. Used by `observe.py`, `apply.py` and every reconcile that a pool answers for.

@@ -1,4 +1,4 @@
-"""The supervisor gets another volume: its machine or volume is lost, or a person asks for it.
+"""Plans a new volume for the supervisor: when its machine or volume is lost, or on request.
 
 In: a `Pool` and what is there. Out: actions into the plan of `plan.py`. With an empty volume
 the supervisor asks the storage pods first, and rebuilds its record of what they hold; so it may

@@ -1,6 +1,6 @@
 """Who may do what in a pool: AccessPolicy, AccessUser, AccessGroup, AccessRole and AccessKey.
 
-The schemas give the shape alone. `stator_core.manifests` judges the rest, as it does for files.
+The schemas give the shape alone. `stator_core.manifests` validates the rest, as it does for files.
 """
 
 from __future__ import annotations

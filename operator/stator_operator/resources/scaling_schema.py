@@ -1,6 +1,6 @@
 """`autoScaling` of a Table and of its global indexes, in the words of Application Auto Scaling.
 
-A schedule's text and its time zone are judged by the supervisor, and shown in a condition.
+A schedule's text and its time zone are validated by the supervisor, and shown in a condition.
 """
 
 from __future__ import annotations

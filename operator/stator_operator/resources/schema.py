@@ -1,4 +1,4 @@
-"""The words that the custom resources are described in, and their OpenAPI form.
+"""The types in which the custom resources' schemas are written, and their OpenAPI form.
 
 In: what `table_resource.py`, `storage_pool_resource.py` and `partition_resource.py` say of their
 fields. Out: dictionaries for `custom_resource.py`. Invariant: everything has a bound (length,

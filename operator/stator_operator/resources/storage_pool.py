@@ -1,4 +1,4 @@
-"""A StoragePool as the planners take it: its object read once, into a type that cannot be wrong.
+"""Parses a StoragePool object into the typed `Pool` that planners take.
 
 In: the object as the API server gives it, which its schema has checked, and the operator's own
 settings. Out: `Pool`. Read by the builders in `objects/` and by `pools/plan.py`.

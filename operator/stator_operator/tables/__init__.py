@@ -1,4 +1,4 @@
-"""Table objects, both ways: an object's wish to the supervisor, a client's ask to the object.
+"""Table objects, both ways: specs go to the supervisor, clients' change requests to the object.
 
-In: a table's key from the queue, asks from supervisors. Begin with `reconcile.py`.
+In: a table's key from the queue, change requests from supervisors. Begin with `reconcile.py`.
 """

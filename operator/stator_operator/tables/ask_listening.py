@@ -1,8 +1,8 @@
-"""Hears what the clients of a pool ask of tables: one wait at the pool's supervisor.
+"""Long-polls a pool's supervisor for its clients' requests to change tables.
 
-In: the asks of a pool's supervisor. Out: calls of `ask_taking.py`, one after the other. Run by
-`each_pool.py`. Invariant: what is asked is heard again until it was taken up or its client has
-given up.
+In: the change requests of a pool's supervisor. Out: calls of `ask_taking.py`, one after the other.
+Run by `each_pool.py`. Invariant: what is asked is received again until it was taken up or its
+client has given up.
 """
 
 from __future__ import annotations

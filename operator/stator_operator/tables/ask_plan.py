@@ -1,9 +1,9 @@
-"""What becomes of a client's change of a table: which object says it from now on. Pure.
+"""Plans a client's change of a table: which object is created, patched or deleted for it. Pure.
 
-In: an ask, as a supervisor tells of it (GET /v1/asks), the objects with that table name, and whose
-the table is. Out: what to write, or the error that the client gets. Called by `ask_taking.py`, and
-again for the same ask where the operator was killed in between: an object that was made for an ask
-carries its id, and a change that is in the object already is no change.
+In: a change request, as a supervisor tells of it (GET /v1/asks), the objects with that table name,
+and whose the table is. Out: what to write, or the error that the client gets. Called by
+`ask_taking.py`, and again for the same request where the operator was killed in between: an object
+that was made for a request carries its id, and a change that is in the object already is no change.
 """
 
 from __future__ import annotations
@@ -81,7 +81,7 @@ Decision = MakeObject | PatchObject | DeleteObject | ReleaseObject | DeleteBare 
 
 
 def ask_of(members: Object) -> Ask:
-    """An ask as the supervisor says it."""
+    """A change request as the supervisor says it."""
     return Ask(
         members["id"],
         members["operation"],

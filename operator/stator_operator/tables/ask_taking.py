@@ -1,10 +1,10 @@
-"""Takes up what a pool's clients ask of tables: into objects first, then to the supervisor.
+"""Handles a client's change request: writes it into an object, then tells the supervisor.
 
-In: asks, from `ask_listening.py`. Out: a Table made, changed or deleted, and the supervisor's word
-that the client's own request may be carried out; or the error that the client gets. May be broken
-off anywhere and be called again for the same ask. Objects are made and changed by their version and
-not by server-side apply: that cannot take away what somebody else's field manager has set, as an
-index that kubectl applied.
+In: change requests, from `ask_listening.py`. Out: a Table made, changed or deleted, and the
+supervisor's permission that the client's own request may be carried out; or the error that the
+client gets. May be broken off anywhere and be called again for the same request. Objects are made
+and changed by their version and not by server-side apply: that cannot take away what somebody
+else's field manager has set, as an index that kubectl applied.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ CONFLICTS_MAX = 5
 
 @dataclass(frozen=True, slots=True)
 class Asker:
-    """Whose ask it is: the clients of a pool."""
+    """The pool whose client sent a change request."""
 
     namespace: str
     pool: str

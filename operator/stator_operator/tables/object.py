@@ -1,4 +1,4 @@
-"""A Table as its planner takes it: its object read once, and what its pool's supervisor says of it.
+"""Parses a Table object, and its supervisor's entry for it, into the planner's types.
 
 In: objects as the API server gives them, which their schema has checked, and the supervisor's
 answer to GET /v1/tables/NAME. Out: `TableObject`, `SupervisorEntry`. Read by `plan.py`,
@@ -73,7 +73,7 @@ class TableObject:
 class SupervisorEntry:
     """What a supervisor says of a table name. `description`: DynamoDB's, None: no such table.
 
-    `object_uid` and `generation`: whose wish it knows, and which; None, 0: nobody's. `refused`:
+    `object_uid` and `generation`: whose spec it knows, and which; None, 0: nobody's. `refused`:
     DynamoDB's error and text. `scaling`: a reason and a message, of a table with auto scaling.
     """
 

@@ -1,4 +1,4 @@
-"""Reads what there is of a Table: objects, and what its pool's supervisor says. Decides nothing.
+"""Reads a Table's observed state from objects and from its pool's supervisor. Decides nothing.
 
 In: the key of an object, or the name of a table. Out: objects as they are now, and `ObservedTable`
 for `plan.py`. ApiError goes through. Used by `reconcile.py` and `ask_taking.py`.

@@ -1,4 +1,4 @@
-"""The reconcile of a Table: observe, plan, carry out, say how it is.
+"""Reconciles a Table: observe, plan, apply, write the status.
 
 In: a table's key, from the queue. Out: nothing but what `writing.py` and `status_writing.py`
 write. Level-triggered, like that of a pool: it may be called at any time, be broken off anywhere,

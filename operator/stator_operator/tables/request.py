@@ -1,4 +1,4 @@
-"""A Table's spec as the body that is asked of a supervisor, and back: only the spelling differs.
+"""Converts a Table's spec to the request body for a supervisor, and back.
 
 In: the spec of a Table, or a body as the supervisor says it. Out: the other. A body is that of
 CreateTable with the time to live beside it (`stator_core.wishes.desired_table`). Called where an

@@ -1,4 +1,4 @@
-"""A client's change of a table, brought into the spec of its object, beside what others changed.
+"""Merges a client's change of a table into its object's spec, keeping what others changed.
 
 In: the spec as it is, and the table before and after the client's request, as specs. Out: a merge
 patch (RFC 7386) of the spec. Called by `ask_plan.py`. Invariants: what the client did not change is

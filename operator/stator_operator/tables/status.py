@@ -1,7 +1,7 @@
 """What a Table's status says: DynamoDB's own words, partitions, and conditions that say what to do.
 
 In: what `plan.py` was given, what came of it, and the status as it is. Out: the status. Pure.
-Invariants: the same world gives the same status; figures that move with every write are written
+Invariants: the same world gives the same status; statistics that move with every write are written
 anew only when they have moved by a tenth, so a busy table does not keep the API server busy.
 """
 
@@ -37,7 +37,7 @@ def table_status(
     )
     status: Object = {"observedGeneration": table.generation, "pool": table.pool}
     if own is not None:
-        status |= _described(own) | _figures(own, before)
+        status |= _described(own) | _statistics(own, before)
     elif waiting is not None and waiting.reason == "SupervisorAway":
         status = {**before, **status}  # What was seen last is all that is known.
     if table.is_ending and table.table_id is not None:
@@ -81,7 +81,7 @@ def _index(shown: Object) -> Object:
     return status
 
 
-def _figures(entry: SupervisorEntry, before: Object) -> Object:
+def _statistics(entry: SupervisorEntry, before: Object) -> Object:
     if entry.description is None:
         return {}
     found = {

@@ -1,7 +1,7 @@
 """The grammar of conditions, and what is wrong with a text before any name or value is known.
 
 Sources: AWS Developer Guide, "Condition and filter expressions, operators, and functions"; the
-order of complaints as captured in 2026.
+order of errors as captured in 2026.
 """
 
 from __future__ import annotations
@@ -175,7 +175,7 @@ def test_only_size_is_an_operand_and_only_the_others_are_conditions(text, name) 
         (".".join("a" * 33) + " = :v", "The document path has too many nesting levels"),
     ],
 )
-def test_the_complaint_that_ranks_first_is_the_one_raised(text, expected) -> None:
+def test_the_error_that_ranks_first_is_the_one_raised(text, expected) -> None:
     assert refused(text).startswith(expected)
 
 

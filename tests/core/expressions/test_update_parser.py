@@ -115,7 +115,7 @@ def test_functions_of_conditions_are_not_allowed() -> None:
         ("SET a.b.c = :v SET c = :v", 'The "SET" section'),
     ],
 )
-def test_the_complaint_that_ranks_first_is_the_one_raised(text, expected) -> None:
+def test_the_error_that_ranks_first_is_the_one_raised(text, expected) -> None:
     assert refused(text).startswith(expected)
 
 

@@ -79,6 +79,6 @@ def test_a_select_must_fit_its_table(rest, words):
     assert words in refusal(FROM + rest)
 
 
-def test_the_index_is_judged_before_the_select_list_and_read_eventually():
+def test_the_index_is_checked_before_the_select_list_and_read_eventually():
     assert "multi-attribute" in refusal("SELECT COUNT(*) FROM Indexed.several")
     assert refusal(FROM + ".lean", ConsistentRead=True).startswith("Strongly consistent read is")

@@ -260,7 +260,9 @@ GLANCES = glances.OF_ONE_TABLE | glances.OF_BATCHES
 
 
 @given(st.data(), st.sampled_from(sorted(GLANCES)))
-def test_a_glance_sees_the_keys_that_the_parser_does_or_nothing(data: Any, operation: str) -> None:
+def test_the_fast_path_sees_the_keys_that_the_parser_does_or_nothing(
+    data: Any, operation: str
+) -> None:
     part = data.draw(PARTS.get(operation, HOLDERS))
     if operation in glances.OF_BATCHES:
         body = {"RequestItems": {"Music": part}}

@@ -1,4 +1,4 @@
-"""The life of tables and indexes: every step, and what each state refuses."""
+"""The lifecycle of tables and indexes: every step, and what each state refuses."""
 
 from __future__ import annotations
 

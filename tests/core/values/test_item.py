@@ -163,7 +163,7 @@ def test_a_wrong_json_type_is_a_serialization_error(item, message) -> None:
 
 
 def test_a_refused_item_keeps_what_the_refusal_depends_on() -> None:
-    """The slow lane of a request reads the item again: string booleans must still be strings."""
+    """The slow path of a request reads the item again: string booleans must still be strings."""
     item = {"a": {"BOOL": "true"}, "b": {"N": "x"}}
     for _ in range(2):
         with pytest.raises(ValueRefused):
@@ -226,7 +226,7 @@ def test_a_binary_has_one_text_alone(kind: str, content: str) -> None:
         validate_item({"pk": {kind: content if kind == "B" else [content]}})
 
 
-def test_the_fast_lane_leaves_what_is_odd_to_the_ordered_checks() -> None:
+def test_the_fast_path_leaves_what_is_odd_to_the_ordered_checks() -> None:
     """Also what is legal though odd: only they can tell how it was written."""
     assert accept_item({"a": {"S": "xyz"}}) == validate_item({"a": {"S": "xyz"}}) == 4
     assert accept_item({"a": {"BOOL": "true"}}) is None

@@ -321,7 +321,7 @@ def remove_cgroups(name: str) -> None:
 
 
 def run(*command: str, check: bool = True) -> None:
-    """A command of the network namespace that is entered. Raises NotReady with its complaint."""
+    """A command of the network namespace that is entered. Raises NotReady with its stderr."""
     words = [command[0] if "/" in command[0] else str(found(command[0])), *command[1:]]
     done = subprocess.run(words, capture_output=True, text=True, timeout=30, check=False)
     if check and done.returncode:

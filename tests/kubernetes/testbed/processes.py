@@ -68,7 +68,7 @@ class Processes:
         self._end(name, signal.SIGKILL)
 
     def stop(self, name: str) -> None:
-        """SIGTERM, and kill -9 where that is not heard."""
+        """SIGTERM, and kill -9 where that is ignored."""
         self._end(name, signal.SIGTERM)
 
     def kill_all(self) -> None:

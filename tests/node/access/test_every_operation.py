@@ -19,7 +19,7 @@ NAME = "Secrets"
 # Nobody can be denied these. A role's trust policy decides the first two.
 FREE = {"DescribeEndpoints", *(each for each in OPERATIONS if each.startswith("sts:"))}
 JUDGED = [each for each in OPERATIONS if each not in FREE]
-# AWS judges these on `*`: they list what there is, or read metrics.
+# AWS evaluates these on `*`: they list what there is, or read metrics.
 ON_STAR = re.compile(
     r"DescribeLimits|List(GlobalTables|ContributorInsights)|Stator(DescribeArchive|ExplainAccess)"
     r"|application-autoscaling:Describe.*|monitoring:(GetMetric.*|ListMetrics)"

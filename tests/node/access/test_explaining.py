@@ -1,4 +1,4 @@
-"""`stator access explain` and IAM's simulator at a real server: they say what the guard does."""
+"""`stator access explain` and IAM's simulator at a real server: they agree with the authorizer."""
 
 from __future__ import annotations
 
@@ -94,7 +94,9 @@ def of(owner: str) -> dict:
         ("DescribeEndpoints", {}, True),
     ],
 )
-def test_a_request_is_explained_as_it_is_judged(world, explain, operation, body, allowed) -> None:
+def test_a_request_is_explained_as_it_is_evaluated(
+    world, explain, operation, body, allowed
+) -> None:
     words = "--user", "ann", operation, "--request", json.dumps(body), "--output", "json"
     answer = json.loads(explain(*words))
     with closing(blackbox.Connection(world.url, world.keys["ann"])) as connection:

@@ -1,4 +1,4 @@
-"""The guard in front of a router in this process: lanes, caches, conditions and other Regions."""
+"""The authorizer before an in-process router: fast paths, caches, conditions and Regions."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Served:
 
 
 class Front:
-    """A guard, and behind it something that serves whatever gets there."""
+    """An authorizer, and behind it something that serves whatever gets there."""
 
     def __init__(self, executor: Any = None, catalog: Catalog | None = None, **table: Any) -> None:
         self.catalog, self.clock = catalog or Catalog(MemoryItemStore()), ManualClock()
@@ -125,7 +125,7 @@ def test_a_kept_decision_asks_the_connection_and_the_key_each_time(
     assert front.refuses(ann, "q", origin=allowed)
 
 
-def test_lanes_let_through_what_a_hearing_would_and_spare_it() -> None:
+def test_fast_paths_let_through_what_full_evaluation_would_and_spare_it() -> None:
     names = ["pk", "sk", "a", "c"]
     conditions = [
         only_keys("p"),
@@ -199,11 +199,11 @@ def test_what_is_kept_is_bounded_and_goes_with_the_account() -> None:
     for _ in range(5):
         front.get(replace(ann))
     kept = front.guard
-    assert len(kept._lanes) == len(kept._hearing._judge.plans) == 3
+    assert len(kept._fast_paths) == len(kept._hearing._evaluator.plans) == 3
 
     front.directory.take(Account(ACCOUNT, "next"))
-    assert not kept._lanes
-    assert not kept._hearing._judge.plans
+    assert not kept._fast_paths
+    assert not kept._hearing._evaluator.plans
 
 
 def test_a_policy_that_an_earlier_release_ignored_refuses_nobody() -> None:
@@ -268,7 +268,9 @@ def two_regions(near: dict[str, Any], far: dict[str, Any]) -> Front:
     return Front(Forwarding(Served(), REGION, ACCOUNT, endpoints, calls), **near)
 
 
-def test_another_regions_table_is_judged_by_the_callers_policies_here_and_its_own_there() -> None:
+def test_another_regions_table_is_evaluated_by_the_callers_policies_here_and_its_own_there() -> (
+    None
+):
     replica = {"replication": Replication(REGION, (Peer("far", "b:1", "id"),))}
     own_keys = user(ACCOUNT, allow(Condition=only_keys("p")))
     not_ann = {"policies": of_table(deny(Principal={"AWS": own_keys.arn}))}

@@ -397,7 +397,7 @@ def test_statements_are_refused_each_by_itself(world: World) -> None:
     assert second == {"Item": key("ann"), **ON}
 
 
-def test_grpc_is_judged_alike(world: World) -> None:
+def test_grpc_is_evaluated_alike(world: World) -> None:
     world.grant(
         allow("dynamodb:GetItem", T, Condition=OWN | {"IpAddress": {"aws:SourceIp": "127.0.0.1"}})
     )

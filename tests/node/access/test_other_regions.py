@@ -1,4 +1,4 @@
-"""What a request does in another Region is judged by that Region's policies. Real processes."""
+"""What a request does in another Region is evaluated by that Region's policies. Real processes."""
 
 import itertools
 

@@ -1,4 +1,4 @@
-"""Scalable targets and alarms are judged by their own ARNs, tags and keys. A real server."""
+"""Scalable targets and alarms are evaluated by their own ARNs, tags and keys. A real server."""
 
 import pytest
 
@@ -75,7 +75,7 @@ def test_tags_that_are_set_or_removed_are_keys(server):
     assert is_denied(ann("monitoring:PutMetricAlarm", **ALARM, Tags=tags))
 
 
-def test_an_alarm_is_judged_by_its_tags_and_actions(server):
+def test_an_alarm_is_evaluated_by_its_tags_and_actions(server):
     ann, acting = server.ann[THERE], {"ForAnyValue:StringLike": {"cloudwatch:AlarmActions": "*:x"}}
     server.grant(deny(**LOCKED), deny(Condition=acting))
     other = ALARM | {"AlarmName": "other"}

@@ -1,4 +1,4 @@
-"""The account's keys at both doors: whose they are, and when they stop, on the quick lane too."""
+"""The account's keys at both servers: whose they are, and when they stop, on the fast path too."""
 
 import pytest
 from botocore.credentials import Credentials

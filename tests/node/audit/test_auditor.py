@@ -162,7 +162,7 @@ def test_users_and_sessions_are_named_and_their_secrets_are_not(server):
     assert [each for each in (key[1], *session[1:], "hush") if each in server.written] == []
 
 
-def test_the_other_door_and_the_other_services_are_recorded(server):
+def test_the_other_server_and_the_other_services_are_recorded(server):
     async def by_grpc():
         address = f"127.0.0.1:{server.grpc_port}"
         async with Client(address, tls=False, access_key_id="g", secret_access_key="s") as grpc:

@@ -1,4 +1,4 @@
-"""Both doors show a certificate, and another as soon as the files hold another."""
+"""Both servers show a certificate, and another as soon as the files hold another."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ HEALTHY = b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 
 class Folder:
-    """Two authorities, and the files that the doors have."""
+    """Two authorities, and the files that the servers have."""
 
     def __init__(self, path: Path) -> None:
         self.authorities = [Authority(path, name) for name in ("old", "new")]
@@ -86,13 +86,13 @@ async def ask_http(doors: FrontDoors, tls: ssl.SSLContext | None) -> bytes:
 
 
 async def ask_grpc(doors: FrontDoors, root: bytes) -> None:
-    """A health check. Raises grpc.aio.AioRpcError where the door is not trusted."""
+    """A health check. Raises grpc.aio.AioRpcError where the server is not trusted."""
     credentials = grpc.ssl_channel_credentials(root)
     async with grpc.aio.secure_channel(f"127.0.0.1:{doors.grpc_port}", credentials) as channel:
         await channel.unary_unary("/grpc.health.v1.Health/Check")(b"", timeout=10)
 
 
-def test_both_doors_speak_tls_to_who_trusts_them(folder: Folder) -> None:
+def test_both_servers_speak_tls_to_who_trusts_them(folder: Folder) -> None:
     async def body(doors: FrontDoors) -> None:
         assert b"200" in await ask_http(doors, folder.trusting(0))
         await ask_grpc(doors, folder.root(0))
@@ -150,7 +150,7 @@ def test_files_that_do_not_fit_change_nothing(
         assert b"200" in await ask_http(doors, folder.trusting(0))
 
     with_doors(folder.files, body)
-    assert "the doors' certificate stays as it is" in caplog.text
+    assert "TLS certificate unchanged" in caplog.text
     assert "PRIVATE" not in caplog.text
 
 

@@ -1,4 +1,4 @@
-"""`--deduplicate-retries`: what the doors pass on, and boto3's own retries after a lost answer."""
+"""`--deduplicate-retries`: what the servers pass on, and boto3's retries after a lost answer."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ TABLE = "Counters"
 
 
 @pytest.mark.parametrize("flags", [[], [ON]])
-def test_both_doors_pass_an_id_of_bounded_length_where_they_are_told_to(flags):
+def test_both_servers_pass_an_id_of_bounded_length_where_they_are_told_to(flags):
     table = SmallTable()
     sent = [{ID: "a"}, {}, {ID: ""}, {ID: "b" * 128}, {ID: "c" * 129}]
 

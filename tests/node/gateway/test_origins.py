@@ -1,4 +1,4 @@
-"""The origin of a request, as each door learns it."""
+"""The origin of a request, as each server learns it."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Signature Version 4: whatever botocore signs is accepted, whatever was changed since is not.
 
-botocore is the judge here: it made the signatures. The words are DynamoDB's.
+botocore is the reference here: it made the signatures. The words are DynamoDB's.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ def authorized(request: Request, old: bytes, new: bytes) -> Request:
     return changed(request, b"authorization", header.replace(old, new))
 
 
-def test_what_botocore_signs_is_accepted_on_both_lanes() -> None:
+def test_what_botocore_signs_is_accepted_on_both_paths() -> None:
     """The first request of a kind is verified in order, the second by what was prepared then."""
     door = verifier()
     first, second = (request_of(sign(body)) for body in (b'{"a":1}', b'{"b":2}'))
@@ -224,7 +224,7 @@ def test_every_wrong_element_of_the_scope_is_named_in_order() -> None:
     )
 
 
-def test_a_door_of_one_region_takes_no_other() -> None:
+def test_a_server_of_one_region_takes_no_other() -> None:
     request = request_of(sign(region="us-east-1"))
 
     assert verifier().verify(*request).region == "us-east-1"
@@ -270,7 +270,7 @@ def test_a_token_must_be_the_keys_own_and_only_temporary_keys_have_one() -> None
     assert refusal(verifier(), own) == ("UnrecognizedClientException", WRONG_TOKEN)
 
 
-def test_a_temporary_key_ends_when_it_says_so_also_on_the_quick_lane() -> None:
+def test_a_temporary_key_ends_when_it_says_so_also_on_the_fast_path() -> None:
     clock = ManualClock()
     expiring = AccessKey(ACCESS_KEY, SECRET, "token", clock.now() + 10)
     door = SignatureVerifier(AccessKeys({ACCESS_KEY: expiring}), clock)

@@ -1,4 +1,4 @@
-"""Both doors, with tracing on: what they take for a parent, and the log line of a 500."""
+"""Both servers, with tracing on: what they take for a parent, and the log line of a 500."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from support.traces import CLIENT_SPAN, SpanCollector, traceparent
 
 
 def with_doors(table, ask, *flags):
-    """`ask` gets a function for each door that takes headers."""
+    """`ask` gets a function for each server that takes headers."""
 
     def connect(doors):
         with (
@@ -53,7 +53,7 @@ def endpoint():
 
 
 @pytest.mark.parametrize("is_on", [False, True])
-def test_both_doors_take_a_traceparent_where_there_is_a_collector(is_on, endpoint):
+def test_both_servers_take_a_traceparent_where_there_is_a_collector(is_on, endpoint):
     def ask(*doors):
         for door in doors:
             for sent in (traceparent(9), traceparent(9, "00"), "nonsense"):

@@ -1,4 +1,4 @@
-"""A bearer token as a session; tests/examples/test_go_client.py shows one through the door."""
+"""A bearer token as a session; tests/examples/test_go_client.py shows one through the server."""
 
 import asyncio
 
@@ -108,7 +108,7 @@ def test_a_flood_of_bad_tokens_is_cut_short_and_holds_up_no_good_one():
 
 
 @pytest.mark.parametrize("has_keys,has_providers", [(True, False), (False, True), (False, False)])
-def test_a_door_without_tls_says_why_unless_it_is_open_to_all(has_keys, has_providers):
+def test_a_server_without_tls_says_why_unless_it_is_open_to_all(has_keys, has_providers):
     door = Door(web=WEB)
     if not has_providers:
         door.declare()

@@ -1,4 +1,4 @@
-"""Sessions at the verifier, in both its lanes: changes of the account, and clocks that jump."""
+"""Sessions at the verifier, in both its paths: changes of the account, and clocks that jump."""
 
 from dataclasses import replace
 
@@ -20,7 +20,7 @@ ROLES = {"r": role(action="dynamodb:GetItem", uid="first")}
 
 def used_session(gateway):
     key = gateway.assume("r")
-    assert gateway.caller(key) is gateway.caller(key)  # It is in the quick lane.
+    assert gateway.caller(key) is gateway.caller(key)  # It is in the fast path.
     return key
 
 

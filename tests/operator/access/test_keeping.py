@@ -1,4 +1,4 @@
-"""The objects of access, from a pretended API to a supervisor's own book, in virtual time."""
+"""The objects of access, from a fake API to a supervisor's account store, in virtual time."""
 
 from __future__ import annotations
 
@@ -179,7 +179,7 @@ async def test_a_policy_whose_deny_never_applies_holds_with_a_warning(scene):
 
 
 @played
-async def test_a_secret_is_imported_and_an_emptied_one_opens_no_door(scene):
+async def test_a_secret_is_imported_and_an_emptied_one_admits_nobody(scene):
     scene.put_secret("report-key", AWS_ACCESS_KEY_ID="OWN\n", AWS_SECRET_ACCESS_KEY="hush")
     scene.change(*KEY, expiresAt="2026-11-20T12:00:05Z")
     await asyncio.sleep(11)

@@ -289,7 +289,7 @@ def test_keys_are_neither_read_nor_shown() -> None:
     play(scene)
 
 
-def test_what_is_written_is_among_the_figures() -> None:
+def test_what_is_written_is_among_the_metrics() -> None:
     async def scene(world: World) -> None:
         await world.once()
         assert f'kind="Pod"}} {len(GATEWAYS)}' in world.metrics.text()

@@ -53,7 +53,7 @@ def laid(folder: Path, secret: Object) -> TlsFiles:
 def asked(
     folder: Path, ask: Callable[[SupervisorClient, int], Awaitable[Members]], secret: Object
 ) -> Members:
-    """What `ask` gets of a supervisor's door that shows this Secret's certificate."""
+    """What `ask` gets of a supervisor's server that shows this Secret's certificate."""
 
     async def answering(_: OperatorRequest) -> Members:
         return {"well": True}

@@ -91,7 +91,7 @@ def test_each_region_has_its_state_and_lag_and_this_one_stays_ready():
     assert said(body, "Ready")["status"] == "True"
 
 
-def test_figures_that_waver_change_nothing():
+def test_statistics_that_waver_change_nothing():
     first = seen(body_of(), troubled("ClockSkew", "it is 7.1 s ahead"))
 
     assert seen(first, troubled("ClockSkew", "it is 7.3 s ahead", LagSeconds=3)) == first

@@ -1,4 +1,4 @@
-"""Requests to the Kubernetes API, and what its refusals mean, against a pretended one."""
+"""Requests to the Kubernetes API, and what its refusals mean, against a fake one."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def ask(
     what: Callable[[KubernetesApi, PretendedApi], Awaitable[Any]],
     answers: Callable[[Asked], web.Response | None] = lambda _: None,
 ) -> Any:
-    """The outcome of asking a pretended API."""
+    """The outcome of asking a fake API."""
 
     async def asked() -> Any:
         async with PretendedApi(answers) as server:

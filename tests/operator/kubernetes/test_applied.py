@@ -33,7 +33,7 @@ def test_what_is_as_the_api_server_left_it_is_not_applied_again() -> None:
     assert applied.still_holds(KEY, WANTED, {**ANSWER, "status": {"new": 1}})
 
 
-def test_an_edit_a_deletion_and_another_wish_are_seen() -> None:
+def test_an_edit_a_deletion_and_another_spec_are_seen() -> None:
     applied = Applied()
     applied.remember(KEY, WANTED, ANSWER)
 

@@ -34,7 +34,7 @@ def test_a_change_is_said_and_no_change_is_not() -> None:
     assert list(changes(after, after)) == []
 
 
-def test_that_nothing_serves_at_the_beginning_is_no_news() -> None:
+def test_that_nothing_serves_at_the_beginning_posts_no_event() -> None:
     first = [condition("Ready", "False", "PodsNotReady"), condition("Accepted", "True", "Accepted")]
 
     assert list(changes([], first)) == []

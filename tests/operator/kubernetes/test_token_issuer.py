@@ -58,7 +58,7 @@ def test_keys_are_renewed_and_outlast_an_api_server_that_is_away():
     assert cluster.kid_after(RENEW_SECONDS) == "two"
 
 
-def test_an_api_server_that_was_never_heard_is_not_taken_for_one_without_an_issuer():
+def test_an_api_server_that_never_answered_is_not_taken_for_one_without_an_issuer():
     cluster = Cluster()
     cluster.status = 503
     with pytest.raises(Unavailable):

@@ -1,4 +1,4 @@
-"""The watches, on kopf, against a pretended API: streams that die, are too old, or go quiet."""
+"""The watches, on kopf, against a fake API: streams that die, are too old, or go quiet."""
 
 from __future__ import annotations
 

@@ -153,13 +153,13 @@ def test_storage_pods_are_started_and_named_before_they_are_ready() -> None:
     assert service["publishNotReadyAddresses"] is True
 
 
-def test_clients_find_both_doors() -> None:
+def test_clients_find_both_servers() -> None:
     ports = {each["name"]: each["port"] for each in gateway_service(POOL)["spec"]["ports"]}
 
     assert ports == {"http": 8000, "grpc": 8001}
 
 
-def test_storage_pods_hear_their_pool_alone() -> None:
+def test_storage_pods_admit_their_pool_alone() -> None:
     rule, _ = storage_policy(POOL)["spec"]["ingress"]
     own, gateways, supervisor = (each["podSelector"]["matchLabels"] for each in rule["from"])
 
@@ -169,7 +169,7 @@ def test_storage_pods_hear_their_pool_alone() -> None:
     assert "from" not in gateway_policy(POOL)["spec"]["ingress"][0]
 
 
-def test_a_supervisor_hears_the_operator_at_a_port_that_nobody_else_reaches() -> None:
+def test_a_supervisor_admits_the_operator_at_a_port_that_nobody_else_reaches() -> None:
     gateways, operator, _ = supervisor_policy(POOL)["spec"]["ingress"]
     (port,) = operator["ports"]
     container = supervisor_set(POOL)["spec"]["template"]["spec"]["containers"][0]
@@ -182,7 +182,7 @@ def test_a_supervisor_hears_the_operator_at_a_port_that_nobody_else_reaches() ->
 
 
 @pytest.mark.parametrize("make", [storage_policy, gateway_policy, supervisor_policy])
-def test_figures_are_read_from_wherever_prometheus_stands(
+def test_metrics_are_read_from_wherever_prometheus_stands(
     make: Callable[[Pool], dict[str, Any]],
 ) -> None:
     *_, figures = make(POOL)["spec"]["ingress"]

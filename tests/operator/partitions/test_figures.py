@@ -1,4 +1,4 @@
-"""Figures are shown anew when they have moved by a tenth."""
+"""Statistics are shown anew when they have moved by a tenth."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from stator_operator.partitions.figures import shown_figures
 @pytest.mark.parametrize(
     "found, shown", [(100, 100), (109, 100), (111, 111), (89, 89), (91, 100), (0, 0)]
 )
-def test_a_figure_moves_by_tenths(found: int, shown: int) -> None:
+def test_a_statistic_moves_by_tenths(found: int, shown: int) -> None:
     assert shown_figures({"items": found}, {"items": 100}) == {"items": shown}
 
 
@@ -22,7 +22,7 @@ def test_all_move_together_and_new_ones_are_shown() -> None:
     assert shown_figures({"items": 1}, {"items": 0}) == {"items": 1}
 
 
-def test_a_growing_figure_is_written_as_often_as_its_logarithm_grows() -> None:
+def test_a_growing_statistic_is_written_as_often_as_its_logarithm_grows() -> None:
     shown: dict[str, int] = {}
     written = 0
     for count in range(100_000):

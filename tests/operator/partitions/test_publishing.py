@@ -1,4 +1,4 @@
-"""Partitions of a real supervisor, published at a pretended API server, and left alone at rest."""
+"""Partitions of a real supervisor, published at a fake API server, and left alone at rest."""
 
 from __future__ import annotations
 

@@ -36,7 +36,7 @@ def test_a_pod_without_a_place_has_a_volume_where_nothing_runs() -> None:
     assert lost_seconds(pod(conditions=[placed("False")]), NOON) == 1_800.0
 
 
-def test_a_pod_that_should_have_ended_stands_on_a_machine_that_nobody_hears() -> None:
+def test_a_pod_that_should_have_ended_stands_on_a_machine_that_is_unreachable() -> None:
     assert lost_seconds(pod(HALF_PAST_ELEVEN), NOON) == 1_800.0
     assert lost_seconds(pod("2026-11-20T12:00:30Z"), NOON) is None  # it has time until then
 

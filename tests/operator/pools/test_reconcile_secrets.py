@@ -53,7 +53,7 @@ def test_a_pool_gets_its_secrets_before_its_pods() -> None:
     play(scene)
 
 
-def test_the_end_of_the_certificate_is_among_the_figures() -> None:
+def test_the_end_of_the_certificate_is_among_the_metrics() -> None:
     async def scene(operators: Operators, server: PretendedApi) -> None:
         await operators.until_rest()
         name = 'stator_operator_certificate_end_timestamp_seconds{name="default",namespace="music"}'
@@ -118,7 +118,7 @@ def test_a_deleted_certificate_is_signed_again_by_the_same_authority() -> None:
     play(scene)
 
 
-def test_a_strangers_secret_is_left_alone_and_the_pool_says_so() -> None:
+def test_a_foreign_secret_is_left_alone_and_the_pool_says_so() -> None:
     async def scene(operators: Operators, server: PretendedApi) -> None:
         metadata = {"name": "default-tls", "namespace": "music"}
         theirs = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": {"a": "eA=="}}

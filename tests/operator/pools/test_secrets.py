@@ -141,7 +141,7 @@ def test_the_end_of_what_pods_have_is_known_whoever_made_it(kubernetes: Kubernet
 
 
 @pytest.mark.parametrize("name", [AUTHORITY, TLS])
-def test_a_strangers_secret_is_left_alone(name: str) -> None:
+def test_a_foreign_secret_is_left_alone(name: str) -> None:
     kubernetes = Kubernetes()
     kubernetes.secrets[name] = {"metadata": {"name": name}, "data": {"mine": "eA=="}}
 

@@ -26,7 +26,7 @@ async def listening(kept: Kept) -> AsyncIterator[None]:
             await task
 
 
-def test_clients_are_heard_beside_a_pool_without_a_supervisor() -> None:
+def test_change_requests_arrive_beside_a_pool_without_a_supervisor() -> None:
     async def scene(kept: Kept) -> None:
         kept.put_pool("second")
         kept.server.remove("pods", NAMESPACE, "second-supervisor-0")
@@ -38,7 +38,7 @@ def test_clients_are_heard_beside_a_pool_without_a_supervisor() -> None:
     play(scene)
 
 
-def test_a_supervisor_that_was_away_is_heard_when_it_is_back() -> None:
+def test_a_supervisor_that_was_away_is_polled_when_it_is_back() -> None:
     async def scene(kept: Kept) -> None:
         kept.supervisor.is_away = True
         async with listening(kept):
@@ -52,7 +52,7 @@ def test_a_supervisor_that_was_away_is_heard_when_it_is_back() -> None:
     play(scene)
 
 
-def test_what_could_not_be_taken_up_is_heard_again() -> None:
+def test_what_could_not_be_taken_up_is_received_again() -> None:
     async def scene(kept: Kept) -> None:
         refused = iter([refusal(500, "InternalError")])
 

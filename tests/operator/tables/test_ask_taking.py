@@ -260,7 +260,7 @@ def test_a_table_without_an_object_gets_one_when_a_client_changes_it() -> None:
     play(scene)
 
 
-def test_what_the_api_server_refuses_the_client_hears_and_nothing_is_done() -> None:
+def test_what_the_api_server_refuses_the_client_is_told_and_nothing_is_done() -> None:
     async def scene(kept: Kept) -> None:
         def refuses(request: Asked) -> web.Response | None:
             if request.is_write and request.plural == "tables":
@@ -417,7 +417,7 @@ def test_a_table_whose_ask_has_ended_is_made_with_all_that_its_client_said() -> 
     play(scene)
 
 
-def test_a_client_that_nobody_takes_up_hears_it_and_nothing_is_done() -> None:
+def test_a_client_that_nobody_takes_up_gets_an_error_and_nothing_is_done() -> None:
     async def scene(kept: Kept) -> None:
         with pytest.raises(DynamoDBError, match="operator, which keeps them, is away"):
             await kept.client("CreateTable", **BODY)

@@ -60,7 +60,7 @@ def test_a_pool_is_a_tables_own_only_by_a_table_that_controls_it() -> None:
     assert owning_table({"metadata": {}}) is None
 
 
-def test_a_supervisor_is_told_whose_wish_it_is_and_which() -> None:
+def test_a_supervisor_is_told_whose_spec_it_is_and_which() -> None:
     table = table_object(table_body())
 
     assert wish(table) == {"uid": "u-1", "generation": 3, "table": table.body}

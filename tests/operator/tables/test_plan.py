@@ -44,7 +44,7 @@ def test_a_table_that_is_as_it_is_wanted_needs_nothing() -> None:
     assert plan(observed()) == TablePlan()
 
 
-def test_a_new_wish_is_told() -> None:
+def test_a_new_spec_is_told() -> None:
     assert plan(observed(entry=NOBODYS)) == TablePlan((PutTable(),))
     older = an_entry(object={"uid": "u-1", "generation": 2, "deleting": False})
     assert plan(observed(entry=older)) == TablePlan((PutTable(),))

@@ -108,7 +108,9 @@ def test_the_same_world_gives_the_same_status() -> None:
 
 
 @pytest.mark.parametrize("count, shown", [(100, 100), (109, 100), (111, 111), (0, 0), (89, 89)])
-def test_figures_are_written_anew_when_they_have_moved_by_a_tenth(count: int, shown: int) -> None:
+def test_statistics_are_written_anew_when_they_have_moved_by_a_tenth(
+    count: int, shown: int
+) -> None:
     before = table_status(observed(), None, {}, NOW)
     moved = an_entry(description=DESCRIPTION | {"ItemCount": count})
 

@@ -89,9 +89,9 @@ class Reader:
         """The current token, taken, if it is of one of these kinds."""
         return self.advance() if self.token.kind in kinds else None
 
-    def expect(self, kind: str, complaint: str = "") -> None:
+    def expect(self, kind: str, problem: str = "") -> None:
         if not self.take(kind):
-            raise malformed(complaint or "Expected " + _CALLED.get(kind, f"{kind} keyword"))
+            raise malformed(problem or "Expected " + _CALLED.get(kind, f"{kind} keyword"))
 
     def term(self, strength: int = _ANY) -> Term:
         """The next term, as far as its operators are stronger than `strength`."""

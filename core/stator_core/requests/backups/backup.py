@@ -1,4 +1,4 @@
-"""CreateBackup, DescribeBackup, DeleteBackup. A backup is a pin whose note describes it.
+"""CreateBackup, DescribeBackup, DeleteBackup. A backup is a retained point with a note.
 
 The note has `backup`, the BackupDescription at its creation, and maybe `token`. So the store alone
 can describe it. Errors are in DynamoDB's words and order (captured 2026-10).
@@ -79,7 +79,7 @@ def among(pins: Iterable[Pin]) -> list[Backup]:
 
 
 def pin_name(arn: str) -> str:
-    """Names of objects are not sealed, so this does not tell the table."""
+    """Names of objects are not encrypted, so this does not tell the table."""
     return f"backup-{xxh3_128_hexdigest(arn.encode())}"
 
 

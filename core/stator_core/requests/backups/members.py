@@ -1,4 +1,4 @@
-"""What the requests of this room share: their table, their times, their words."""
+"""The members that backup requests share: their table, their times, their errors."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """What a restored table has of its source, and what a request may override.
 
-Out: the body of a CreateTable, which judges the rest. Streams, time to live, tags, protection,
+Out: the body of a CreateTable, which validates the rest. Streams, time to live, tags, protection,
 class and policy are not restored.
 """
 

@@ -199,14 +199,14 @@ def parse(body: dict[str, Any]) -> BatchGetItem:
     try:
         request = _parse_usual(body)
     except DynamoDBError:
-        request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
+        request = None  # The slow path finds the first error in DynamoDB's order, and its words.
     request = request or _parse_in_order(body)
     request.is_by_partition = BY_PARTITION in body
     return request
 
 
 def _parse_usual(body: dict[str, Any]) -> BatchGetItem | None:
-    """The fast lane: the request if all is usual and right, or None."""
+    """The fast path: the request if all is usual and right, or None."""
     tables = body.get("RequestItems")
     mode = body.get("ReturnConsumedCapacity", NONE)
     if type(tables) is not dict or not tables or mode not in RETURN_CONSUMED_CAPACITY:
@@ -222,7 +222,7 @@ def _parse_usual(body: dict[str, Any]) -> BatchGetItem | None:
 
 
 def _is_usual(wanted: Any) -> bool:
-    """Whether one table's request has the members and the JSON types that the fast lane takes."""
+    """Whether one table's request has the members and the JSON types that the fast path takes."""
     if type(wanted) is not dict or not wanted.keys() <= _TABLE_MEMBERS:
         return False
     wanted_keys = wanted.get("Keys")
@@ -237,7 +237,7 @@ def _is_usual(wanted: Any) -> bool:
 
 
 def _parse_in_order(body: dict[str, Any]) -> BatchGetItem:
-    """The slow lane: every check in DynamoDB's order."""
+    """The slow path: every check in DynamoDB's order."""
     oddities = check(body, SHAPE)
     layer = Layer.OLD if oddities.old_layer else Layer.NEW
     _check_members(body)

@@ -154,12 +154,12 @@ def parse(body: dict[str, Any]) -> BatchWriteItem:
     try:
         request = _parse_usual(body)
     except DynamoDBError:
-        request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
+        request = None  # The slow path finds the first error in DynamoDB's order, and its words.
     return request or _parse_in_order(body)
 
 
 def _parse_usual(body: dict[str, Any]) -> BatchWriteItem | None:
-    """The fast lane: the request if all is usual and right, or None."""
+    """The fast path: the request if all is usual and right, or None."""
     tables = body.get("RequestItems")
     mode = body.get("ReturnConsumedCapacity", NONE)
     metrics = body.get("ReturnItemCollectionMetrics", NONE)
@@ -191,7 +191,7 @@ def _is_usual(sent: Any) -> bool:
 
 
 def _parse_in_order(body: dict[str, Any]) -> BatchWriteItem:
-    """The slow lane: every check in DynamoDB's order."""
+    """The slow path: every check in DynamoDB's order."""
     check(body, SHAPE)
     _check_members(body)
     tables: dict[str, list[dict[str, Any]]] = body["RequestItems"]

@@ -1,8 +1,8 @@
 """DeleteItem: remove an item, if a condition allows.
 
-In: the JSON body. Out: a `DeleteItem` whose key is canonical. `parse` is called by the doors'
+In: the JSON body. Out: a `DeleteItem` whose key is canonical. `parse` is called by the servers'
 executor, `check` and `evaluate` by the partition. Deleting an item that is not there succeeds, so a
-client may repeat it. AWS: API reference, DeleteItem. The two lanes are those of `put_item.py`.
+client may repeat it. AWS: API reference, DeleteItem. The two paths are those of `put_item.py`.
 """
 
 from __future__ import annotations
@@ -104,12 +104,12 @@ def parse(body: dict[str, Any]) -> DeleteItem:
     try:
         request = _parse_usual(body)
     except DynamoDBError:
-        request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
+        request = None  # The slow path finds the first error in DynamoDB's order, and its words.
     return request or _parse_in_order(body)
 
 
 def _parse_usual(body: dict[str, Any]) -> DeleteItem | None:
-    """The fast lane: the request if all is usual and right, or None."""
+    """The fast path: the request if all is usual and right, or None."""
     table_name = body.get("TableName")
     key = body.get("Key")
     if not is_table_name(table_name):
@@ -139,7 +139,7 @@ def _parse_usual(body: dict[str, Any]) -> DeleteItem | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> DeleteItem:
-    """The slow lane: every check in DynamoDB's order, as captured 2026-10."""
+    """The slow path: every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("DeleteItem", body, SHAPE)
     body = reading.body
     reading.refuse_empty_names()

@@ -1,4 +1,4 @@
-"""What a write makes of an item, and whether that is small enough.
+"""The item that results from a write, and the check of its size.
 
 Made by `evaluate` of PutItem, UpdateItem and DeleteItem, which look at the item before and touch
 nothing; the partition stores the item, maintains the indexes and answers with the attributes.

@@ -1,8 +1,8 @@
 """GetItem: read one item by its key.
 
-In: the JSON body. Out: a `GetItem` whose key is canonical. `parse` is called by the doors'
+In: the JSON body. Out: a `GetItem` whose key is canonical. `parse` is called by the servers'
 executor, `check` and `project` by the partition; without a projection the stored JSON is the answer
-and nobody decodes it. AWS: API reference, GetItem. The two lanes are those of `put_item.py`.
+and nobody decodes it. AWS: API reference, GetItem. The two paths are those of `put_item.py`.
 """
 
 from __future__ import annotations
@@ -87,12 +87,12 @@ def parse(body: dict[str, Any]) -> GetItem:
     try:
         request = _parse_usual(body)
     except DynamoDBError:
-        request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
+        request = None  # The slow path finds the first error in DynamoDB's order, and its words.
     return request or _parse_in_order(body)
 
 
 def _parse_usual(body: dict[str, Any]) -> GetItem | None:
-    """The fast lane: the request if all is usual and right, or None."""
+    """The fast path: the request if all is usual and right, or None."""
     table_name = body.get("TableName")
     key = body.get("Key")
     if not is_table_name(table_name):
@@ -128,7 +128,7 @@ def _parse_usual(body: dict[str, Any]) -> GetItem | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> GetItem:
-    """The slow lane: every check in DynamoDB's order, as captured 2026-10."""
+    """The slow path: every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("GetItem", body, SHAPE)
     body = reading.body
     reading.refuse_empty_names()

@@ -1,10 +1,10 @@
 """PutItem: replace an item, or make it, if a condition allows.
 
 In: the JSON body. Out: a `PutItem` whose item is canonical and measured. `parse` is called by the
-doors' executor, `check` and `evaluate` by the partition. What holds: `evaluate` changes nothing and
-may be called again with another old item. AWS: API reference, PutItem.
+servers' executor, `check` and `evaluate` by the partition. What holds: `evaluate` changes nothing
+and may be called again with another old item. AWS: API reference, PutItem.
 
-Two lanes read a body. The fast one takes what is usual and right; whatever makes it hesitate goes
+Two paths read a body. The fast one takes what is usual and right; whatever makes it hesitate goes
 to the slow one, which checks in DynamoDB's order and raises the exact error. A property test holds
 them together.
 """
@@ -117,12 +117,12 @@ def parse(body: dict[str, Any]) -> PutItem:
     try:
         request = _parse_usual(body)
     except DynamoDBError:
-        request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
+        request = None  # The slow path finds the first error in DynamoDB's order, and its words.
     return request or _parse_in_order(body)
 
 
 def _parse_usual(body: dict[str, Any]) -> PutItem | None:
-    """The fast lane: the request if all is usual and right, or None."""
+    """The fast path: the request if all is usual and right, or None."""
     table_name = body.get("TableName")
     item = body.get("Item")
     if not is_table_name(table_name):
@@ -147,13 +147,13 @@ def _parse_usual(body: dict[str, Any]) -> PutItem | None:
         substitutions.check_all_used(Layer.NEW_ENVELOPED)
     elif "ExpressionAttributeNames" in body or "ExpressionAttributeValues" in body:
         return None
-    # Last: once the item has been normalised, the slow lane can no longer tell how it was written.
+    # Last: once the item has been normalised, the slow path can no longer tell how it was written.
     size = accept_item(item)
     return None if size is None else PutItem(table_name, item, size, condition, *read)
 
 
 def _parse_in_order(body: dict[str, Any]) -> PutItem:
-    """The slow lane: every check in DynamoDB's order, as captured 2026-10."""
+    """The slow path: every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("PutItem", body, SHAPE)
     body = reading.body
     reading.refuse_empty_names()

@@ -1,9 +1,9 @@
 """UpdateItem: change attributes of an item, or make it, if a condition allows.
 
 In: the JSON body. Out: an `UpdateItem` whose key is canonical and whose update is compiled. `parse`
-is called by the doors' executor, `check` and `evaluate` by the partition. What holds: `evaluate`
+is called by the servers' executor, `check` and `evaluate` by the partition. What holds: `evaluate`
 leaves the item before as it was and may be called again with another. AWS: API reference,
-UpdateItem. The two lanes are those of `put_item.py`.
+UpdateItem. The two paths are those of `put_item.py`.
 """
 
 from __future__ import annotations
@@ -205,12 +205,12 @@ def parse(body: dict[str, Any]) -> UpdateItem:
     try:
         request = _parse_usual(body)
     except DynamoDBError:
-        request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
+        request = None  # The slow path finds the first error in DynamoDB's order, and its words.
     return request or _parse_in_order(body)
 
 
 def _parse_known(body: dict[str, Any]) -> UpdateItem | None:
-    """The fastest lane: a table, a key, and values for a text that the fast lane took before."""
+    """The fastest path: a table, a key, and values for a text that the fast path took before."""
     try:
         table_name, key = body["TableName"], body["Key"]
         text, values = body["UpdateExpression"], body["ExpressionAttributeValues"]
@@ -233,7 +233,7 @@ def _parse_known(body: dict[str, Any]) -> UpdateItem | None:
 
 
 def _parse_usual(body: dict[str, Any]) -> UpdateItem | None:
-    """The fast lane: the request if all is usual and right, or None."""
+    """The fast path: the request if all is usual and right, or None."""
     table_name = body.get("TableName")
     key = body.get("Key")
     text = body.get("UpdateExpression")
@@ -260,7 +260,7 @@ def _parse_usual(body: dict[str, Any]) -> UpdateItem | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> UpdateItem:
-    """The slow lane: every check in DynamoDB's order, as captured 2026-10."""
+    """The slow path: every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("UpdateItem", body, SHAPE)
     body = reading.body
     reading.refuse_empty_names()

@@ -1,6 +1,6 @@
 """The condition of a write, however it is written: ConditionExpression or the older Expected.
 
-Called by `put_item.py`, `update_item.py` and `delete_item.py` in their slow lanes, after their
+Called by `put_item.py`, `update_item.py` and `delete_item.py` in their slow paths, after their
 values and substitutions have been read. AWS: PutItem, request parameters; Legacy conditional
 parameters. The three texts about ConditionalOperator are as DynamoDB answers (captured 2026-10).
 """

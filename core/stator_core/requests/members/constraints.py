@@ -1,7 +1,7 @@
 """Request members against their constraints: DynamoDB's collected `validation error detected`.
 
 In: members whose JSON types `shapes.py` has checked. Out: nothing, or one ValidationException that
-lists every violation. Called second by the slow lane of every request module, before anything looks
+lists every violation. Called second by the slow path of every request module, before anything looks
 at several members together.
 
 DynamoDB answers by two validation layers. The old one prints value and path (`Value '0' at
@@ -189,7 +189,7 @@ def enveloped(error: ValidationException) -> ValidationException:
 
 
 def is_table_name(text: object) -> TypeGuard[str]:
-    """Fast lane: a plain table name, right in length and characters."""
+    """Fast path: a plain table name, right in length and characters."""
     if type(text) is not str:
         return False
     if text in _table_names:

@@ -1,11 +1,11 @@
-"""Which validation layer reads a request, and in which words it refuses.
+"""Which of DynamoDB's validation layers reads a request, and how that one words its errors.
 
 DynamoDB is moving from an old validation layer to a new one. The new one puts `1 validation error
 detected: ` before many refusals of PutItem, UpdateItem and DeleteItem (the tables below); the other
 operations say the same bare. A request with a boolean written as a string, or a value with two
 members, is read by the old layer whatever the operation (captured 2026-10).
 
-A `Reading` is made by the slow lane of a request module once the JSON types are right. It carries
+A `Reading` is made by the slow path of a request module once the JSON types are right. It carries
 the request through the checks that several operations share: values, mixed parameters, expressions.
 """
 
@@ -49,7 +49,7 @@ _PLAIN = frozenset(("S", "N", "B", "SS", "NS", "BS"))
 
 
 class Reading:
-    """One request on its way through the slow lane."""
+    """One request on its way through the slow path."""
 
     __slots__ = ("body", "layer", "operation")
 
@@ -169,9 +169,9 @@ def _named_values(body: dict[str, Any], *, with_substitutions: bool) -> Iterator
 
 
 def plain_values(values: Any) -> bool:
-    """Fast lane: whether no layer reads these ExpressionAttributeValues in a way of its own.
+    """Fast path: whether no layer reads these ExpressionAttributeValues in a way of its own.
 
-    Otherwise the slow lane must see them before anything is normalised.
+    Otherwise the slow path must see them before anything is normalised.
     """
     if values is None:
         return True

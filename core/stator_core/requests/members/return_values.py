@@ -1,4 +1,4 @@
-"""What a write hands back: ReturnValues and its three sisters.
+"""What a write returns: ReturnValues and the three other Return… members.
 
 `options` reads the four members for the fast lanes of the writes; `require` is their condition
 check, with the old item in the error if the caller asked for it. AWS: PutItem, UpdateItem and

@@ -1,7 +1,7 @@
 """The constraints of the four single-item operations, as a table: operation and layer -> rules.
 
 In: a body whose JSON types are right, and the layer that reads it. Out: nothing, or the
-ValidationException that lists what DynamoDB lists, in its order. Called by the slow lanes of
+ValidationException that lists what DynamoDB lists, in its order. Called by the slow paths of
 `put_item.py`, `get_item.py`, `update_item.py` and `delete_item.py`.
 
 The order of the rules is the order of the sentences, as DynamoDB answers (captured 2026-10). What

@@ -2,7 +2,7 @@
 
 In: a request body as the JSON parser left it, and the operation's `Structure`. Out: the same body
 with members brought to their declared type, and the `Oddities` met on the way. Called first by the
-slow lane of every request module; `constraints.py` comes next.
+slow path of every request module; `constraints.py` comes next.
 
 What holds afterwards: a member that is null is gone (DynamoDB reads null as absent); booleans are
 booleans although strings such as "yes" are taken; an Integer lies in 32 bits; every AttributeValue

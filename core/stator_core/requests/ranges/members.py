@@ -56,7 +56,7 @@ def is_read_by_old_layer(operation: Operation, body: Body, oddities: Oddities) -
 
 
 def usual_options(body: Body) -> Options | None:
-    """Fast lane: the options that both operations have, or None if one is not as it should be.
+    """Fast path: the options that both operations have, or None if one is not as it should be.
 
     The values of the start key are still to be validated.
     """
@@ -84,7 +84,7 @@ def usual_options(body: Body) -> Options | None:
 
 
 def is_index_name(text: Any) -> bool:
-    """Fast lane: an index name, right in length and characters; the rule is that of tables."""
+    """Fast path: an index name, right in length and characters; the rule is that of tables."""
     return type(text) is str and TABLE_NAME.fullmatch(text) is not None
 
 

@@ -4,9 +4,9 @@ In: the JSON body. Out of `parse`: a `Query`; out of `Query.bind`, once the tabl
 `RangeRead` that the shell walks. AWS: API reference, Query. Texts and order of checks are as
 DynamoDB answers (captured 2026-10).
 
-Two lanes read a body, as in `put_item.py`: the fast one takes what is usual and right; everything
+Two paths read a body, as in `put_item.py`: the fast one takes what is usual and right; everything
 else goes through `RangeReading` in DynamoDB's order. Before both, `PartitionQuery` is the one form
-that most queries have, of a text that the fast lane has taken before.
+that most queries have, of a text that the fast path has taken before.
 """
 
 from __future__ import annotations
@@ -224,12 +224,12 @@ def parse(body: dict[str, Any]) -> Query | PartitionQuery:
     try:
         request = _parse_usual(body)
     except DynamoDBError:
-        request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
+        request = None  # The slow path finds the first error in DynamoDB's order, and its words.
     return request or _parse_in_order(body)
 
 
 def _parse_partition(body: dict[str, Any]) -> PartitionQuery | None:
-    """The fastest lane: `attribute = :value` in a text that came before, and a text for a value."""
+    """The fastest path: `attribute = :value` in a text that came before, and a text for a value."""
     try:
         ((placeholder, value),) = body["ExpressionAttributeValues"].items()
         ((kind, content),) = value.items()
@@ -249,7 +249,7 @@ def _parse_partition(body: dict[str, Any]) -> PartitionQuery | None:
 
 
 def _parse_translated_partition(body: Translated) -> PartitionQuery | None:
-    """The same lane for a statement, whose attribute is behind a placeholder too."""
+    """The same path for a statement, whose attribute is behind a placeholder too."""
     names, values = body.get("ExpressionAttributeNames"), body.get("ExpressionAttributeValues")
     if len(body) != 4 or not names or not values or not is_table_name(body["TableName"]):
         return None
@@ -260,7 +260,7 @@ def _parse_translated_partition(body: Translated) -> PartitionQuery | None:
 
 
 def _parse_usual(body: dict[str, Any]) -> Query | None:
-    """The fast lane: the request if all is usual and right, or None."""
+    """The fast path: the request if all is usual and right, or None."""
     table_name = body.get("TableName")
     text = body.get("KeyConditionExpression")
     if not is_table_name(table_name):
@@ -292,7 +292,7 @@ def _parse_usual(body: dict[str, Any]) -> Query | None:
         asking = None if projection is None else "ProjectionExpression"
         selection.check_select(select, asking, index_name)
     if start is not None:
-        # Last: once normalised, the slow lane can no longer tell how the key was written.
+        # Last: once normalised, the slow path can no longer tell how the key was written.
         validate_item(start)
     return Query(
         table_name=table_name,
@@ -310,7 +310,7 @@ def _parse_usual(body: dict[str, Any]) -> Query | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> Query:
-    """The slow lane: every check in DynamoDB's order."""
+    """The slow path: every check in DynamoDB's order."""
     reading = RangeReading("Query", body, SHAPE)
     body = reading.body
     reading.refuse_empty_names()

@@ -1,4 +1,4 @@
-"""The slow lane that Query and Scan share: what spans members, in DynamoDB's order.
+"""The slow path that Query and Scan share: checks across members, in DynamoDB's order.
 
 In: the JSON body. A `RangeReading` is made by `query.py` and `scan.py` for a body that their fast
 lanes did not take; making it checks the JSON types and each member. Each method then is one check,
@@ -52,7 +52,7 @@ FILTER: Final[dict[Operation, str]] = {"Query": "QueryFilter", "Scan": "ScanFilt
 
 
 class RangeReading:
-    """One Query or Scan on its way through the slow lane."""
+    """One Query or Scan on its way through the slow path."""
 
     __slots__ = ("body", "layer", "operation")
 

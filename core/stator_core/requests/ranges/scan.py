@@ -2,7 +2,7 @@
 
 In: the JSON body. Out of `parse`: a `Scan`; out of `Scan.bind`, once the table is known: the
 `RangeRead` that the shell walks. AWS: API reference, Scan. Texts and order of checks are as
-DynamoDB answers (captured 2026-10). The two lanes are those of `query.py`.
+DynamoDB answers (captured 2026-10). The two paths are those of `query.py`.
 
 The order is that of the partition keys' hashes, then of the sort keys. A partition key belongs to
 one segment whole, whatever partitions the table has, so TotalSegments must stay the same while a
@@ -61,7 +61,7 @@ SHAPE = Structure(
         "ConsistentRead": BOOLEAN,
     },
 )
-# Segments and legacy members are rare enough for the slow lane.
+# Segments and legacy members are rare enough for the slow path.
 _USUAL = SHAPE.members.keys() - {
     "AttributesToGet",
     "ScanFilter",
@@ -137,12 +137,12 @@ def parse(body: dict[str, Any]) -> Scan:
     try:
         request = _parse_usual(body)
     except DynamoDBError:
-        request = None  # The slow lane finds the first error in DynamoDB's order, and its words.
+        request = None  # The slow path finds the first error in DynamoDB's order, and its words.
     return request or _parse_in_order(body)
 
 
 def _parse_usual(body: dict[str, Any]) -> Scan | None:
-    """The fast lane: the request if all is usual and right, or None."""
+    """The fast path: the request if all is usual and right, or None."""
     table_name = body.get("TableName")
     if not is_table_name(table_name):
         return None
@@ -182,7 +182,7 @@ def _parse_usual(body: dict[str, Any]) -> Scan | None:
 
 
 def _parse_in_order(body: dict[str, Any]) -> Scan:
-    """The slow lane: every check in DynamoDB's order."""
+    """The slow path: every check in DynamoDB's order."""
     reading = RangeReading("Scan", body, SHAPE)
     body = reading.body
     reading.refuse_empty_names()

@@ -1,4 +1,4 @@
-"""GlobalSecondaryIndexUpdates: to create, change or delete one index of a table that lives.
+"""GlobalSecondaryIndexUpdates: to create, change or delete one index of an existing table.
 
 In: the entries of an UpdateTable request, then the table. Out: typed changes, then the table with
 its indexes changed. `update_table.py` parses with `parse_index_updates`, asks

@@ -1,4 +1,4 @@
-"""UpdateTable: one change to a table that lives, and the table that comes of it.
+"""UpdateTable: validates one change to an existing table, and returns the changed table.
 
 In: a request body, then the table. Out: `UpdateTable`, then the changed `Table`, whose status says
 what the shell has yet to finish: `table_status.table_active` for the table itself, and

@@ -1,6 +1,6 @@
 """The members of both calls: their JSON types and constraints, in DynamoDB's order and words.
 
-`usual` is the fast lane: it takes what has the right form at a glance. All else goes through
+`usual` is the fast path: it takes what has the right form at a glance. All else goes through
 `writes_in_order` or `gets_in_order`, which raise the exact error. Out, either way: the actions with
 known members only, each of its JSON type. AWS: API reference, TransactWriteItems, TransactGetItems.
 """

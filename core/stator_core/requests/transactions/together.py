@@ -1,4 +1,4 @@
-"""What the actions of one transaction must keep together: one payload, each item once, all keys.
+"""Checks across a transaction's actions: the payload's size, each item once, all keys.
 
 Called by both calls of this room and by PartiQL's ExecuteTransaction, before any item is read.
 """

@@ -2,7 +2,7 @@
 
 In: the JSON body. Out: the actions and the token for an engine, and the answer from what it did.
 All that refuses the whole call is found before anything that cancels it. AWS: API reference,
-TransactWriteItems. The two lanes are those of `put_item.py`.
+TransactWriteItems. The two paths are those of `put_item.py`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The gRPC door: the same operations by the contract in `proto/`.
+"""The gRPC server: the same operations by the contract in `proto/`.
 
-In: calls. Out: the bodies that the HTTP door would hand to a router; then a message or a status.
+In: calls. Out: the bodies that the HTTP server would hand to a router; then a message or a status.
 """

@@ -1,4 +1,4 @@
-"""Between the messages of proto/stator/v1/data.proto and DynamoDB's JSON, both ways.
+"""Converts between the messages of proto/stator/v1/data.proto and DynamoDB's JSON.
 
 In and out: a message of the contract and a dict of DynamoDB's members. Called by `door.py` with
 `JSON` (binary as base64, moments as seconds: what the core reads and writes) and by `client.py`

@@ -1,8 +1,8 @@
-"""The gRPC door: DynamoDB's operations as the typed calls of proto/stator/v1/data.proto.
+"""The gRPC server: DynamoDB's operations as the typed calls of proto/stator/v1/data.proto.
 
 Arrives: a serialized request and its metadata. Leaves: a serialized answer, or a status with
 DynamoDB's error in its details. Wired by `local.py`; asks the same Executor as
-`gateway/http/door.py`. Next in the story: `signature.py` (who is it), `convert.py` (what is asked),
+`gateway/http/door.py`. Read next: `signature.py` (who is it), `convert.py` (what is asked),
 `errors.py`.
 
 What must hold: nothing is believed before its signature is; a request whose deadline has passed is
@@ -52,7 +52,7 @@ from stator_node.gateway.trace_context import TRACEPARENT, Sample, with_trace
 from stator_node.pending import Pending, wait
 from stator_node.printing import host_and_port
 
-# For answers that have left our hands and not yet the machine, when the door stops.
+# For answers that have left our hands and not yet the machine, when the server stops.
 FLUSH_SECONDS = 0.2
 ANONYMOUS = "anonymous"  # the access key of unsigned calls, where any key is accepted
 AUTHORIZATION = "authorization"
@@ -67,13 +67,13 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class GrpcLimits:
-    """What one door takes. The defaults are the product's; tests make them small."""
+    """What one server takes. The defaults are the product's; tests make them small."""
 
     request_bytes_max: int = REQUEST_BYTES_MAX
-    # As the HTTP door's `body_tokens_max`: a legal item of the smallest values has half of that.
+    # As the HTTP server's `body_tokens_max`: a legal item of the smallest values has half of that.
     # Actions and names count too, and have the last thousands.
     values_max: int = 430_000
-    metadata_bytes_max: int = 16_384  # as the HTTP door's header block
+    metadata_bytes_max: int = 16_384  # as the HTTP server's header block
     requests_max: int = 1_024  # under way at once; more are answered RESOURCE_EXHAUSTED by gRPC
     streams_per_connection_max: int = 1_024
     wait_seconds_max: float = 60.0  # for requests that come without a deadline
@@ -89,7 +89,7 @@ class GrpcLimits:
         """The same, as gRPC's channel arguments."""
         return [
             ("grpc.max_receive_message_length", self.request_bytes_max),
-            # An answer of 16 MB of items is larger as a message; the core bounds it, not the door.
+            # An answer of 16 MB of items is larger as a message; only the core bounds it.
             ("grpc.max_send_message_length", -1),
             ("grpc.max_metadata_size", self.metadata_bytes_max),
             ("grpc.absolute_max_metadata_size", self.metadata_bytes_max),

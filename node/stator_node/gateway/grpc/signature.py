@@ -1,4 +1,4 @@
-"""How a gRPC request proves who sent it: three metadata entries, one HMAC over the request's bytes.
+"""Signs and verifies gRPC requests: three metadata entries, one HMAC over the request's bytes.
 
 Arrives: the method, the serialized request and the metadata. Leaves: the access key that signed it.
 `client.py` signs, `door.py` verifies. The scheme, and why it is not SigV4, is written down in
@@ -79,7 +79,7 @@ def verify(
 ) -> AccessKey:
     """The access key that signed the request.
 
-    `now` is in seconds since the epoch. Raises the errors of the HTTP door in DynamoDB's words:
+    `now` is in seconds since the epoch. Raises the errors of the HTTP server in DynamoDB's words:
     missing, incomplete, out of date, an unknown key or token, a signature that does not match.
     """
     if ACCESS_KEY not in metadata and SIGNATURE not in metadata:

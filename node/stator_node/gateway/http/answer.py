@@ -1,6 +1,6 @@
-"""Answers as bytes: status line, headers, body, in one piece.
+"""Serializes HTTP responses: status line, headers and body, in one piece.
 
-Called by `connection.py` once per request; the door's sweep calls `set_date` once a second.
+Called by `connection.py` once per request; the server's sweep calls `set_date` once a second.
 The usual answer (200, JSON, connection kept) is one formatting of a prepared head. Invariant: the
 CRC-32 and the length are those of the bytes as sent, after compression (SDKs retry on a mismatch).
 """

@@ -1,4 +1,4 @@
-"""The door to the clock of `--test-clock`: GET says what time it is, POST moves it forward.
+"""The endpoint of `--test-clock`: GET returns the time, POST moves it forward.
 
     GET  /_stator/clock
     POST /_stator/clock   {"advance_seconds": 3600}
@@ -23,7 +23,7 @@ _TYPE = b"application/json"
 
 
 def side_doors(clock: Clock) -> dict[bytes, SideDoor]:
-    """The door beside the operations, where this clock can be moved."""
+    """The endpoint beside the operations, where this clock can be moved."""
     return {PATH: ClockDoor(clock).answer} if isinstance(clock, MovableClock) else {}
 
 

@@ -54,7 +54,7 @@ log = logging.getLogger(__name__)
 
 
 class Door(Protocol):
-    """What a connection needs of the door that made it."""
+    """What a connection needs of the server that made it."""
 
     limits: HttpLimits
     executor: Executor
@@ -83,8 +83,8 @@ class HttpConnection(asyncio.Protocol):
         "_transport", "_unparsed", "_write_paused", "held_bytes",
     )  # fmt: skip
 
-    def __init__(self, door: Door) -> None:
-        self._door = door
+    def __init__(self, server: Door) -> None:
+        self._server = server
         self._transport: asyncio.Transport | None = None  # None: lost, or not made yet
         self._parser: RequestParser | None = None  # None: nothing more is parsed
         self._queue: deque[tuple[bytes, bytes, Headers, Body]] = deque()
@@ -94,32 +94,32 @@ class HttpConnection(asyncio.Protocol):
         self._operation = ""  # the same
         self._continue_due = False
         self._unparsed = b""  # what came while the queue was full
-        self.held_bytes = 0  # as counted in the door's sum
+        self.held_bytes = 0  # as counted in the server's sum
         self._paused = False
         self._write_paused = False
         self._closing = False  # no further request; closed when all answers are out
         self._refusal: Answer | None = None  # the last answer, not yet written
         self._drained_bytes = 0
-        self._since = door.tick  # of the last step forward
+        self._since = server.tick  # of the last step forward
 
     # ------------------------------------------------------------- called by the event loop
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         stream = cast(asyncio.Transport, transport)  # uvloop's has no base class in common
-        if not self._door.admit(self):
+        if not self._server.admit(self):
             stream.abort()
             return
         self._transport = stream
         address = (stream.get_extra_info("peername") or ("",))[0]
         self._peer = Peer(address, stream.get_extra_info("sslcontext") is not None)
-        bound = self._door.limits.write_buffer_bytes_max
+        bound = self._server.limits.write_buffer_bytes_max
         stream.set_write_buffer_limits(high=bound, low=bound // 4)
-        self._parser = RequestParser(self, self._door.limits)
+        self._parser = RequestParser(self, self._server.limits)
 
     def connection_lost(self, error: Exception | None) -> None:
         self._transport = None
         self._let_go()
-        self._door.forget(self)
+        self._server.forget(self)
 
     def data_received(self, data: bytes) -> None:
         parser = self._parser
@@ -141,12 +141,12 @@ class HttpConnection(asyncio.Protocol):
     def pause_writing(self) -> None:
         """The client does not read its answers: none of its requests is taken now."""
         self._write_paused = True
-        self._since = self._door.tick
+        self._since = self._server.tick
         self._govern_reading()
 
     def resume_writing(self) -> None:
         self._write_paused = False
-        self._since = self._door.tick
+        self._since = self._server.tick
         self._work_soon()
 
     # ------------------------------------------------------------------------------ receiving
@@ -161,11 +161,11 @@ class HttpConnection(asyncio.Protocol):
         received = parser.received_bytes
         if received or self._queue or self.held_bytes:
             if received == len(data):
-                self._since = self._door.tick  # A request began in this slice.
+                self._since = self._server.tick  # A request began in this slice.
             self._count_held()
             self._govern_reading()
-            if self._door.held_bytes > self._door.limits.held_bytes_max:
-                self._door.make_room()
+            if self._server.held_bytes > self._server.limits.held_bytes_max:
+                self._server.make_room()
 
     def _parse_slices(self, data: bytes) -> None:
         view = memoryview(data)
@@ -210,7 +210,7 @@ class HttpConnection(asyncio.Protocol):
         held = self._queued_bytes + len(self._unparsed)
         if self._parser is not None:
             held += self._parser.received_bytes
-        self._door.held_bytes += held - self.held_bytes
+        self._server.held_bytes += held - self.held_bytes
         self.held_bytes = held
 
     def _govern_reading(self) -> None:
@@ -218,7 +218,7 @@ class HttpConnection(asyncio.Protocol):
         transport = self._transport
         if transport is None:
             return
-        limits = self._door.limits
+        limits = self._server.limits
         full = self._parser is not None and (
             self._write_paused
             or len(self._queue) >= limits.pipelined_requests_max
@@ -229,7 +229,7 @@ class HttpConnection(asyncio.Protocol):
             transport.pause_reading()
         elif not full and self._paused:
             self._paused = False
-            self._since = self._door.tick
+            self._since = self._server.tick
             if self._unparsed:
                 self._parse_slices(self._unparsed)
             if not self._paused and not transport.is_closing():
@@ -238,12 +238,12 @@ class HttpConnection(asyncio.Protocol):
     # ------------------------------------------------------------------------------ answering
 
     def _serve(self, method: bytes, url: bytes, headers: Headers, body: Body) -> None:
-        door = self._door
+        server = self._server
         self._headers = headers
         operation = ""
         try:
-            operation, document, caller = door.reader.read(method, url, headers, body, self._peer)
-            result = door.executor.execute(operation, document, caller)
+            operation, document, caller = server.reader.read(method, url, headers, body, self._peer)
+            result = server.executor.execute(operation, document, caller)
             if not isinstance(result, Pending):
                 self._succeed(result)
             elif result.done:
@@ -259,7 +259,7 @@ class HttpConnection(asyncio.Protocol):
             other.answer.listen(self._settle_other)
         except Exception as error:  # noqa: BLE001  # _fail logs it
             if not operation:
-                door.turned_away(door.reader.operation_in(headers), {}, error)
+                server.turned_away(server.reader.operation_in(headers), {}, error)
             self._fail(error, operation)
 
     def _settle(self, pending: Pending[bytes]) -> None:
@@ -291,8 +291,8 @@ class HttpConnection(asyncio.Protocol):
         ):
             self._answer(Answer(200, body))
             return
-        transport.write(self._door.answers.usual(body, headers.get(b"content-type")))
-        self._since = self._door.tick
+        transport.write(self._server.answers.usual(body, headers.get(b"content-type")))
+        self._since = self._server.tick
 
     def _fail(self, error: BaseException, operation: str) -> None:
         if isinstance(error, DynamoDBError):
@@ -301,7 +301,7 @@ class HttpConnection(asyncio.Protocol):
                 return
             except TypeError as unwritable:  # a member that is no JSON
                 error = unwritable
-        request_id = self._peer.receipt.request_id or self._door.answers.new_request_id()
+        request_id = self._peer.receipt.request_id or self._server.answers.new_request_id()
         log.error("request %s, %s, failed", request_id.decode(), operation, exc_info=error)
         internal = InternalServerError("Internal server error")
         self._write(self._as_asked(Answer(internal.http_status, error_body(internal))), request_id)
@@ -343,8 +343,8 @@ class HttpConnection(asyncio.Protocol):
         last = self._closing and not self._queue and self._refusal is None
         receipt = self._peer.receipt
         request_id, receipt.request_id = request_id or receipt.request_id, None
-        transport.write(self._door.answers.write(replace(answer, close=last), request_id))
-        self._since = self._door.tick
+        transport.write(self._server.answers.write(replace(answer, close=last), request_id))
+        self._since = self._server.tick
         if last:
             transport.close()
 
@@ -386,7 +386,7 @@ class HttpConnection(asyncio.Protocol):
             self._write_refusal(answer)
 
     def give_way(self) -> None:
-        """Called by the door on the connection that holds most, when all hold too much together."""
+        """Called on the connection that holds most, when all hold too much together."""
         self._queue.clear()
         self._refuse(NO_ROOM)
         self._let_go()
@@ -404,8 +404,8 @@ class HttpConnection(asyncio.Protocol):
         transport = self._transport
         assert transport is not None
         self._refusal = None
-        self._since = self._door.tick
-        transport.write(self._door.answers.write(replace(answer, close=True)))
+        self._since = self._server.tick
+        transport.write(self._server.answers.write(replace(answer, close=True)))
         if self._closing or not transport.can_write_eof():
             transport.close()
             return
@@ -417,14 +417,14 @@ class HttpConnection(asyncio.Protocol):
 
     def _drain(self, received_bytes: int) -> None:
         self._drained_bytes += received_bytes
-        if self._drained_bytes > self._door.limits.linger_bytes_max and self._transport:
+        if self._drained_bytes > self._server.limits.linger_bytes_max and self._transport:
             self._transport.abort()
 
     def stop(self) -> None:
         """Finish what was received, then close."""
         self._closing = True
         if self._transport is not None and not self._busy and not self._queue:
-            self._since = self._door.tick
+            self._since = self._server.tick
             self._transport.close()
 
     def abort(self) -> None:
@@ -437,7 +437,7 @@ class HttpConnection(asyncio.Protocol):
         transport = self._transport
         if transport is None:
             return
-        limits = self._door.limits
+        limits = self._server.limits
         waited = tick - self._since
         if self._write_paused:
             if waited > limits.unread_answer_seconds_max:

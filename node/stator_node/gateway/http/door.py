@@ -1,4 +1,4 @@
-"""The HTTP door: DynamoDB's JSON protocol on a port.
+"""The HTTP server: DynamoDB's JSON protocol on a port.
 
 Wired by `local.py` with an `Executor` and a `SignatureVerifier`. Each client gets an
 `HttpConnection`; one sweep a second keeps all their time limits and the Date header. Invariants:

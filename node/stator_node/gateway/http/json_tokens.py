@@ -1,4 +1,4 @@
-"""How finely a JSON body is divided, told from its bytes: before anything is built of it.
+"""Counts the tokens of a JSON body from its bytes, before it is parsed.
 
 Called by `request.py` for large bodies. Parsing and checking cost by the value, not by the
 byte: 16 MB of empty strings are two million objects and would hold the event loop for seconds,

@@ -1,4 +1,4 @@
-"""Every limit of the HTTP door, with its unit: what one client may cost the others.
+"""Every limit of the HTTP server, with its unit: what one client may cost the others.
 
 Read by `door.py` (connections, sweep) and `connection.py` (bytes, queues, seconds). What
 DynamoDB itself states comes from `stator_core.limits`; the rest is ours. The relations stand in
@@ -30,14 +30,14 @@ GZIP_LEVEL: Final = 1
 GZIP_MEMBERS_MAX: Final = 4_096
 
 # A body over this size, or a compressed one, is parsed only after its signature was verified, so
-# that a stranger cannot make the door build large objects. DynamoDB parses first; the order shows
+# that unsigned requests cannot make us build large objects. DynamoDB parses first; the order shows
 # only in which of two errors such a request gets. A smaller body has too few tokens to be counted.
 VERIFY_FIRST_BODY_BYTES: Final = 256 * 1024
 
 
 @dataclass(frozen=True, slots=True)
 class HttpLimits:
-    """What one door and one connection may hold, and for how long."""
+    """What one server and one connection may hold, and for how long."""
 
     # AWS: "Service, account, and table quotas". Also the bound on inflated bodies.
     body_bytes_max: int = limits.REQUEST_BYTES_MAX

@@ -1,4 +1,4 @@
-"""Bytes to requests, within the limits on one request: llhttp does the grammar, this the bounds.
+"""Parses bytes into HTTP requests: llhttp does the grammar, this module the size limits.
 
 Fed by `connection.py`, which is called back through `RequestSink` for every complete request.
 What is not HTTP, or too large, ends in `Refused` with the answer that says so; after that nothing
@@ -210,5 +210,5 @@ def _refusal(error: httptools.HttpParserError) -> Refused:
     if isinstance(cause, Refused):
         return cause
     if isinstance(error, httptools.HttpParserCallbackError) and cause is not None:
-        log.error("a request could not be taken in", exc_info=cause)
+        log.error("a request could not be parsed", exc_info=cause)
     return Refused(BAD_REQUEST)

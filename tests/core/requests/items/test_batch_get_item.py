@@ -235,7 +235,7 @@ def test_a_key_that_was_not_read_is_not_paid_for() -> None:
     ),
     st.sampled_from(["NONE", "TOTAL", "?", None, 7]),
 )
-def test_both_lanes_take_and_refuse_the_same(tables: dict[str, Any], mode: Any) -> None:
+def test_both_paths_take_and_refuse_the_same(tables: dict[str, Any], mode: Any) -> None:
     def outcome(lane: Any) -> object:
         try:
             request = lane(copy.deepcopy(body(tables, ReturnConsumedCapacity=mode)))

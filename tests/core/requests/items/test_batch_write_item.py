@@ -221,7 +221,7 @@ def test_what_was_not_written_goes_back_as_it_was_sent() -> None:
     ),
     st.sampled_from(["NONE", "TOTAL", "?", None, 7]),
 )
-def test_both_lanes_take_and_refuse_the_same(tables: dict[str, Any], mode: Any) -> None:
+def test_both_paths_take_and_refuse_the_same(tables: dict[str, Any], mode: Any) -> None:
     def outcome(lane: Any) -> object:
         try:
             request = lane(copy.deepcopy(body(tables, ReturnConsumedCapacity=mode)))

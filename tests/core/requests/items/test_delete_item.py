@@ -159,7 +159,7 @@ def outcome(read: Any, request_body: dict[str, Any]) -> Any:
 
 
 @given(BODIES)
-def test_the_fast_lane_and_the_slow_lane_agree(request_body: dict[str, Any]) -> None:
+def test_the_fast_path_and_the_slow_path_agree(request_body: dict[str, Any]) -> None:
     slow = outcome(delete_item._parse_in_order, request_body)
 
     assert outcome(parse, request_body) == slow

@@ -156,7 +156,7 @@ def test_placeholders_need_an_expression_and_the_old_layer_lists_which() -> None
         ([], False),
     ],
 )
-def test_values_that_may_hide_an_oddity_are_left_to_the_slow_lane(values: Any, plain: bool) -> None:
+def test_values_that_may_hide_an_oddity_are_left_to_the_slow_path(values: Any, plain: bool) -> None:
     assert plain_values(values) is plain
 
 

@@ -59,7 +59,7 @@ def test_options_come_in_the_order_of_the_request_types() -> None:
         {"ReturnItemCollectionMetrics": {}},
     ],
 )
-def test_an_option_that_is_not_as_it_should_be_is_left_to_the_slow_lane(
+def test_an_option_that_is_not_as_it_should_be_is_left_to_the_slow_path(
     body: dict[str, Any],
 ) -> None:
     assert options(body, OLD_OR_NOTHING) is None

@@ -141,11 +141,11 @@ def test_an_index_name_is_a_name_and_attributes_to_get_are_not_none() -> None:
         ("ReturnConsumedCapacity", {}),
     ],
 )
-def test_the_fast_lane_leaves_what_is_unusual(member: str, value: Any) -> None:
+def test_the_fast_path_leaves_what_is_unusual(member: str, value: Any) -> None:
     assert usual_options({member: value}) is None
 
 
-def test_the_fast_lane_reads_options_with_their_defaults() -> None:
+def test_the_fast_path_reads_options_with_their_defaults() -> None:
     assert usual_options({}) == (None, None, None, None, False, "NONE")
     body = {
         "IndexName": "index",

@@ -1,4 +1,4 @@
-"""The slow lane of Query and Scan, check by check."""
+"""The slow path of Query and Scan, check by check."""
 
 from __future__ import annotations
 

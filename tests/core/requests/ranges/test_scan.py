@@ -283,7 +283,7 @@ def test_checks_come_in_dynamodbs_order() -> None:
         ),
     )
 )
-def test_both_lanes_take_and_refuse_the_same(members: dict[str, Any]) -> None:
+def test_both_paths_take_and_refuse_the_same(members: dict[str, Any]) -> None:
     def outcome(lane: Any) -> object:
         try:
             range_read = lane(copy.deepcopy({"TableName": "Table", **members})).bind(TABLE)

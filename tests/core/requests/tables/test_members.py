@@ -63,7 +63,7 @@ def test_a_wrong_name_is_answered_by_its_first_fault(name: str, words: str) -> N
     )
 
 
-def test_names_are_judged_by_length_then_characters() -> None:
+def test_names_are_checked_by_length_then_characters() -> None:
     assert found(collect_name, "p", "a;") == [
         "Value 'a;' at 'p' | have length greater than or equal to 3",
         "Value 'a;' at 'p' | satisfy regular expression pattern: [a-zA-Z0-9_.-]+",

@@ -129,7 +129,7 @@ def test_the_limit_counts_what_the_resource_has_afterwards() -> None:
     assert listed(tagged(full, tag("k7", "new")))[7] == tag("k7", "new")
 
 
-def test_keys_to_remove_are_judged_like_keys_to_add() -> None:
+def test_keys_to_remove_are_checked_like_keys_to_add() -> None:
     assert refusal(untagged, PLAIN, "").message == "The Tag Key provided is invalid, Key: "
     assert refusal(untagged, PLAIN, "aws:x").message == (
         "Tag Key cannot be prefixed with aws:, Key: aws:x"

@@ -1,4 +1,4 @@
-"""The members of both calls: JSON that no SDK sends, and the two lanes held together."""
+"""The members of both calls: JSON that no SDK sends, and the two paths held together."""
 
 from __future__ import annotations
 
@@ -97,7 +97,7 @@ def read(request):
         ),
     ],
 )
-def test_the_fast_lane_answers_as_the_slow_one(parse, kinds, actions):
+def test_the_fast_path_answers_as_the_slow_one(parse, kinds, actions):
     def outcome(request):
         try:
             return parse(request)

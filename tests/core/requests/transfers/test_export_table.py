@@ -65,7 +65,7 @@ def test_refusals(members, said):
     assert said in f"{refused.value.name()}: {refused.value}"
 
 
-def test_times_are_judged_before_recovery():
+def test_times_are_checked_before_recovery():
     with pytest.raises(DynamoDBError, match="Export Time is invalid"):
         needed({"ExportTime": 1}, None)
     with pytest.raises(DynamoDBError, match="recovery is not enabled for table 'boats'"):

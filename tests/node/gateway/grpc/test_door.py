@@ -1,4 +1,4 @@
-"""The gRPC door over a real socket: what it takes, whom it believes, how it ends."""
+"""The gRPC server over a real socket: what it takes, whom it believes, how it ends."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def serve(
     access_keys: AccessKeys | None = None,
     limits: GrpcLimits | None = None,
 ) -> None:
-    """Run the scenario against a door of its own."""
+    """Run the scenario against a server of its own."""
 
     async def run() -> None:
         async with (
@@ -116,7 +116,7 @@ def test_the_core_is_asked_in_dynamodbs_json() -> None:
     assert replace(caller, endpoint="") == Caller("anonymous", "000000000000", "us-east-1")
 
 
-def test_the_caller_reached_the_address_that_the_door_listens_on() -> None:
+def test_the_caller_reached_the_address_that_the_server_listens_on() -> None:
     table = SmallTable()
 
     async def scenario(_: GrpcDoor, channel: grpc.aio.Channel) -> None:
@@ -293,7 +293,7 @@ def test_with_access_keys_only_signed_calls_are_believed() -> None:
     assert len(table.asked) == 1, "a refused request is not executed"
 
 
-def test_a_stranger_is_refused_before_the_request_is_read() -> None:
+def test_an_unauthenticated_client_is_refused_before_the_request_is_read() -> None:
     async def scenario(_: GrpcDoor, channel: grpc.aio.Channel) -> None:
         error = await refusal(channel.unary_unary(OPERATIONS["PutItem"].method)(b"\xff\xff"))
         assert error.code() is grpc.StatusCode.UNAUTHENTICATED
@@ -510,7 +510,7 @@ def test_stop_does_not_wait_for_those_who_watch_the_health() -> None:
     serve(SmallTable(), scenario)
 
 
-def test_a_stopping_door_begins_nothing_new() -> None:
+def test_a_stopping_server_begins_nothing_new() -> None:
     table = SmallTable()
     pending: Pending[bytes] = Pending()
     table.later.append(pending)
@@ -543,7 +543,7 @@ def test_stop_breaks_off_what_outlasts_the_grace() -> None:
     serve(table, scenario)
 
 
-def test_with_credentials_the_door_speaks_tls(tmp_path: Path) -> None:
+def test_with_credentials_the_server_speaks_tls(tmp_path: Path) -> None:
     authority = Authority(tmp_path, "authority")
     certificate, key = authority.sign("door", dns="localhost")
     pair = (key.read_bytes(), certificate.read_bytes())
@@ -570,7 +570,7 @@ def test_with_credentials_the_door_speaks_tls(tmp_path: Path) -> None:
 
 
 def test_a_port_that_is_taken_is_an_error_at_start() -> None:
-    """Two doors on one port would each get half of the requests."""
+    """Two servers on one port would each get half of the requests."""
 
     async def run() -> None:
         async with running_door(SmallTable()) as (_, address):

@@ -1,4 +1,4 @@
-"""The door to the test clock: it tells the time, moves it forward, and refuses the rest."""
+"""The endpoint of the test clock: it tells the time, moves it forward, and refuses the rest."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def door() -> ClockDoor:
     return ClockDoor(MovableClock(ManualClock(1000.0)))
 
 
-def test_there_is_no_door_to_a_clock_that_is_not_moved() -> None:
+def test_there_is_no_endpoint_for_a_clock_that_is_not_moved() -> None:
     assert side_doors(ManualClock()) == {}
     assert list(side_doors(MovableClock(ManualClock()))) == [PATH]
 

@@ -543,7 +543,7 @@ def test_browsers_may_read_answers_and_errors() -> None:
 
 @settings(max_examples=25)
 @given(st.lists(st.binary(min_size=1, max_size=2_000), min_size=1, max_size=4))
-def test_random_bytes_never_get_past_the_door(pieces: list[bytes]) -> None:
+def test_random_bytes_never_get_past_the_server(pieces: list[bytes]) -> None:
     """They are answered 400 and the connection ends, or they are waited on until time is up."""
 
     async def scenario() -> None:

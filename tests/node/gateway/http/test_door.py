@@ -1,4 +1,4 @@
-"""The HTTP door as a whole: boto3 through it, its connections counted, its stop graceful."""
+"""The HTTP server as a whole: boto3 through it, its connections counted, its stop graceful."""
 
 from __future__ import annotations
 
@@ -166,7 +166,7 @@ def test_stopping_does_not_wait_longer_than_the_grace() -> None:
 
 
 class LiveDoor:
-    """A door on a thread of its own, for clients that block."""
+    """A server on a thread of its own, for clients that block."""
 
     def __init__(self, executor: ScriptedExecutor) -> None:
         self._executor = executor

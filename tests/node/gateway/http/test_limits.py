@@ -1,4 +1,4 @@
-"""The HTTP door's limits fit each other."""
+"""The HTTP server's limits fit each other."""
 
 from __future__ import annotations
 

@@ -57,7 +57,7 @@ def test_a_good_request_is_its_operation_its_json_and_its_caller(url: bytes) -> 
     assert reader().read(b"POST", url, PUT, b'{"a":1}') == ("PutItem", {"a": 1}, CALLER)
 
 
-def test_a_side_door_answers_its_path_without_a_signature_and_no_other() -> None:
+def test_a_further_endpoint_answers_its_path_without_a_signature_and_no_other() -> None:
     asked: list[tuple[bytes, bytes | bytearray]] = []
 
     def door(method: bytes, body: bytes | bytearray) -> Answer:
@@ -175,10 +175,10 @@ def test_a_bomb_is_too_large_and_a_broken_stream_is_no_operation() -> None:
     "headers, body",
     [({b"content-encoding": b"gzip"}, b"x"), ({}, b"[" * (VERIFY_FIRST_BODY_BYTES + 1))],
 )
-def test_large_and_compressed_bodies_of_strangers_are_not_opened(
+def test_large_and_compressed_bodies_of_unauthenticated_clients_are_not_opened(
     headers: dict[bytes, bytes], body: bytes
 ) -> None:
-    """A stranger must not make the door build what costs many times its bytes."""
+    """An unauthenticated client must not make the server build what costs many times its bytes."""
     assert (
         refusal({**PUT, **headers}, body, knows_nobody)[0] == "MissingAuthenticationTokenException"
     )

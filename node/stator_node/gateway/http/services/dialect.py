@@ -1,4 +1,4 @@
-"""What a protocol must do, and the first of them: JSON, which is also what executors speak."""
+"""The interface of a wire protocol, and its JSON implementation, which executors also use."""
 
 from __future__ import annotations
 

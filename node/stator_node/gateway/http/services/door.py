@@ -1,4 +1,4 @@
-"""From a request for another service to its answer: size, signature, body, operation.
+"""Dispatches a request for another AWS service: size, signature, body, operation.
 
 Asked by `request.py` about what names no operation of DynamoDB. Invariants: nothing is parsed
 before its signature is verified, or, for the one operation without, before `Strangers` admit it;

@@ -1,4 +1,4 @@
-"""Each service as its clients speak to it: how a request names it, its shapes, its usual errors."""
+"""Defines each AWS service: how a request names it, its shapes and its usual errors."""
 
 from __future__ import annotations
 

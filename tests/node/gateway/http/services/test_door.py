@@ -33,7 +33,7 @@ each_protocol = pytest.mark.parametrize("protocol", PROTOCOLS)
 
 
 def called(executor, call, protocol="json", service="cloudwatch", secret=SECRET):
-    """What `call(client)` returns or raises, through a door that verifies signatures."""
+    """What `call(client)` returns or raises, through a server that verifies signatures."""
 
     async def scenario():
         async with serving(executor, access_keys=KEYS) as served:
