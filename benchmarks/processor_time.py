@@ -6,7 +6,7 @@
 Operations in a second say little where others use the machine; what the server's threads were
 given of a processor for each operation says more, and its least over many short rounds most. The
 servers take turns within each round. `--beside` adds Stator of another working tree: a change is
-evaluated against what was before it. With `--zones 3` the storage processes count too, and their
+compared with what was before it. With `--zones 3` the storage processes count too, and their
 share is shown; the yardstick of three zones only puts and gets.
 """
 

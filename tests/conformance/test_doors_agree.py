@@ -1,7 +1,7 @@
-"""Both servers give the same answers: DynamoDB's JSON over HTTP, and its typed twin over gRPC.
+"""Both APIs give the same answers: DynamoDB's JSON over HTTP, and its typed twin over gRPC.
 
 The same requests go through boto3 and through this project's own client; answers and errors are
-equal. Legacy parameters are not in the contract of the second server. Ours only: no other server
+equal. Legacy parameters are not in the gRPC contract. Ours only: no other server
 has it, so these tests start a server of their own.
 """
 
@@ -24,7 +24,7 @@ NAME = "doors"
 
 
 class Doors:
-    """One server by its two servers."""
+    """One process, over HTTP and over gRPC."""
 
     def __init__(self, server: blackbox.Stator) -> None:
         self.client = blackbox.boto3_client(server.url)

@@ -1,4 +1,4 @@
-"""STS through boto3, and what its sessions may do at both servers of a server of this module."""
+"""STS through boto3, and what its sessions may do over HTTP and gRPC at a server of this module."""
 
 from __future__ import annotations
 

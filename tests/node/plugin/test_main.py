@@ -9,14 +9,14 @@ from pathlib import Path
 import pytest
 
 from node.plugin import sample_pool_objects as sample
-from node.plugin.told_kubectl import ToldKubectl
+from node.plugin.scripted_kubectl import ScriptedKubectl
 from stator_node.plugin.__main__ import run
 from stator_node.plugin.command_line import parse
 
 
 @pytest.fixture
-def told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ToldKubectl:
-    made = ToldKubectl(tmp_path)
+def told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ScriptedKubectl:
+    made = ScriptedKubectl(tmp_path)
     monkeypatch.setenv("KUBECTL", str(made.program))
     made.tell_items("storagepools.stator.dev", sample.pool())
     made.tell_items("pods", *sample.pods())
@@ -30,7 +30,7 @@ def say(*words: str) -> tuple[int, str]:
     return code, out.getvalue()
 
 
-def test_status_for_people_and_for_programs(told: ToldKubectl) -> None:
+def test_status_for_people_and_for_programs(told: ScriptedKubectl) -> None:
     code, text = say("status")
     _, read = say("status", "--output=json")
 
@@ -40,7 +40,7 @@ def test_status_for_people_and_for_programs(told: ToldKubectl) -> None:
     assert pool["cluster"]["nodes"][0]["pod"] == "default-a-0"
 
 
-def test_partitions_of_a_table(told: ToldKubectl) -> None:
+def test_partitions_of_a_table(told: ScriptedKubectl) -> None:
     _, text = say("partitions", "Art")
     _, read = say("partitions", "Art", "-o", "json")
 
@@ -50,7 +50,7 @@ def test_partitions_of_a_table(told: ToldKubectl) -> None:
     assert [each["partition_id"] for each in pool["partitions"]] == [3]
 
 
-def test_backups_are_listed_with_what_cannot_be_read(told: ToldKubectl) -> None:
+def test_backups_are_listed_with_what_cannot_be_read(told: ScriptedKubectl) -> None:
     backup = {
         "BackupName": "one",
         "TableName": "Art",
@@ -66,7 +66,7 @@ def test_backups_are_listed_with_what_cannot_be_read(told: ToldKubectl) -> None:
     assert trouble == "cannot be read: no key 1f"
 
 
-def test_hot_keys_are_asked_of_the_supervisor_and_printed_as_text(told: ToldKubectl) -> None:
+def test_hot_keys_are_asked_of_the_supervisor_and_printed_as_text(told: ScriptedKubectl) -> None:
     keys = [{"Key": {"pk": {"S": "\x1b[2J"}}, "Count": 3}]
     ranking = {"Kind": "accessed", "Grain": "partition", "Total": 4, "Error": 0, "Keys": keys}
     listed = {"Minutes": 9, "Insights": [{"TableName": "Art", "Rankings": [ranking]}], "LeftOut": 0}
@@ -77,7 +77,7 @@ def test_hot_keys_are_asked_of_the_supervisor_and_printed_as_text(told: ToldKube
     assert text.splitlines()[-1].split() == ["3", "75.0%", 'pk="\\u001b[2J"']
 
 
-def test_a_pod_is_drained_by_its_name(told: ToldKubectl) -> None:
+def test_a_pod_is_drained_by_its_name(told: ScriptedKubectl) -> None:
     told.tell(["exec", "drain", "node-b"], json.dumps({"node_id": "node-b"}))
 
     code, text = say("drain", "default-b-0")
@@ -89,7 +89,7 @@ def test_a_pod_is_drained_by_its_name(told: ToldKubectl) -> None:
     assert "--cancel" in told.calls()[-1]
 
 
-def test_a_partition_is_led_from_a_pod(told: ToldKubectl) -> None:
+def test_a_partition_is_led_from_a_pod(told: ScriptedKubectl) -> None:
     answer = {"node_id": "node-c", "partition_id": 1}
     told.tell(["exec", "transfer", "1", "node-c"], json.dumps(answer))
 
@@ -98,7 +98,7 @@ def test_a_partition_is_led_from_a_pod(told: ToldKubectl) -> None:
     assert (code, text) == (0, "Node node-c is to lead partition 1.\n")
 
 
-def test_a_pod_is_replaced_by_the_operator_that_is_asked_to(told: ToldKubectl) -> None:
+def test_a_pod_is_replaced_by_the_operator_that_is_asked_to(told: ScriptedKubectl) -> None:
     told.tell(["annotate", "pod"], "")
 
     code, _ = say("replace", "default-a-0")
@@ -112,7 +112,7 @@ def test_a_pod_is_replaced_by_the_operator_that_is_asked_to(told: ToldKubectl) -
 
 
 def test_a_pod_that_is_none_is_refused(
-    told: ToldKubectl, capsys: pytest.CaptureFixture[str]
+    told: ScriptedKubectl, capsys: pytest.CaptureFixture[str]
 ) -> None:
     code, _ = say("replace", "default-x-0")
 
@@ -121,7 +121,7 @@ def test_a_pod_that_is_none_is_refused(
 
 
 def test_what_the_supervisor_refuses_is_the_reason(
-    told: ToldKubectl, capsys: pytest.CaptureFixture[str]
+    told: ScriptedKubectl, capsys: pytest.CaptureFixture[str]
 ) -> None:
     code, _ = say("transfer", "9", "default-a-0")
 
@@ -130,7 +130,7 @@ def test_what_the_supervisor_refuses_is_the_reason(
 
 
 def test_a_report_is_named_after_its_namespace(
-    told: ToldKubectl, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    told: ScriptedKubectl, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
 
@@ -145,7 +145,7 @@ def test_a_report_is_named_after_its_namespace(
 def test_a_namespace_without_pools_is_no_failure(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made = ToldKubectl(tmp_path)
+    made = ScriptedKubectl(tmp_path)
     monkeypatch.setenv("KUBECTL", str(made.program))
     made.tell_items("storagepools.stator.dev")
     made.tell_items("pods")

@@ -8,21 +8,21 @@ from pathlib import Path
 import pytest
 
 from node.plugin import sample_pool_objects as sample
-from node.plugin.told_kubectl import ToldKubectl
+from node.plugin.scripted_kubectl import ScriptedKubectl
 from stator_node.plugin.kubectl import Kubectl, KubectlFailed
 from stator_node.plugin.pools import NoSuchPool, ask, find_pool, find_pools, with_cluster
 
 
 @pytest.fixture
-def told(tmp_path: Path) -> ToldKubectl:
-    made = ToldKubectl(tmp_path)
+def told(tmp_path: Path) -> ScriptedKubectl:
+    made = ScriptedKubectl(tmp_path)
     made.tell_items("storagepools.stator.dev", sample.pool("one"), sample.pool("two"))
     made.tell_items("pods", *sample.pods("one"), *sample.pods("two"))
     return made
 
 
 @pytest.fixture
-def kubectl(told: ToldKubectl) -> Kubectl:
+def kubectl(told: ScriptedKubectl) -> Kubectl:
     return Kubectl((), str(told.program))
 
 
@@ -42,7 +42,7 @@ def test_a_pool_is_named_where_there_are_several(kubectl: Kubectl) -> None:
 
 
 def test_a_namespace_without_pools_says_so(tmp_path: Path) -> None:
-    told = ToldKubectl(tmp_path)
+    told = ScriptedKubectl(tmp_path)
     told.tell_items("storagepools.stator.dev")
     told.tell_items("pods")
 
@@ -51,7 +51,7 @@ def test_a_namespace_without_pools_says_so(tmp_path: Path) -> None:
 
 
 def test_the_supervisor_is_asked_in_its_pod_with_its_own_folder(
-    told: ToldKubectl, kubectl: Kubectl
+    told: ScriptedKubectl, kubectl: Kubectl
 ) -> None:
     told.tell(["exec", "two-supervisor-0"], json.dumps(sample.cluster()))
 
@@ -72,7 +72,7 @@ def test_a_silent_supervisor_is_a_reason(kubectl: Kubectl) -> None:
 
 
 def test_a_pool_without_a_supervisor_cannot_be_steered(tmp_path: Path) -> None:
-    told = ToldKubectl(tmp_path)
+    told = ScriptedKubectl(tmp_path)
     told.tell_items("storagepools.stator.dev", sample.pool())
     told.tell_items("pods", *sample.pods()[:3])
     kubectl = Kubectl((), str(told.program))

@@ -9,14 +9,14 @@ from pathlib import Path
 import pytest
 
 from node.plugin import sample_pool_objects as sample
-from node.plugin.told_kubectl import ToldKubectl
+from node.plugin.scripted_kubectl import ScriptedKubectl
 from stator_node.plugin.kubectl import Kubectl
 from stator_node.plugin.report import KINDS, without_secrets, write_report
 
 
 @pytest.fixture
-def told(tmp_path: Path) -> ToldKubectl:
-    made = ToldKubectl(tmp_path)
+def told(tmp_path: Path) -> ScriptedKubectl:
+    made = ScriptedKubectl(tmp_path)
     made.tell_items("storagepools.stator.dev", sample.pool())
     made.tell_items("pods", *sample.pods())
     made.tell(["exec", "default-supervisor-0"], json.dumps(sample.cluster()))
@@ -35,7 +35,9 @@ def read(file: Path) -> dict[str, str]:
         }
 
 
-def test_objects_logs_and_what_supervisors_say_are_in_it(told: ToldKubectl, tmp_path: Path) -> None:
+def test_objects_logs_and_what_supervisors_say_are_in_it(
+    told: ScriptedKubectl, tmp_path: Path
+) -> None:
     told.tell(["logs", "default-a-0", "--previous"], "before\n")
     told.tell(["logs"], "a line\n")
     file = tmp_path / "report.tar.gz"
@@ -52,7 +54,7 @@ def test_objects_logs_and_what_supervisors_say_are_in_it(told: ToldKubectl, tmp_
 
 
 def test_what_could_not_be_had_is_said_and_the_rest_is_there(
-    told: ToldKubectl, tmp_path: Path
+    told: ScriptedKubectl, tmp_path: Path
 ) -> None:
     file = tmp_path / "report.tar.gz"
 
@@ -66,7 +68,7 @@ def test_what_could_not_be_had_is_said_and_the_rest_is_there(
     assert not any("previous" in each for each in missing)
 
 
-def test_nobody_asks_for_secrets(told: ToldKubectl, tmp_path: Path) -> None:
+def test_nobody_asks_for_secrets(told: ScriptedKubectl, tmp_path: Path) -> None:
     write_report(Kubectl((), str(told.program)), tmp_path / "r.tar.gz", 50, "1")
 
     asked = {word for call in told.calls() for word in call[1].split(",") if call[0] == "get"}

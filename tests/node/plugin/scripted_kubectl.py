@@ -27,7 +27,7 @@ sys.exit(1)
 """
 
 
-class ToldKubectl:
+class ScriptedKubectl:
     """`tell` it what to answer to a call that has all these words, in their order."""
 
     def __init__(self, folder: Path) -> None:
