@@ -78,9 +78,24 @@ class HttpConnection(asyncio.Protocol):
     """The event loop's protocol object of one client."""
 
     __slots__ = (
-        "_busy", "_closing", "_continue_due", "_door", "_drained_bytes", "_headers", "_operation",
-        "_parser", "_paused", "_peer", "_queue", "_queued_bytes", "_refusal", "_since",
-        "_transport", "_unparsed", "_write_paused", "held_bytes",
+        "_busy",
+        "_closing",
+        "_continue_due",
+        "_drained_bytes",
+        "_headers",
+        "_operation",
+        "_parser",
+        "_paused",
+        "_peer",
+        "_queue",
+        "_queued_bytes",
+        "_refusal",
+        "_server",
+        "_since",
+        "_transport",
+        "_unparsed",
+        "_write_paused",
+        "held_bytes",
     )  # fmt: skip
 
     def __init__(self, server: Door) -> None:
