@@ -36,7 +36,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance conformance-zones guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
-	bench-quick bench-cluster bench-transactions bench-backups bench-regions bench-capacity bench-kubernetes bench-cluster-quick etcd format profile proto crds peers clean
+	bench-quick bench-cluster bench-transactions bench-backups bench-regions bench-capacity bench-kubernetes bench-cluster-quick etcd format profile proto crds peers version clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -189,6 +189,11 @@ proto: setup ## regenerate the gRPC code from proto/
 
 crds: setup ## write crds/ and the chart's rules anew from operator/stator_operator
 	$(BIN)/python -m stator_operator.install.write_crds crds charts/stator
+
+version: ## copy the version of pyproject.toml into the chart
+	version=$$(sed -n 's/^version = "\([^"]*\)".*/\1/p' pyproject.toml) && \
+		sed -i.old -E "s/^(version|appVersion): .*/\1: $$version/" charts/stator/Chart.yaml
+	@rm charts/stator/Chart.yaml.old
 
 clean: ## remove what was built here (not the data)
 	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache

@@ -25,7 +25,7 @@ from load import Connections, ask
 from servers import SIGNER, Server
 from stator_node.commands import cli, cluster_file
 from stator_node.commands import cluster as cluster_command
-from stator_node.commands.settings import ClusterSettings
+from stator_node.commands.command_settings import ClusterSettings
 from workloads import ITEMS, create_table, fill, item, put_item, requests_of
 
 TABLE = "items"

@@ -58,7 +58,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/permissions/": "by what is refused: test_operations, and node/access",
     "node/stator_node/commands/access/": "node/access/test_explaining",
     "core/stator_core/audit/": "by what a record shows: test_records, and node/audit",
-    "node/stator_node/audit/settings.py": "a dataclass alone; commands/test_audit_flags",
     "node/stator_node/commands/auditing.py": "wiring; tests/node/audit",
     "operator/stator_operator/resources/pod_schema.py": "resource_changes.py",
     "operator/stator_operator/resources/table_settings_schema.py": "resource_changes.py",
@@ -86,22 +85,26 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/stator_core/partiql/": "stages of one translation: tests/core/partiql, test_partiql",
     "node/stator_node/commands/settings.py": "dataclasses alone; test_arguments makes them",
     "node/stator_node/commands/archive/listing.py": "test_actions, and the plugin's test_main",
-    "node/stator_node/commands/regions/wiring.py": "wiring; tests/cluster/test_regions.py",
     "node/stator_node/borders/line.py": "test_calls, test_port",
     "node/stator_node/borders/words.py": "test_calls, test_port",
-    "node/stator_node/commands/oversight.py": "wiring; every black-box test starts it",
     "node/stator_node/gateway/http/services/": "as clients speak to it: test_door there",
     "core/stator_core/monitoring/": "stages of one answer: test_figures, test_metric_math there",
     "node/stator_node/monitoring/": "through its operations: test_service",
     "core/stator_core/services.py": "likewise, and test_errand",
-    "node/stator_node/usage/operation_names.py": "names alone; test_separate_processes",
     "node/stator_node/usage/carrying.py": "between processes: tests/cluster/test_capacity.py",
     "node/stator_node/telemetry/outages.py": "with a real exporter: test_span_export",
     "node/stator_node/telemetry/log_lines.py": "test_spans, gateway/test_trace_context",
     "node/stator_node/telemetry/metric_export.py": "test_metrics",
     "node/stator_node/operations/request_counts.py": "test_request_figures",
     "node/stator_node/cluster/figures.py": "between processes: tests/cluster/test_metrics.py",
-    "node/stator_node/commands/guarding.py": "wiring; every black-box test starts it",
+    "node/stator_node/roles/": "roles/test_role, processes/test_control, and every black-box test",
+    "node/stator_node/processes/": "processes/test_control, and every black-box test",
+    "node/stator_node/audit/choices.py": "constants alone; commands/test_audit_flags",
+    "node/stator_node/backups/operations.py": "names alone; processes/test_control",
+    "node/stator_node/borders/listening.py": "tests/cluster/test_regions.py",
+    "node/stator_node/usage/collector.py": "insights/test_rules, conformance/test_cloudwatch",
+    "node/stator_node/commands/command_settings.py": "dataclasses alone; test_arguments makes them",
+    "node/stator_node/commands/topics.py": "test_cli",
     "node/stator_node/commands/local.py": "wiring; every black-box test starts it",
     "node/stator_node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
     "node/stator_node/commands/cluster.py": "tests/cluster/test_cluster_command.py",
@@ -112,7 +115,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/stator_node/partitions/lives.py": "on running pods: test_host, test_merges",
     "node/stator_node/partitions/snapshots.py": "on running pods: test_host",
     "node/stator_node/partitions/scrubbing.py": "on running pods: test_scrub",
-    "node/stator_node/storage_node/usage_requests.py": "wiring; usage/test_sharing",
     "node/stator_node/cluster/counters.py": "supervisor/test_record_check",
     "node/stator_node/storage_node/counter_requests.py": "likewise",
     "node/stator_node/storage_node/steering.py": "asked over the wire: test_node_requests",
@@ -439,7 +441,7 @@ def test_every_core_and_node_module_has_a_test_file_of_its_name() -> None:
     untested = [
         path
         for path in python_files("core", "node")
-        if not path.endswith(("__init__.py", "__main__.py"))
+        if not path.endswith(("__init__.py", "__main__.py", "/feature.py"))
         and not path.startswith(tuple(TESTED_ELSEWHERE))
         and re.sub(r"(\w+)/\w+/(.*/)?(.+)", r"tests/\1/\2test_\3", path) not in tracked()
     ]

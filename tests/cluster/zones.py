@@ -20,7 +20,7 @@ from typing import Any
 
 from stator_node.commands import cli, cluster_file
 from stator_node.commands import cluster as cluster_command
-from stator_node.commands.settings import ClusterSettings
+from stator_node.commands.command_settings import ClusterSettings
 from support.blackbox import Stator, boto3_client, wait_for, wait_until_active
 
 TABLE = "History"

@@ -13,7 +13,8 @@ from docs.pages import ROOT, table_rows
 from stator_core import errors, limits
 from stator_core.errors import DynamoDBError
 from stator_node.commands import cli
-from stator_node.commands.settings import ClusterSettings, LocalSettings
+from stator_node.commands.command_settings import ClusterSettings
+from stator_node.commands.settings import LocalSettings
 from stator_node.gateway.http.limits import HttpLimits
 from stator_node.plugin import command_line
 

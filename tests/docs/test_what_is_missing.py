@@ -13,8 +13,7 @@ from docs.pages import ROOT, table_rows
 from fuzz.world import World, run
 from stator_core import requests
 from stator_core.requests.members.shapes import Structure
-from stator_node.backups import service
-from stator_node.usage import operation_names
+from stator_node.processes.features import Features
 from support.blackbox import Connection
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
@@ -39,7 +38,7 @@ def served() -> frozenset[str]:
         await world.close()
 
     run(look())
-    return found[0] | frozenset(service.OPERATIONS) | frozenset(operation_names.OPERATIONS)
+    return found[0] | frozenset(Features().names())
 
 
 def first_cells(head: str) -> list[str]:

@@ -145,7 +145,7 @@ def test_the_image_is_the_charts_own_version_where_none_is_named(render: Any) ->
 
 
 def test_the_charts_version_is_the_projects() -> None:
-    project = re.search(r'^version = "(.+)"$', (ROOT / "pyproject.toml").read_text(), re.M)
+    project = re.search(r'^version = "(.+?)"', (ROOT / "pyproject.toml").read_text(), re.M)
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
 
     assert project is not None

@@ -29,6 +29,7 @@ from stator_core.tables.table import Table
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.reports import identifiers_of
 from stator_node.cluster.view import POLL_SECONDS, ClusterView
+from stator_node.commands.node_process import storage_role
 from stator_node.doors import StorageFailed
 from stator_node.operations.streams import StreamOperations
 from stator_node.partitions.hosted import HostedPartition
@@ -183,8 +184,8 @@ class ClusterWorld:
             settings,
             self._chance(),
             ttl_round_seconds=TTL_ROUND_SECONDS,
-            archive=self.archive,
         )
+        storage_role(product, self.archive)
         product.host.on_changed = self.observer.changed
         self.on_storage(node, product)
         node.loop.create_task(self._serve(node, product))

@@ -33,6 +33,7 @@ from stator_node.single.replication import LocalReplication
 from stator_node.single.router import Router
 from stator_node.single.streams import LocalStreams
 from stator_node.single.table_work import LocalTableWork
+from stator_node.storage_node.replication_requests import replicate
 from stator_node.supervisor.table_work import ClusterTableWork
 from stator_node.tables.catalog import Catalog
 from stator_node.tables.life import TableLife
@@ -152,7 +153,7 @@ class ThreeZones(Region):
         return [node for node, each in leaders if place in each.state.descriptor.range]
 
     def _boot_storage(self, node, product):
-        product.replicate_by(self._calls(node).carry)
+        replicate(product, self._calls(node).carry)
         handle = product.items.handle
 
         def handle_or_refuse(request, **options):

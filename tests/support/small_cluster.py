@@ -25,14 +25,17 @@ from stator_node.buckets.bucket import Objects
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
+from stator_node.commands.node_process import storage_role
 from stator_node.doors import Caller
 from stator_node.memory import MemoryItemStore
 from stator_node.operations.streams import StreamOperations
 from stator_node.partitions.hosted import HostedPartition
 from stator_node.pending import Pending, wait
+from stator_node.processes.features import Features
 from stator_node.routing.router import ClusterRouter
 from stator_node.routing.streams import ClusterStreams
 from stator_node.storage_node.node import Node, build
+from stator_node.storage_node.replication_requests import replicate
 from stator_node.supervisor.found_cluster import FoundCluster
 from stator_node.supervisor.supervisor import Supervisor
 from stator_node.supervisor.table_work import ClusterTableWork
@@ -77,13 +80,13 @@ class Pod:
             self.settings,
             random.Random(self.node_id),
             ttl_round_seconds=TTL_ROUND_SECONDS,
-            archive=self.archive,
             enforce_capacity=self.enforces,
         )
+        self.role = storage_role(self.node, self.archive)
         if self.keys is not None:
             self.node.host.keys, self.keys.on_changed = self.keys, self.node.host.keys_changed
         if self.carrier is not None:
-            self.node.replicate_by(self.carrier)
+            replicate(self.node, self.carrier)
         await self.node.server.start("127.0.0.1", self.port)
         self.port = self.node.server.port
         self.node.host.start()
@@ -195,7 +198,9 @@ class SmallCluster:
             if pod.node is not None:
                 self.view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
         lost_seconds = CONFIGURATION.dead_node_seconds
-        found = FoundCluster(self.store, self.view, clock, lost_seconds, lambda: 0)
+        found = FoundCluster(
+            self.store, self.view, clock, lost_seconds, lambda: 0, Features().outdated
+        )
         async with asyncio.timeout(PATIENCE_SECONDS):
             assert await found.take_up(lambda: True)
         self.catalog = Catalog(self.store)

@@ -17,7 +17,6 @@ from stator_core.errors import DynamoDBError, ResourceNotFoundException, Validat
 from stator_core.followers import stream
 from stator_core.references import members
 from stator_core.references.members import Body, Reference
-from stator_core.requests.backups.members import not_found as table_not_found
 from stator_core.requests.members.constraints import table_name_of
 from stator_core.requests.transactions import transact_get_items, transact_write_items
 from stator_core.services import SCALING, ServiceError
@@ -175,12 +174,12 @@ def _not_found(operation: str, reference: Reference) -> DynamoDBError:
             said = f"No scalable target found for service namespace: dynamodb, resource ID: {text}"
             return ServiceError("ObjectNotFoundException", said)
         case "TableArn" | "SourceTableArn" | "SourceTableName":
-            return table_not_found(text)
+            return errors.TableNotFoundException(f"Table not found: {text}")
     if operation in _OF_ITEMS:
         return ResourceNotFoundException("Requested resource not found")
     if operation in _OF_TAGS:
         said = f"Invalid TableArn: Invalid ResourceArn provided as input {text}"
         return ValidationException(said)
     if operation in _OF_BACKUPS:
-        return table_not_found(table_name_of(text))
+        return errors.TableNotFoundException(f"Table not found: {table_name_of(text)}")
     return status.not_found(text)

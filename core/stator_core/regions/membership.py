@@ -14,13 +14,12 @@ from stator_core.errors import ValidationException
 from stator_core.regions import rounds, settings
 from stator_core.regions.agreement import Agreement, Member, State
 from stator_core.tables.description import DAY_SECONDS, stream_label
-from stator_core.tables.replication import Peer, Replication, region_number
+from stator_core.tables.replication import NO_MORE, Peer, Replication, region_number
 from stator_core.tables.table import StreamSpecification, Table
 
 # Why a table is a replica no more: `Table.parted`.
 ALONE, LEFT, GIVEN_UP, TOO_OLD = "Alone", "Left", "GivenUp", "TooOld"
 REGIONS_MAX = 16
-NO_MORE = "Cannot add replicas to a global table with strong MultiRegionConsistency"
 
 
 def founded(

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 STRONG_TABLES = "global tables with MultiRegionConsistency set to STRONG"  # in refusals
+NO_MORE = "Cannot add replicas to a global table with strong MultiRegionConsistency"
 NO_TIME_TO_LIVE = f"Time To Live is not supported for {STRONG_TABLES}."
 
 

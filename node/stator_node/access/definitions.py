@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Mapping, Set
+from collections.abc import Callable, Container
 from dataclasses import dataclass
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
-from stator_core.tables.table import Table
 from stator_node.doors import Caller
 from stator_node.pending import Pending
 
@@ -16,18 +15,7 @@ QUESTIONS: Final = frozenset(
     ("StatorExplainAccess", "iam:SimulatePrincipalPolicy", "iam:SimulateCustomPolicy")
 )
 
-LookUp = Callable[[dict[str, Any], Caller], Pending[bytes]]  # `Resources.look_up`
-
-
-class KnownTables(Protocol):
-    """The catalog, or a gateway's view."""
-
-    @property
-    def tables(self) -> Mapping[str, Table]: ...
-    @property
-    def with_policies(self) -> Set[str]: ...
-    def check_informed(self) -> None:
-        """Raises ServiceUnavailable while a table that is not among `tables` may exist."""
+LookUp = Callable[[dict[str, Any], Caller], bytes | Pending[bytes]]  # `Resources.look_up`
 
 
 @dataclass(frozen=True, slots=True)

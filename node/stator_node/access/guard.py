@@ -12,10 +12,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE, UNUSUAL
 from stator_core.services import SCALING, named
-from stator_node.access.definitions import POLICY_MEMBERS, QUESTIONS, KnownTables, LookUp, Place
+from stator_node.access.definitions import POLICY_MEMBERS, QUESTIONS, LookUp, Place
 from stator_node.accounts.directory import Directory
 from stator_node.doors import Caller, Clock, Executor, TurnedAway, untold
 from stator_node.pending import Pending
+from stator_node.roles.gateway import KnownTables
 
 if TYPE_CHECKING:
     from stator_core.policies.principal import Principal

@@ -7,14 +7,14 @@ table's (`borders/callers.py`). What else a request touches is looked up first (
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import lru_cache, partial
 from typing import Any, Final
 
 import orjson
 
-from stator_core.errors import AccessDeniedException, DynamoDBError, UnknownOperationException
+from stator_core.errors import AccessDeniedException, DynamoDBError
 from stator_core.permissions import judge, one_region, requester, statements
 from stator_core.permissions.glances import OF_BATCHES, OF_ONE_TABLE
 from stator_core.permissions.lookups import Found, completed, found_of
@@ -30,7 +30,7 @@ from stator_core.services import IAM, MONITORING
 from stator_core.tables.arn import region_in_arns, table_arn
 from stator_core.tables.table import Table
 from stator_node.access import explaining
-from stator_node.access.definitions import POLICY_MEMBERS, QUESTIONS, KnownTables, LookUp, Place
+from stator_node.access.definitions import POLICY_MEMBERS, QUESTIONS, LookUp, Place
 from stator_node.access.lanes import Lane, lane_of
 from stator_node.access.resources import as_judged
 from stator_node.accounts.directory import Directory
@@ -39,6 +39,7 @@ from stator_node.doors import Caller, Clock, TurnedAway
 from stator_node.gateway.origins import connection_keys
 from stator_node.operations.items import Answer
 from stator_node.pending import Tasks, as_pending, then, wait
+from stator_node.roles.gateway import KnownTables
 
 GROUNDS_MAX: Final = 8  # Each keeps the plans of statements, and a client may sign for any Region.
 _IN_NO_REGION: Final = (f"{MONITORING}:", f"{IAM}:")
@@ -124,11 +125,10 @@ class Hearing:
         )
 
     async def _found(self, lookups: list[Lookup], caller: Caller) -> list[Found]:
-        if self._look_up is not None:
-            with suppress(UnknownOperationException):  # The supervisor is of an earlier release.
-                answer = await wait(self._look_up({"Lookups": [*map(list, lookups)]}, caller))
-                return [*map(found_of, orjson.loads(answer)["Found"])]
-        return [None] * len(lookups)
+        if self._look_up is None:
+            return [None] * len(lookups)
+        answer = await wait(as_pending(self._look_up({"Lookups": [*map(list, lookups)]}, caller)))
+        return [*map(found_of, orjson.loads(answer)["Found"])]
 
     def _authorized(
         self, operation: str, body: Body, caller: Caller, table_lookup: Ground, needs: list[Need]

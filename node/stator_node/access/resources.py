@@ -41,11 +41,17 @@ def as_judged(table: Table) -> Table:
 
 
 class Resources:
-    """`finders` has a function for each kind. `ask_region` is set where there are Regions."""
+    """`finders` has a function for each kind but tables. `ask_region` is None without Regions."""
 
-    def __init__(self, tables: Mapping[str, Table], region: str) -> None:
-        self.finders: dict[str, Finder] = {TABLE: self._tables_named}
-        self.ask_region: AskRegion | None = None
+    def __init__(
+        self,
+        tables: Mapping[str, Table],
+        region: str,
+        finders: Mapping[str, Finder],
+        ask_region: AskRegion | None,
+    ) -> None:
+        self._finders = {**finders, TABLE: self._tables_named}
+        self._ask_region = ask_region
         self._tables = tables
         self._region = region
         self._tasks = Tasks()
@@ -74,7 +80,7 @@ class Resources:
             return [self._find(*each) for each in asked]
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
-                answer = self.ask_region and await self.ask_region(region, {MESSAGE: asked})
+                answer = self._ask_region and await self._ask_region(region, {MESSAGE: asked})
         except TimeoutError:
             return [f"Region {region} does not answer in time"] * len(asked)
         except DynamoDBError as error:
@@ -82,7 +88,7 @@ class Resources:
         return (answer or {}).get(MESSAGE) or [None] * len(asked)
 
     def _find(self, kind: str, name: str) -> list[tuple[Any, ...]] | None:
-        find = self.finders.get(kind)
+        find = self._finders.get(kind)
         return None if find is None else [tuple(each) for each in find(name)]
 
     def _tables_named(self, name: str) -> Iterable[Resource]:

@@ -57,6 +57,8 @@ class Book:
         clock: Clock,
         number: str,
         noise: Callable[[int], bytes] = secrets.token_bytes,
+        *,
+        directory: Directory | None = None,
     ) -> None:
         """`number`: the 12 digits of the account. Raises StorageFailed."""
         self._records = records = Records(store, "account", storage_failed)
@@ -69,7 +71,7 @@ class Book:
         self._declaration: Members = records.get(_DECLARED, {})
         self._declared, self._refused = declared.read(self._declaration, number)
         self._role_ids: dict[str, str] = records.get(_ROLE_IDS, {})
-        self.directory = Directory(clock)
+        self.directory = directory or Directory(clock)
         self._told = b""  # the JSON of the account, once a gateway has asked for it
         # By version: the next one, and the changes that lead there.
         self._changes: OrderedDict[str, tuple[str, list[Change]]] = OrderedDict()

@@ -56,15 +56,12 @@ class Fetching:
         self._unreadable = ""
         self._tasks = Tasks()
 
-    def begin(self, has_supervisor: bool) -> list[asyncio.Task[None]]:
+    def do_without(self) -> None:
         """A gateway that is told of no supervisor knows administrators only."""
-        if has_supervisor:
-            return [asyncio.create_task(self._run())]
         self._directory.take(self._nobody, math.inf)
         self._has_received.set()
-        return []
 
-    async def _run(self) -> None:
+    async def run(self) -> None:
         while True:
             await asyncio.sleep(ROUND_SECONDS if await self.fetch() else AGAIN_SECONDS)
             self._directory.review()

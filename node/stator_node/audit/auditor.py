@@ -19,8 +19,8 @@ from stator_core.audit.acts import Body, Choice
 from stator_core.audit.records import Act, Outcome, Record, Recorder, Who
 from stator_core.errors import ServiceUnavailable
 from stator_core.tables.table import Table
-from stator_node.audit.settings import AuditSettings
 from stator_node.audit.trail import NotRecorded, Trail
+from stator_node.commands.settings import AuditSettings
 from stator_node.doors import Caller, Clock
 from stator_node.gateway.request_ids import RequestIds
 from stator_node.pending import Pending, Tasks, as_pending, pass_on, wait

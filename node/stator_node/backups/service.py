@@ -23,6 +23,7 @@ from stator_node.backups.filling import Filling
 from stator_node.backups.imports import Imports
 from stator_node.backups.item_sinks import ItemSink
 from stator_node.backups.jobs import Jobs
+from stator_node.backups.operations import OPERATIONS
 from stator_node.backups.other_regions import RemoteSources, SharedArchive
 from stator_node.backups.own_operations import OwnOperations
 from stator_node.backups.parts import Members, Operation, Parts
@@ -41,31 +42,6 @@ logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 10.0
 SCRATCH = "archive-scratch"  # in the data folder; emptied at every start
-OPERATIONS = (
-    "CreateBackup",
-    "DescribeBackup",
-    "ListBackups",
-    "DeleteBackup",
-    "DescribeContinuousBackups",
-    "UpdateContinuousBackups",
-    "RestoreTableFromBackup",
-    "RestoreTableToPointInTime",
-    "ExportTableToPointInTime",
-    "DescribeExport",
-    "ListExports",
-    "ImportTable",
-    "DescribeImport",
-    "ListImports",
-    "StatorDescribeArchive",
-    "StatorListArchive",
-    "StatorCreateBackup",
-    "StatorRestore",
-    "StatorCancelRestore",
-    "StatorCancelExport",
-    "StatorCancelImport",
-    "StatorRehearse",
-    "StatorCancelRehearsal",
-)
 
 
 class BackupService:

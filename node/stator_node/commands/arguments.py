@@ -13,17 +13,16 @@ from typing import Any
 
 from stator_core.strict.rules import EASY, STRICT
 from stator_node.buckets.settings import beside
-from stator_node.commands import audit_flags, options
+from stator_node.commands import audit_flags, options, topics
+from stator_node.commands.command_settings import ClusterSettings, DrainSettings, VerifySettings
 from stator_node.commands.regions import flags as region_flags
 from stator_node.commands.settings import (
-    ClusterSettings,
-    DrainSettings,
     GatewaySettings,
     LocalSettings,
     NodeSettings,
     SupervisorSettings,
-    VerifySettings,
 )
+from stator_node.commands.topics import group
 from stator_node.commands.usage import arguments as usage
 
 NODE_NAMES = "a node's id, the beginning of it, or its zone"
@@ -49,46 +48,48 @@ def _server_members(parser: argparse.ArgumentParser, parsed: argparse.Namespace)
 
 
 def add_local(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.DATA).add_argument(
         "--folder", type=Path, default=Path("data"), help="where the data is kept (./data)"
     )
     options.add_doors(parser)
-    parser.add_argument(
+    group(parser, topics.ACCESS).add_argument(
         "--access",
         type=Path,
         metavar="PATH",
         help="a file or folder of users, roles, keys and policies, in YAML or JSON; with it, "
         "unknown keys are refused (none)",
     )
-    parser.add_argument(
+    group(parser, topics.DATA).add_argument(
         "--sync",
         action=argparse.BooleanOptionalAction,
         default=True,
         help="acknowledge a write only when it is on the disk (the default); --no-sync leaves "
         "writes to the operating system: faster, and lost in a power cut",
     )
-    parser.add_argument(
+    group(parser, topics.DATA).add_argument(
         "--zones",
         type=int,
         choices=(1, 3),
         default=1,
         help="3 runs three storage processes and replicates every table over them (1)",
     )
-    parser.add_argument(
+    group(parser, topics.CAPACITY).add_argument(
         "--strict",
         action="store_true",
-        help="keep DynamoDB's rules where this server is otherwise easier: capacity, quotas, "
-        "delays, Regions apart",
+        help="enforce DynamoDB's rules that are otherwise relaxed: capacity, quotas, "
+        "delays, separate Regions",
     )
     options.add_table_delay_seconds(parser)
     options.add_ttl_round_seconds(parser)
-    parser.add_argument(
+    group(parser, topics.TIMING).add_argument(
         "--test-clock",
         action="store_true",
         help="for tests: let POST /_stator/clock move the clock forward",
     )
     options.add_memory(parser)
-    options.add_port(parser, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)")
+    options.add_port(
+        parser, topics.MONITORING, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)"
+    )
     options.add_encryption_key(parser)
     options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
@@ -107,7 +108,7 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
     if parsed.zones > 1 and not parsed.sync:
         parser.error(
             "--no-sync is for one process: with --zones 3 a write is answered when two of three "
-            "have it on their disks, and elections lean on that"
+            "have it on their disks, and elections rely on that"
         )
     parsed.enforce_capacity |= parsed.strict
     # By identity: a number from the command line is another object, even if it is equal.
@@ -139,21 +140,25 @@ def verify_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace)
 
 
 def add_node(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--folder", type=Path, required=True, help="where the data is kept")
+    group(parser, topics.DATA).add_argument(
+        "--folder", type=Path, required=True, help="where the data is kept"
+    )
     options.add_host(parser)
-    options.add_port(parser, "--port", "port for other pods (any)", default=0)
+    options.add_port(parser, topics.CLUSTER, "--port", "port for other pods (any)", default=0)
     options.add_cluster_id(parser)
-    parser.add_argument("--zone", required=True, help="the zone that this pod stands in")
+    group(parser, topics.CLUSTER).add_argument("--zone", required=True, help="this pod's zone")
     options.add_ttl_round_seconds(parser)
-    parser.add_argument(
+    group(parser, topics.TIMING).add_argument(
         "--test-clock",
         action="store_true",
         help="for tests: let `stator local --test-clock` move the clock forward",
     )
-    parser.add_argument("--with-parent", action="store_true", help="stop when standard input ends")
+    group(parser, topics.CLUSTER).add_argument(
+        "--with-parent", action="store_true", help="stop when standard input ends"
+    )
     options.add_memory(parser)
     options.add_seeds(parser, required=False)
-    parser.add_argument(
+    group(parser, topics.CLUSTER).add_argument(
         "--fence-file",
         type=Path,
         metavar="FILE",
@@ -185,7 +190,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_supervisor_address(parser)
     options.add_account_patience(parser)
     audit_flags.add(parser)
-    parser.add_argument(
+    group(parser, topics.CLUSTER).add_argument(
         "--zone",
         default=os.environ.get("STATOR_ZONE", ""),
         help="its own zone: eventual reads go there first (STATOR_ZONE of the environment)",
@@ -195,7 +200,12 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     region_flags.add(parser)
-    options.add_port(parser, "--region-port", f"port for other Regions ({region_flags.PORT})")
+    options.add_port(
+        parser,
+        topics.GLOBAL_TABLES,
+        "--region-port",
+        f"port for other Regions ({region_flags.PORT})",
+    )
 
 
 def gateway_settings(
@@ -207,21 +217,24 @@ def gateway_settings(
 
 
 def add_supervisor(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--folder", type=Path, required=True, help="where the tables are on record")
+    group(parser, topics.DATA).add_argument(
+        "--folder", type=Path, required=True, help="where the catalog of tables is kept"
+    )
     options.add_host(parser)
-    options.add_port(parser, "--port", "port for gateways (any)", default=0)
+    options.add_port(parser, topics.CLUSTER, "--port", "port for gateways (any)", default=0)
     options.add_port(
         parser,
+        topics.CLUSTER,
         "--operator-port",
-        "port at which the operator of Kubernetes asks for facts and steers, by HTTP",
+        "HTTP port for the Kubernetes operator",
     )
-    parser.add_argument(
+    group(parser, topics.CLUSTER).add_argument(
         "--tables-by-operator",
         action="store_true",
-        help="the operator keeps the tables, as objects of Kubernetes: what clients change of them "
-        "waits for its word",
+        help="Table objects are the truth: a client's change of a table waits until the operator "
+        "has written it there",
     )
-    parser.add_argument(
+    group(parser, topics.CLIENTS).add_argument(
         "--region", default="us-east-1", help="Region in the ARNs of tables that objects make"
     )
     options.add_cluster_id(parser)
@@ -267,17 +280,19 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     usage.add_ranking(actions.add_parser("hot", help=usage.HOT_PURPOSE))
     drain = actions.add_parser("drain", help="move leaders and replicas off a node")
     drain.add_argument("node", metavar="NODE", help=NODE_NAMES)
-    drain.add_argument("--cancel", action="store_true", help="the node stays after all")
+    drain.add_argument("--cancel", action="store_true", help="cancel the drain")
     remove = actions.add_parser("remove", help="give up a node that never comes back")
     remove.add_argument("node", metavar="NODE", help=NODE_NAMES)
-    split = actions.add_parser("split", help="cut a partition in two")
+    split = actions.add_parser("split", help="split a partition in two")
     split.add_argument("subject", metavar="TABLE|PARTITION", help="of a table, its largest one")
     split.add_argument(
         "--at", type=_hash, metavar="HASH", help="where, in hexadecimal (half of its bytes)"
     )
-    merge = actions.add_parser("merge", help="have a partition take over its right neighbour")
+    merge = actions.add_parser("merge", help="merge a partition with the next one")
     merge.add_argument("subject", metavar="PARTITION", type=_partition)
-    transfer = actions.add_parser("transfer", help="have another node lead a partition")
+    transfer = actions.add_parser(
+        "transfer", help="transfer a partition's leadership to another node"
+    )
     transfer.add_argument("subject", metavar="PARTITION", type=_partition)
     transfer.add_argument("node", metavar="NODE", help=NODE_NAMES)
     for action in actions.choices.values():

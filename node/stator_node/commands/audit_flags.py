@@ -6,28 +6,31 @@ import argparse
 import re
 from typing import Final
 
-from stator_node.audit.settings import KINDS, TABLE, VALUES, AuditSettings
+from stator_node.audit.choices import KINDS, TABLE, VALUES
+from stator_node.commands import topics
+from stator_node.commands.settings import AuditSettings
+from stator_node.commands.topics import group
 
 FLAGS: Final = ("audit", "audit_data", "audit_tables", "audit_values")
 _TABLE_NAME: Final = re.compile(r"[\w.-]{3,255}", re.ASCII)
 
 
 def add(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.ACCESS).add_argument(
         "--audit",
         metavar="SINK",
-        help="put management acts on record: in this file, on standard output with `-`, or in a "
+        help="audit management requests: to this file, to standard output with `-`, or to a "
         "table with `table:NAME` (none)",
     )
-    parser.add_argument(
+    group(parser, topics.ACCESS).add_argument(
         "--audit-data",
         metavar="KINDS",
-        help=f"record these acts on items too: some of {','.join(KINDS)} (none)",
+        help=f"audit these requests on items too: some of {','.join(KINDS)} (none)",
     )
-    parser.add_argument(
+    group(parser, topics.ACCESS).add_argument(
         "--audit-tables", metavar="NAMES", help="only on these tables, with commas between (all)"
     )
-    parser.add_argument(
+    group(parser, topics.ACCESS).add_argument(
         "--audit-values", choices=VALUES, help="which values of items the records show (none)"
     )
 

@@ -1,66 +1,30 @@
-"""The audit, put in place where it is asked for: wiring.
-
-Invariant: without `--audit` nothing is wrapped, and only its settings are imported.
-"""
+"""Makes the audit's stage of a gateway. Without `--audit` it is not imported."""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
-from stator_core.exposition import Family
-from stator_node.audit.settings import STANDARD_OUTPUT, TABLE
-from stator_node.commands.process import CannotStart
-from stator_node.commands.settings import GatewaySettings, LocalSettings
-from stator_node.doors import Caller, Clock, Executor
-
-if TYPE_CHECKING:
-    from stator_node.access.guard import KnownTables
-    from stator_node.audit.trail import Sink, Trail
+from stator_node.audit import lines, table
+from stator_node.audit.auditor import Auditor
+from stator_node.audit.choices import STANDARD_OUTPUT, TABLE
+from stator_node.audit.trail import Sink, Trail
+from stator_node.commands.settings import AuditSettings
+from stator_node.doors import Caller, Executor
+from stator_node.roles.gateway import GatewayRole, KnownTables
+from stator_node.roles.role import CannotStart
 
 
-class Auditing:
-    """Of one process that has doors."""
-
-    def __init__(self, settings: LocalSettings | GatewaySettings) -> None:
-        self._settings = settings.audit
-        self._account, self._region = settings.account, settings.region
-        self._trail: Trail | None = None
-
-    def before(
-        self, front: Executor, inner: Executor, known: KnownTables, clock: Clock
-    ) -> Executor:
-        """What the doors ask in place of `front`. `inner` is behind the guard.
-
-        Raises CannotStart.
-        """
-        if self._settings is None:
-            return front
-        from stator_node.audit.auditor import Auditor
-        from stator_node.audit.trail import Trail
-        from stator_node.borders.forwarding import Forwarding
-
-        region = inner.region if isinstance(inner, Forwarding) else self._region
-        self._trail = Trail(
-            _sink(self._settings.sink, inner, known, Caller("stator", self._account, region))
-        )
-        parts = self._trail, self._settings, lambda: known.tables, clock
-        if isinstance(inner, Forwarding):  # What other Regions pass on is carried out here.
-            inner.arrive = Auditor(inner.operations, inner.arrive, *parts).execute
-        return Auditor(front.operations, front.execute, *parts)
-
-    def families(self) -> list[Family]:
-        return [] if self._trail is None else self._trail.families()
-
-    async def close(self) -> None:
-        """Call it when the doors are closed, and while tables still take writes."""
-        if self._trail is not None:
-            await self._trail.close()
+def auditor(role: GatewayRole, settings: AuditSettings, inner: Executor) -> Executor:
+    """A table of records is written behind the authorization. Raises CannotStart."""
+    caller = Caller("stator", role.settings.account, role.settings.region)
+    trail = Trail(_sink(settings.sink, role.stages["forwarding"], role.known, caller))
+    role.add_metrics(trail.families)
+    role.at_stop(trail.close)
+    parts = trail, settings, lambda: role.known.tables, role.clock
+    return Auditor(inner.operations, inner.execute, *parts)
 
 
 def _sink(sink: str, inner: Executor, known: KnownTables, caller: Caller) -> Sink:
-    from stator_node.audit import lines, table
-
     if sink.startswith(TABLE):
         return table.AuditTable(sink.removeprefix(TABLE), inner, caller, lambda: known.tables)
     if sink == STANDARD_OUTPUT:

@@ -16,21 +16,23 @@ from stator_node.commands import arguments
 from stator_node.commands.abbreviations import Parser
 from stator_node.commands.access import arguments as access_arguments
 from stator_node.commands.archive import arguments as archive_arguments
-from stator_node.commands.regions import arguments as regions_arguments
-from stator_node.commands.settings import (
+from stator_node.commands.command_settings import (
     ArchiveSettings,
     ClusterSettings,
     CostSettings,
     DrainSettings,
     ExplainSettings,
-    GatewaySettings,
     HotSettings,
-    LocalSettings,
-    NodeSettings,
     ReplicationSettings,
     Settings,
-    SupervisorSettings,
     VerifySettings,
+)
+from stator_node.commands.regions import arguments as regions_arguments
+from stator_node.commands.settings import (
+    GatewaySettings,
+    LocalSettings,
+    NodeSettings,
+    SupervisorSettings,
 )
 from stator_node.commands.usage import arguments as usage_arguments
 
@@ -43,6 +45,16 @@ class Command:
     add_arguments: Callable[[argparse.ArgumentParser], None]
     settings: Callable[[argparse.ArgumentParser, argparse.Namespace], Settings]
     run: Callable[[Any], int]
+
+
+class _Version(argparse.Action):
+    """argparse's own would have every command read the package's metadata."""
+
+    def __call__(self, parser: argparse.ArgumentParser, *_: object, **__: object) -> None:
+        from importlib.metadata import version
+
+        print(f"stator {version('stator')}")
+        parser.exit()
 
 
 def run(words: list[str]) -> int:
@@ -60,6 +72,13 @@ def _read(words: list[str]) -> tuple[Command, Settings]:
     parser = Parser(
         prog="stator", description="An open DynamoDB: one process on a laptop, pods on Kubernetes."
     )
+    parser.add_argument(
+        "--version",
+        action=_Version,
+        nargs=0,
+        dest=argparse.SUPPRESS,
+        help="print the version and exit",
+    )
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     for name, command in COMMANDS.items():
         command.add_arguments(commands.add_parser(name, help=command.purpose))
@@ -72,14 +91,6 @@ def _read(words: list[str]) -> tuple[Command, Settings]:
 
 
 def _local(settings: LocalSettings) -> int:
-    if settings.prices is not None:  # A supervisor steers all the same, and logs it.
-        from stator_node.cost import price_file
-
-        try:
-            price_file.read(settings.prices)
-        except price_file.PricesRefused as error:
-            print(f"stator: {error}", file=sys.stderr)
-            return 1
     if settings.zones > 1:
         from stator_node.commands import local_zones
 
@@ -164,37 +175,37 @@ COMMANDS = {
         _verify,
     ),
     "node": Command(
-        "serve partitions as a storage pod of a cluster",
+        "run a storage node of a cluster",
         arguments.add_node,
         arguments.node_settings,
         _node,
     ),
     "gateway": Command(
-        "serve DynamoDB's API from storage pods",
+        "run a gateway, which serves DynamoDB's API from storage nodes",
         arguments.add_gateway,
         arguments.gateway_settings,
         _gateway,
     ),
     "supervisor": Command(
-        "steer the storage pods of a cluster",
+        "run the supervisor, which places partitions and keeps the catalog",
         arguments.add_supervisor,
         arguments.supervisor_settings,
         _supervisor,
     ),
     "drain": Command(
-        "have the storage pod of this host stop leading",
+        "transfer this pod's leaderships before it stops",
         arguments.add_drain,
         arguments.drain_settings,
         _drain,
     ),
     "cluster": Command(
-        "look at a running cluster, and steer it",
+        "inspect a running cluster; drain, split, merge or transfer",
         arguments.add_cluster,
         arguments.cluster_settings,
         _cluster,
     ),
     "archive": Command(
-        "look at the archive, and restore a table from it",
+        "inspect the archive, restore a table, or cancel a job",
         archive_arguments.add_archive,
         archive_arguments.settings,
         _archive,
@@ -206,13 +217,13 @@ COMMANDS = {
         _archive,
     ),
     "regions": Command(
-        "look at the links of global tables, and steer them",
+        "inspect the replication of global tables; pause or give up a Region",
         regions_arguments.add,
         regions_arguments.settings,
         _regions,
     ),
     "access": Command(
-        "see why a user or role may do something, or may not",
+        "explain why a user or role is allowed or refused",
         access_arguments.add,
         access_arguments.settings,
         _explain,
@@ -224,7 +235,7 @@ COMMANDS = {
         _usage,
     ),
     "cost": Command(
-        "what the measured traffic and storage would cost on AWS",
+        "estimate what the measured traffic and storage would cost on AWS",
         usage_arguments.add_cost,
         usage_arguments.cost_settings,
         _usage,

@@ -24,7 +24,7 @@ from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commands import cluster_file
 from stator_node.commands.archive.listing import full_listing
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused
-from stator_node.commands.settings import ClusterSettings
+from stator_node.commands.command_settings import ClusterSettings
 from stator_node.commands.usage.listing import hot_listing
 from stator_node.pending import wait
 from stator_node.printing import aligned, host_and_port

@@ -1,16 +1,14 @@
-"""`stator local --access`: wiring. Without the flag nothing of it is imported."""
+"""Reads the keys and the `--access` files of `stator local`, before anything is started."""
 
 from __future__ import annotations
 
-import asyncio
 import os
 from typing import TYPE_CHECKING
 
 from stator_node.accounts.book import Book
-from stator_node.accounts.directory import Directory
-from stator_node.commands.process import CannotStart
 from stator_node.commands.settings import LocalSettings
 from stator_node.gateway.access_keys import AccessKeys, holds_keys
+from stator_node.roles.role import CannotStart, Role
 
 if TYPE_CHECKING:
     from stator_node.declared.following import AccessFiles
@@ -25,7 +23,6 @@ class LocalAccess:
         """Raises CannotStart and AccessKeysRefused."""
         self.keys = AccessKeys.load(settings.access_keys, os.environ)
         self._files: AccessFiles | None = None
-        self._following: asyncio.Task[None] | None = None
         if settings.access is None:
             return
         from stator_node.declared import documents, following
@@ -38,17 +35,11 @@ class LocalAccess:
         if self.keys.accepts_any:  # Or else a key that is taken out would be an administrator's.
             self.keys = AccessKeys({})
 
-    def begin(self, book: Book) -> Directory:
-        """Call it before the doors open."""
-        self.keys.join(book.directory)
+    def follow(self, role: Role, book: Book) -> None:
+        """Hand it the declared account, now and after each change of the files."""
         if self._files is not None:
             self._files.hand_to(book, self._is_administrators)
-            self._following = asyncio.create_task(self._files.run())
-        return book.directory
-
-    def close(self) -> None:
-        if self._following is not None:
-            self._following.cancel()
+            role.run(self._files.run)
 
     def _is_administrators(self, access_key_id: str) -> bool:
         key = self.keys.find(access_key_id)

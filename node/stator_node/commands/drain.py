@@ -10,7 +10,7 @@ from __future__ import annotations
 import http.client
 import sys
 
-from stator_node.commands.settings import DrainSettings
+from stator_node.commands.command_settings import DrainSettings
 
 DRAIN_SECONDS_MAX = 30.0
 

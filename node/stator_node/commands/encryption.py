@@ -1,4 +1,4 @@
-"""The wiring of encryption at rest, the same for every process that has a folder.
+"""Opens the store of a data folder with its keys, for every process that has one.
 
 Without a key nothing of `sealing/` is imported, and the store is handed on as it is.
 """
@@ -6,17 +6,11 @@ Without a key nothing of `sealing/` is imported, and the store is handed on as i
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
-from typing import TYPE_CHECKING
+from pathlib import Path
+from typing import TYPE_CHECKING, Protocol
 
-from stator_node.commands.settings import (
-    LocalSettings,
-    NodeSettings,
-    SupervisorSettings,
-    VerifySettings,
-)
+from stator_node.commands.settings import LocalSettings
 from stator_node.doors import DiskStore
-from stator_node.encryption.standing import REPORTED, standing_of
 from stator_node.storage.folder import DataFolder, FolderRefused
 
 if TYPE_CHECKING:
@@ -25,12 +19,20 @@ if TYPE_CHECKING:
     from stator_node.sealing.steward import Steward
     from stator_node.storage.queued_store import QueuedStore
     from stator_node.storage.rocksdb import RocksItemStore
-    from stator_node.storage_node.node import Node
 
 
-def key_source(
-    settings: LocalSettings | NodeSettings | SupervisorSettings | VerifySettings,
-) -> KeySource | None:
+class KeySettings(Protocol):
+    """Of a server, or of `stator verify`."""
+
+    @property
+    def encryption_key(self) -> Path | None: ...
+    @property
+    def kms_socket(self) -> Path | None: ...
+    @property
+    def old_kms_socket(self) -> Path | None: ...
+
+
+def key_source(settings: KeySettings) -> KeySource | None:
     """What `--encryption-key` and the sockets' flags name."""
     file = None
     if settings.encryption_key is not None:
@@ -90,9 +92,3 @@ class Encryption:
             return store
         sealed, self.steward = self._sealing.serve(store)
         return sealed
-
-    def mind(self, node: Node) -> None:
-        """Have a node's replicas wait while their keys are away, and say so; before they start."""
-        if self.steward is not None:
-            node.host.keys, self.steward.on_changed = self.steward, node.host.keys_changed
-            node.requests.reported[REPORTED] = partial(standing_of, self.steward)

@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from stator_node.accounts.directory import Directory
-from stator_node.commands.process import CannotStart
 from stator_node.commands.tracing import Tracing
 from stator_node.doors import Clock, Executor, TurnedAway, untold
 from stator_node.gateway.access_keys import AccessKeys
@@ -23,6 +22,7 @@ from stator_node.gateway.http.door import HttpDoor
 from stator_node.gateway.http.request import SideDoor
 from stator_node.gateway.sigv4 import SignatureVerifier
 from stator_node.printing import announce, host_and_port
+from stator_node.roles.role import CannotStart
 from stator_node.sessions.bearers import Bearers
 from stator_node.telemetry.settings import TelemetrySettings
 

@@ -1,11 +1,10 @@
-"""`stator local --zones 3`: three storage processes, and a gateway with the supervisor in this one.
+"""`stator local --zones 3`: the control and gateway roles here, and three storage processes.
 
     FOLDER/control/     the control store: tables, identifiers, the supervisor's record; and
                         cluster.json, by which `stator cluster` finds the supervisor
     FOLDER/node-1/ …    one data folder for each zone's process
 
-Called by `__main__.py`; the way in and the way out are those of `local.py`. Prints the same line
-when it serves.
+It starts, prints its line and stops as `local.py` does.
 """
 
 from __future__ import annotations
@@ -14,59 +13,40 @@ import asyncio
 import logging
 import os
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 
 from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
 from stator_core.placement.types import Configuration
-from stator_node.archive.wiring import cluster_keeper
-from stator_node.backups.item_sinks import ClusterSink
-from stator_node.backups.service import SCRATCH, BackupService
-from stator_node.buckets.keyring import make_keys
-from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
-from stator_node.cluster.clock import following
-from stator_node.cluster.errand import Errands
+from stator_node.cluster.clock import ClusterClock
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, ClusterFileRefused, Place
-from stator_node.commands.declaring import LocalAccess
-from stator_node.commands.encryption import key_flags, of_local
-from stator_node.commands.front_doors import FrontDoors
-from stator_node.commands.guarding import behind_doors
-from stator_node.commands.local_figures import LocalFigures
-from stator_node.commands.local_rules import guarded, table_life
+from stator_node.commands.encryption import of_local
 from stator_node.commands.node_processes import HOST, NodeProcesses, folder_of
-from stator_node.commands.options import store_flags, telemetry_flags
-from stator_node.commands.oversight import Oversight
-from stator_node.commands.process import CannotStart
-from stator_node.commands.regions.flags import for_node
-from stator_node.commands.regions.wiring import Region
 from stator_node.commands.settings import LocalSettings
-from stator_node.commands.tracing import follow_errands
-from stator_node.doors import Caller, Clock, DiskStore, StorageFailed
-from stator_node.gateway.access_keys import AccessKeysRefused
-from stator_node.gateway.http.clock_door import side_doors
+from stator_node.doors import Clock, DiskStore, StorageFailed
 from stator_node.movable_clock import MovableClock
 from stator_node.operations.streams import StreamOperation, StreamOperations
-from stator_node.replication.remote import ClusterReplication
+from stator_node.processes.control import cluster_control
+from stator_node.processes.features import Features
+from stator_node.processes.node_flags import node_flags
+from stator_node.processes.serving import serve_locally
+from stator_node.roles.role import CannotStart
 from stator_node.routing.router import ClusterRouter
 from stator_node.routing.streams import ClusterStreams
 from stator_node.storage import node_identity
 from stator_node.storage.control_store import ControlStore
 from stator_node.storage.folder import DataFolder, FolderRefused, make_private
-from stator_node.storage.memory_budget import allowance
 from stator_node.supervisor.found_cluster import FoundCluster
-from stator_node.supervisor.requests import SupervisorRequests
 from stator_node.supervisor.supervisor import Supervisor
-from stator_node.supervisor.table_work import ClusterTableWork
-from stator_node.tables.catalog import Catalog
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Address, Links
 from stator_node.transport.server import FrameServer
-from stator_node.transport.tls_files import TlsFiles, TlsRefused, for_connecting, for_listening
-from stator_node.transport.tls_renewal import renewing
+from stator_node.transport.tls_files import TlsFiles, TlsRefused, for_connecting
 
 logger = logging.getLogger(__name__)
 
@@ -84,11 +64,11 @@ def run(settings: LocalSettings) -> int:
 async def _serve(settings: LocalSettings) -> int:
     clock = SystemClock()
     _check_not_of_one_process(settings.folder)
+    features = Features(settings)
     try:
-        access = LocalAccess(settings)
         folder = DataFolder(settings.folder / "control", create=True, now=clock.now())
         make_private(settings.folder)
-    except (FolderRefused, AccessKeysRefused) as error:
+    except FolderRefused as error:
         raise CannotStart(str(error)) from error
     try:
         encryption, settings = of_local(folder, settings)
@@ -97,7 +77,7 @@ async def _serve(settings: LocalSettings) -> int:
         folder.close()
         raise CannotStart(str(error)) from error
     try:
-        return await _serve_cluster(settings, store, folder, clock, access)
+        return await _serve_cluster(settings, store, folder, clock, features)
     except TlsRefused as error:
         raise CannotStart(str(error)) from error
     except (Damaged, LogDamaged, ValueError) as error:
@@ -154,48 +134,12 @@ class ClusterRecord:
         except OSError as error:
             logger.warning("%s could not be written: %s", cluster_file.FILE_NAME, error)
 
-    async def close(self) -> None:
-        server, self._server = self._server, None
-        if server is not None:
-            await server.stop()
-
     def _write(self, server: FrameServer) -> None:
         hello = server.hello
         place = Place(hello.sender_id, HOST, server.port)
         cluster_file.write(
             self._control, ClusterFile(hello.cluster_id, place, self._nodes, self._tls)
         )
-
-
-def _router(
-    view: ClusterView,
-    errands: Errands,
-    tables: dict[str, StreamOperation],
-    catalog: Catalog,
-    clock: Clock,
-) -> ClusterRouter:
-    """What answers the doors' operations."""
-    streams = StreamOperations(ClusterStreams(view, errands, catalog), clock)
-    return ClusterRouter(view, errands, {**tables, **streams.operations()})
-
-
-def _node_options(settings: LocalSettings) -> tuple[str, ...]:
-    """The words of a storage process' command line that are as in ours. Raises CannotStart."""
-    memory = allowance(settings.memory, processes=settings.zones + 1)
-    words = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
-    words += ["--enforce-capacity"] if settings.enforce_capacity else []
-    words += key_flags(settings)
-    words += telemetry_flags(settings.telemetry)
-    if settings.regions is not None:
-        words += for_node(settings.regions)
-    if settings.store is not None:
-        words += store_flags(settings.store)
-        try:
-            if settings.store.makes_keys:  # They are told of a file, and make none.
-                make_keys(settings.store.keys)
-        except OSError as error:
-            raise CannotStart(f"the archive's key cannot be made: {error}") from error
-    return (*words, "--test-clock") if settings.test_clock else tuple(words)
 
 
 def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
@@ -232,12 +176,13 @@ class LostNodes:
 
 
 async def _start(
-    processes: NodeProcesses, store: DiskStore, view: ClusterView, clock: Clock
+    processes: NodeProcesses, store: DiskStore, view: ClusterView, clock: Clock, features: Features
 ) -> None:
     """Start the nodes and hear them: they listen soon, but without news no table is known."""
     await processes.start()
     lost_seconds = CONFIGURATION.dead_node_seconds
-    await FoundCluster(store, view, clock, lost_seconds, lambda: 0).take_up(lambda: True)
+    found = FoundCluster(store, view, clock, lost_seconds, lambda: 0, features.outdated)
+    await found.take_up(lambda: True)
     begun = clock.monotonic()
     await view.first_news(lambda: clock.monotonic() - begun < NEWS_SECONDS_MAX)
 
@@ -247,7 +192,7 @@ async def _serve_cluster(
     store: DiskStore,
     folder: DataFolder,
     clock: SystemClock,
-    access: LocalAccess,
+    features: Features,
 ) -> int:
     """Start the nodes, serve, end them."""
     chance, tls = random.Random(), settings.tls
@@ -269,13 +214,12 @@ async def _serve_cluster(
         joined,
         lost,
         tls=tls,
-        options=_node_options(settings),
+        options=node_flags(settings),
     )
     try:
-        await _start(processes, store, view, clock)
-        code = await _serve_clients(settings, store, view, record, lost, access)
+        await _start(processes, store, view, clock, features)
+        code = await _serve_clients(settings, store, view, record, lost, features)
     finally:
-        await record.close()
         await processes.stop()
         links.close()
     store.flush()
@@ -288,66 +232,22 @@ async def _serve_clients(
     view: ClusterView,
     record: ClusterRecord,
     lost: LostNodes,
-    access: LocalAccess,
+    features: Features,
 ) -> int:
-    """Put supervisor and gateway together, serve, take them apart. Returns the exit code."""
-    clock, chance, hello = SystemClock(), random.Random(), view.links.hello
-    catalog = Catalog(store)
-    lasting = MovableClock(clock) if settings.test_clock else clock
-    supervisor = Supervisor(store, catalog, view, clock, CONFIGURATION)
-    lost.known_to(supervisor)
-    objects, describe = open_store(settings.store), supervisor.descriptions.describe
-    archive = objects.archive if objects else None
-    keeper = cluster_keeper(store, catalog, view, describe, archive, lasting, probes=False)
-    tables = table_life(settings, catalog, ClusterTableWork(catalog, view, supervisor), lasting)
-    errands = follow_errands(settings.telemetry, Errands(view, clock, chance.random))
-    sink, scratch = ClusterSink(errands), settings.folder / SCRATCH
-    scan: StreamOperation = lambda body, caller: router.execute("Scan", body, caller)
-    backups = BackupService(store, catalog, tables, sink, keeper, objects, lasting, scan, scratch)
-    region, items = Region(settings.regions, is_strict=settings.strict), ClusterReplication(errands)
-    region.check_name(catalog, "--region")
-    region.control(catalog, tables, items, lasting)
-    operations = tables.operations() | backups.operations() | region.operations()
-    caller = Caller("stator", settings.account, settings.region)
-    oversight = Oversight(store, catalog, tables, view, lasting, caller, settings.prices)
-    region.connect(oversight.resources, backups)
-    operations |= oversight.operations()
-    requests = SupervisorRequests(hello.cluster_id, view, supervisor, lasting, operations)
-    router = _router(view, errands, operations, catalog, lasting)
-    server = FrameServer(hello, requests, tls=for_listening(settings.tls))
-    await record.serve(server)
-    ruled = guarded(settings, router, catalog, lasting)
-    figures = LocalFigures(settings, ruled, catalog, oversight)
-    await figures.open(keeper.families, region.families, view=view)
-    front = await region.listen(figures.counted, settings.account, items.arrivals.take)
-    directory = access.begin(oversight.accounts)
-    audit, away = figures.audit, figures.counted.turned_away
-    parts = catalog, clock, access.keys, directory, settings, audit, away
-    front = behind_doors(front, *parts, oversight.resources.look_up, is_strict=settings.strict)
-    doors = await FrontDoors.open(
-        settings, front, access.keys, clock, side_doors(lasting), directory, away
-    )
+    """Run the control and gateway roles. Returns the exit code."""
+    clock = MovableClock(SystemClock()) if settings.test_clock else SystemClock()
+    control = cluster_control(settings, features, store, view, CONFIGURATION, clock)
+    role, errands, supervisor = control.role, control.data.errands, control.data.supervisor
     stopped = asyncio.Event()
-    process.stop_on_signals(stopped)
     supervisor.on_outdated = stopped.set
-    background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]
-    background += renewing(settings.tls, view.links, server)
-    background += following(lasting, view) + oversight.begin(operations)
-    tables.resume()
-    region.begin()
-    oversight.sources.add_samples(region.samples)
-    process.settle()
-    doors.say_ready(f"data in {settings.folder}")
-    await stopped.wait()
-    logger.info("stopping: no new requests are taken")
-    await record.close()
-    await doors.close()
-    access.close()
-    await figures.close()
-    await region.close()
-    for task in background:
-        task.cancel()
-    await supervisor.stop()
-    await tables.stop()
-    oversight.close()
+    lost.known_to(supervisor)
+    role.at_start(partial(record.serve, control.server))
+    if isinstance(clock, MovableClock):
+        role.run(ClusterClock(clock, view).run)
+
+    def router(operations: Mapping[str, StreamOperation]) -> ClusterRouter:
+        streams = StreamOperations(ClusterStreams(view, errands, role.catalog), clock)
+        return ClusterRouter(view, errands, {**operations, **streams.operations()})
+
+    await serve_locally(settings, features, role, router, stopped)
     return 1 if supervisor.check.outdated else 0

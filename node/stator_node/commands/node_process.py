@@ -1,11 +1,9 @@
-"""`stator node`: the process of one storage pod. Its volume, and how it starts, is kept out, stops.
+"""`stator node`: the storage role, over one volume.
 
-Called by `__main__.py`. It takes the folder (`storage/`), if it is this node's, has `node.py` put
-the parts together, and serves until it is told to stop. A pod that a person fences ends, is
-started again by whoever keeps it running, and then waits with its folder closed, so that others can
-look at it, until the fence is down. With `--seeds` it looks for its peers by name, so that one that
-comes back under another address is found while nobody steers. Prints one line when it serves:
-`Stator node ID is ready on HOST:PORT`.
+It takes the folder if that is this node's, and serves until it is told to stop. A pod that is
+fenced ends. When it is started again it waits with its folder closed, so that others can look at
+it, until the fence is down. With `--seeds` it finds its peers by name, also while there is no
+supervisor. Prints one line when it serves: `Stator node ID is ready on HOST:PORT`.
 """
 
 from __future__ import annotations
@@ -19,20 +17,22 @@ from typing import Any
 
 from stator_core.formats.log_format import LogDamaged
 from stator_core.raft.settings import Settings
-from stator_node.borders.calls import RegionCalls
+from stator_node.buckets.bucket import Objects
 from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
 from stator_node.cluster import figures
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.commands import process
 from stator_node.commands.encryption import Encryption, key_source
-from stator_node.commands.process import CannotStart
-from stator_node.commands.settings import NodeSettings
+from stator_node.commands.settings import NodeSettings, RegionSettings
 from stator_node.commands.tracing import Tracing
 from stator_node.doors import Clock, StorageDamaged, StorageFailed
 from stator_node.health import Health
 from stator_node.movable_clock import MovableClock
 from stator_node.printing import announce, host_and_port
+from stator_node.processes.features import Features
+from stator_node.roles.role import CannotStart
+from stator_node.roles.storage import StorageRole
 from stator_node.storage import node_identity
 from stator_node.storage.folder import DataFolder, FolderRefused
 from stator_node.storage.memory_budget import MemoryBudget, allowance
@@ -55,6 +55,16 @@ LEFTOVER_SECONDS = 0.1
 def run(settings: NodeSettings) -> int:
     """Serve until told to stop. Returns the exit code."""
     return process.run(_serve(settings))
+
+
+def storage_role(
+    node: Node, archive: Objects | None = None, regions: RegionSettings | None = None
+) -> StorageRole:
+    """Add all features to a node that has not started yet."""
+    role = StorageRole(node, archive, regions)
+    for feature in Features().all:
+        feature.storage(role)
+    return role
 
 
 async def _serve(settings: NodeSettings) -> int:
@@ -107,12 +117,11 @@ async def _serve_folder(
             folder.path,
             settings.tls,
             ttl_round_seconds=settings.ttl_round_seconds,
-            archive=objects.archive if objects else None,
             enforce_capacity=settings.enforce_capacity,
         )
-        encryption.mind(node)
+        role = storage_role(node, objects.archive if objects else None, settings.regions)
         node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
-        await _serve_until(settings, node, health, stopped, fence)
+        await _serve_until(settings, role, health, stopped, fence)
         return 1 if node.failed else 0
     except (TlsRefused, LogDamaged) as error:
         raise CannotStart(_with_way_out(error)) from error
@@ -159,16 +168,14 @@ async def _refuse_a_twin(settings: NodeSettings, identity: NodeIdentity) -> None
 
 
 async def _serve_until(
-    settings: NodeSettings, node: Node, health: Health, stopped: asyncio.Event, fence: Fence
+    settings: NodeSettings, role: StorageRole, health: Health, stopped: asyncio.Event, fence: Fence
 ) -> None:
     """Serve until the process is stopped or fenced, or the disk refuses."""
-    regions = settings.regions
-    calls = RegionCalls(regions.own, SystemClock(), tls=regions.tls) if regions else None
-    replicated = node.replicate_by(calls.carry).families if calls else lambda: iter(())
-    tracing = Tracing(settings.telemetry)
+    node, tracing = role.node, Tracing(settings.telemetry)
     tracing.serve(node)
     await node.server.start(settings.host, settings.port)
     node.host.start()
+    await role.start()
     links = node.links
     # Under a name of its own: at one of the addresses it meets itself.
     looking = Hello(settings.cluster_id, process.process_name("looking"), "gateway", settings.zone)
@@ -176,15 +183,8 @@ async def _serve_until(
     loop = asyncio.get_running_loop()
     node.background.append(loop.create_task(peers.run()))
     process.settle()
-    health.catches_up(
-        node.hand_over,
-        lambda: (
-            *storage_families(node.requests.report()),
-            *node.archivers.families(),
-            *node.host.meters.families(),
-            *replicated(),
-        ),
-    )
+    role.add_metrics(lambda: storage_families(node.requests.report()))
+    health.catches_up(node.hand_over, role.families)
     told = health.metrics.figures or tuple
     node.requests.dock({OperationCode.FIGURES: partial(figures.answer, told)})
     node.background.append(loop.create_task(_become_ready(node, health)))
@@ -196,8 +196,7 @@ async def _serve_until(
     health.ends()
     await node.stop()
     await tracing.close()
-    if calls is not None:
-        calls.close()
+    await role.stop()
 
 
 async def _sync_leftovers(store: QueuedStore, node: Node) -> None:

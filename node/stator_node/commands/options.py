@@ -13,9 +13,9 @@ from pathlib import Path
 
 from stator_core.strict.rules import EASY
 from stator_node.buckets.settings import StoreSettings, beside, place_of
-from stator_node.commands.settings import (
-    Seed,
-)
+from stator_node.commands import topics
+from stator_node.commands.settings import Seed
+from stator_node.commands.topics import group
 from stator_node.gateway.door_files import DoorFiles
 from stator_node.storage.memory_budget import DEFAULT_BYTES, MIB, PROCESS_BYTES
 from stator_node.telemetry.settings import (
@@ -30,7 +30,7 @@ SIZE_UNITS = {"": 1, "M": 10**6, "G": 10**9, "Mi": 2**20, "Gi": 2**30}
 
 
 def add_host(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.CLIENTS).add_argument(
         "--host",
         type=lambda text: text.removeprefix("[").removesuffix("]"),
         default="127.0.0.1",
@@ -40,29 +40,29 @@ def add_host(parser: argparse.ArgumentParser) -> None:
 
 def add_doors(parser: argparse.ArgumentParser) -> None:
     add_host(parser)
-    add_port(parser, "--port", "HTTP port, 0 for any (8000)", default=8000)
-    add_port(parser, "--grpc-port", "gRPC port, 0 for any (8001)", default=8001)
-    parser.add_argument(
+    add_port(parser, topics.CLIENTS, "--port", "HTTP port, 0 for any (8000)", default=8000)
+    add_port(parser, topics.CLIENTS, "--grpc-port", "gRPC port, 0 for any (8001)", default=8001)
+    group(parser, topics.ACCESS).add_argument(
         "--access-keys",
         type=Path,
         help="file of `access_key_id secret_access_key` lines; without it (and without "
         "STATOR_ACCESS_KEYS) any key is taken and signatures are not verified",
     )
-    parser.add_argument(
+    group(parser, topics.CLIENTS).add_argument(
         "--https-certificate",
         type=Path,
         metavar="FILE",
-        help="the certificate that clients are shown, in PEM: both ports then speak TLS alone. "
-        "Replaced files are taken up at once",
+        help="the server certificate, in PEM: both ports then take only TLS. "
+        "Replaced files are reloaded",
     )
-    parser.add_argument(
+    group(parser, topics.CLIENTS).add_argument(
         "--https-key", type=Path, metavar="FILE", help="its key, without a password"
     )
-    parser.add_argument(
+    group(parser, topics.CLIENTS).add_argument(
         "--region", default="us-east-1", help="Region in ARNs where a request names none"
     )
     add_account(parser)
-    parser.add_argument(
+    group(parser, topics.CLIENTS).add_argument(
         "--deduplicate-retries",
         action="store_true",
         help="do a write once however often an SDK retries it; makes every write slower",
@@ -78,18 +78,20 @@ def https_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Doo
 
 
 def add_tls(parser: argparse.ArgumentParser, when: str) -> None:
-    parser.add_argument(
+    group(parser, topics.CLUSTER).add_argument(
         "--tls-certificate",
         type=Path,
         metavar="FILE",
-        help=f"{when}the certificate that the pods of a cluster show each other, in PEM; they then "
-        "speak with nobody who has none of the same authority. Replaced files are taken up at once",
+        help=f"{when}the certificate for mutual TLS between pods, in PEM; a peer must then "
+        "have one of the same authority. Replaced files are reloaded",
     )
-    parser.add_argument("--tls-key", type=Path, metavar="FILE", help="its key, without a password")
-    parser.add_argument(
+    group(parser, topics.CLUSTER).add_argument(
+        "--tls-key", type=Path, metavar="FILE", help="its key, without a password"
+    )
+    group(parser, topics.CLUSTER).add_argument(
         "--tls-authority", type=Path, metavar="FILE", help="the certificates of the authority"
     )
-    parser.add_argument(
+    group(parser, topics.CLUSTER).add_argument(
         "--tls-peer-name",
         metavar="NAME",
         help="the DNS name that the certificate of every pod must be for; without it any of the "
@@ -111,7 +113,7 @@ def tls_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TlsFi
 
 
 def add_store(parser: argparse.ArgumentParser, default: str = "nowhere") -> None:
-    store = parser.add_argument_group("object store", "for backups, exports and imports")
+    store = group(parser, topics.BACKUPS)
     store.add_argument(
         "--archive",
         metavar="URL",
@@ -123,7 +125,9 @@ def add_store(parser: argparse.ArgumentParser, default: str = "nowhere") -> None
         metavar="FILE",
         help="keys of 32 bytes, one a line; the first encrypts. Nothing is restored without them",
     )
-    store.add_argument("--store-endpoint", metavar="URL", help="of a server other than the cloud's")
+    store.add_argument(
+        "--store-endpoint", metavar="URL", help="of an S3 server other than the cloud's own"
+    )
     store.add_argument("--store-region", metavar="NAME", help="the Region of S3's buckets")
     store.add_argument(
         "--store-credentials",
@@ -158,20 +162,8 @@ def store_of(
     return StoreSettings(parsed.archive, keys, beside(parsed.folder).buckets, False, *reach)
 
 
-def store_flags(store: StoreSettings) -> list[str]:
-    """The flags that give a storage process this archive."""
-    flags = {
-        "archive": store.archive,
-        "archive-keys": store.keys,
-        "store-endpoint": store.endpoint,
-        "store-region": store.region,
-        "store-credentials": store.credentials,
-    }
-    return [f"--{flag}={value}" for flag, value in flags.items() if value is not None]
-
-
 def add_telemetry(parser: argparse.ArgumentParser) -> None:
-    telemetry = parser.add_argument_group("telemetry", "OpenTelemetry's OTEL_* variables count too")
+    telemetry = group(parser, topics.MONITORING)
     telemetry.add_argument(
         "--otlp-endpoint",
         metavar="URL",
@@ -193,18 +185,14 @@ def telemetry_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) ->
         parser.error(str(error))
 
 
-def telemetry_flags(telemetry: TelemetrySettings) -> list[str]:
-    """The flags that give a storage process these settings. It inherits the environment."""
-    flags = [f"--otlp-endpoint={telemetry.endpoint}"] if telemetry.endpoint else []
-    return [*flags, f"--trace-sample-ratio={telemetry.trace_sample_ratio}"]
-
-
 def add_account(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--account", type=_account, default="111122223333", help="account in ARNs")
+    group(parser, topics.CLIENTS).add_argument(
+        "--account", type=_account, default="111122223333", help="account in ARNs"
+    )
 
 
 def add_memory(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.DATA).add_argument(
         "--memory",
         type=_memory,
         metavar="SIZE",
@@ -214,24 +202,24 @@ def add_memory(parser: argparse.ArgumentParser) -> None:
 
 
 def add_encryption_key(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.ENCRYPTION).add_argument(
         "--encryption-key",
         type=Path,
         metavar="FILE",
-        help="keys of 32 bytes, one a line, that encrypt the data folder; the first wraps. "
+        help="encrypt the data folder: keys of 32 bytes, one a line, the newest first. "
         "FILE.NAME is the key NAME of tables",
     )
-    parser.add_argument(
+    group(parser, topics.ENCRYPTION).add_argument(
         "--kms-socket",
         type=Path,
         metavar="PATH",
-        help="the Unix socket of a plugin of Kubernetes' KMS v2, which wraps in the file's place",
+        help="the Unix socket of a Kubernetes KMS v2 plugin, which wraps the data keys instead",
     )
-    parser.add_argument(
+    group(parser, topics.ENCRYPTION).add_argument(
         "--old-kms-socket",
         type=Path,
         metavar="PATH",
-        help="with --kms-socket: the plugin of the key before, which only unwraps",
+        help="with --kms-socket: the plugin of the previous key, during a rotation",
     )
 
 
@@ -241,7 +229,7 @@ def check_kms_sockets(parser: argparse.ArgumentParser, parsed: argparse.Namespac
 
 
 def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.CAPACITY).add_argument(
         "--enforce-capacity",
         action="store_true",
         help="throttle what exceeds a table's units; without it that is only counted",
@@ -249,26 +237,26 @@ def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
 
 
 def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.TIMING).add_argument(
         "--ttl-round-seconds",
         type=_seconds,
         default=5.0,
-        help="how often items whose time to live is over are looked for (5.0)",
+        help="seconds between two searches for expired items (5.0)",
     )
 
 
 def add_account_patience(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.ACCESS).add_argument(
         "--account-patience-seconds",
         type=_seconds,
         default=3_600.0,
-        help="how long users and roles are served by what is known while the supervisor is away; "
-        "then only administrators are (3600)",
+        help="how long users and roles are still served while the supervisor is away; "
+        "after that only administrators are (3600)",
     )
 
 
 def add_table_delay_seconds(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.TIMING).add_argument(
         "--table-delay-seconds",
         type=float,
         default=EASY.table_delay_seconds,
@@ -278,11 +266,13 @@ def add_table_delay_seconds(parser: argparse.ArgumentParser) -> None:
 
 
 def add_cluster_id(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--cluster-id", required=True, help="the cluster that it is of")
+    group(parser, topics.CLUSTER).add_argument(
+        "--cluster-id", required=True, help="the name of its cluster"
+    )
 
 
 def add_health_port(parser: argparse.ArgumentParser, *, required: bool) -> None:
-    parser.add_argument(
+    group(parser, topics.CLUSTER).add_argument(
         "--health-port",
         type=_port,
         required=required,
@@ -291,7 +281,7 @@ def add_health_port(parser: argparse.ArgumentParser, *, required: bool) -> None:
 
 
 def add_seeds(parser: argparse.ArgumentParser, *, required: bool) -> None:
-    parser.add_argument(
+    group(parser, topics.CLUSTER).add_argument(
         "--seeds",
         type=_seeds,
         required=required,
@@ -302,19 +292,19 @@ def add_seeds(parser: argparse.ArgumentParser, *, required: bool) -> None:
 
 
 def add_supervisor_address(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
+    group(parser, topics.CLUSTER).add_argument(
         "--supervisor",
         type=_seeds,
         default=(),
         metavar="HOST:PORT",
-        help="where the supervisor listens, that makes and changes tables",
+        help="the supervisor, which creates and changes tables",
     )
 
 
 def add_port(
-    parser: argparse.ArgumentParser, flag: str, purpose: str, default: int | None = None
+    parser: argparse.ArgumentParser, topic: str, flag: str, purpose: str, default: int | None = None
 ) -> None:
-    parser.add_argument(flag, type=_port, default=default, help=purpose)
+    group(parser, topic).add_argument(flag, type=_port, default=default, help=purpose)
 
 
 def _seeds(text: str) -> tuple[Seed, ...]:

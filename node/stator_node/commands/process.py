@@ -1,9 +1,6 @@
-"""What every server process of Stator has in common: how it starts, is told to stop, and ends.
+"""What every server process has in common: its event loop, its signals, and its exit code.
 
-In: the coroutine that serves, from `run` of `local.py`, `local_zones.py`, `node_process.py`,
-`gateway_process.py` and `supervisor_process.py`. Out: the exit code of the command: what the
-coroutine returned, or 1 with the reason on standard error where it cannot start. Invariant: SIGTERM
-and SIGINT only set an event; what then ends, and in which order, is the wiring's affair.
+Invariant: SIGTERM and SIGINT only set an event. The process decides what then stops, in what order.
 """
 
 from __future__ import annotations
@@ -21,6 +18,7 @@ import uvloop
 
 from stator_node import open_files
 from stator_node.health import Health, HealthDoor
+from stator_node.roles.role import CannotStart
 from stator_node.telemetry.metrics import Metrics
 from stator_node.telemetry.settings import TelemetrySettings
 
@@ -29,10 +27,6 @@ from stator_node.telemetry.settings import TelemetrySettings
 SWITCH_INTERVAL_SECONDS: Final = 0.0001
 # Requests make short-lived dictionaries by the thousand, nearly none of them in cycles.
 COLLECTOR_THRESHOLDS: Final = (50_000, 20, 100)
-
-
-class CannotStart(Exception):
-    """Why the command ends at once; the text is for the person who started it."""
 
 
 def run(serve: Coroutine[Any, Any, int]) -> int:

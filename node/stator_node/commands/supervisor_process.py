@@ -1,11 +1,8 @@
-"""`stator supervisor`: what steers the storage pods of a cluster. Wiring, and how it starts, stops.
+"""`stator supervisor`: the control role of a cluster.
 
-Called by `__main__.py`. It finds the storage pods by name (`transport/seeds.py`), rebuilds its
-record of what they hold where it has none (`found_cluster.py`), keeps the cluster as the tables
-want it (`supervisor.py`), executes the table operations of gateways (`supervisor/requests.py`), and
-answers the operator of Kubernetes (`operator_requests.py`). Prints one line when it listens:
-`Stator supervisor is ready on HOST:PORT`. Invariant: what it has to remember is in its folder
-before anybody hears of it; while it is away, items are read and written all the same.
+It finds the storage pods by name, and rebuilds its record from them where it has none. Prints one
+line when it listens: `Stator supervisor is ready on HOST:PORT`. Invariant: what it must remember is
+in its folder before anybody hears of it. While it is away, items are read and written all the same.
 """
 
 from __future__ import annotations
@@ -13,61 +10,38 @@ from __future__ import annotations
 import asyncio
 import logging
 import random
-import tempfile
 from functools import partial
-from pathlib import Path
 
 from stator_core.formats.item_format import Damaged
 from stator_core.formats.log_format import LogDamaged
-from stator_core.permissions.lookups import LOOK_UP
 from stator_core.placement.types import Configuration
-from stator_node.archive.wiring import cluster_keeper
-from stator_node.backups.item_sinks import ClusterSink
-from stator_node.backups.service import SCRATCH, BackupService
-from stator_node.buckets.store import open_store
 from stator_node.clock import SystemClock
-from stator_node.cluster.errand import Errands
 from stator_node.cluster.view import ClusterView
 from stator_node.commands import cluster_file, process
 from stator_node.commands.cluster_file import ClusterFile, Place
 from stator_node.commands.encryption import Encryption, key_source
-from stator_node.commands.oversight import Oversight
-from stator_node.commands.process import CannotStart
-from stator_node.commands.regions.wiring import HEAR, Region
 from stator_node.commands.settings import SupervisorSettings
-from stator_node.doors import Caller, DiskStore, StorageFailed
+from stator_node.doors import DiskStore, StorageFailed
 from stator_node.health import Health
-from stator_node.operations.streams import StreamOperation
 from stator_node.printing import announce, host_and_port
-from stator_node.replication.remote import ClusterReplication
-from stator_node.routing.router import ClusterRouter
+from stator_node.processes.control import cluster_control
+from stator_node.processes.features import Features
+from stator_node.roles.role import CannotStart
 from stator_node.storage.control_store import ControlStore
 from stator_node.storage.folder import DataFolder, FolderRefused
 from stator_node.supervisor.found_cluster import FoundCluster
-from stator_node.supervisor.operator_backups import OperatorBackups
-from stator_node.supervisor.operator_door import OperatorDoor
-from stator_node.supervisor.operator_requests import OperatorRequests
-from stator_node.supervisor.operator_tables import OperatorTables
-from stator_node.supervisor.requests import SupervisorRequests
-from stator_node.supervisor.supervisor import Supervisor
-from stator_node.supervisor.table_asks import TableAsks
-from stator_node.supervisor.table_work import ClusterTableWork
-from stator_node.supervisor.wanted_tables import WantedTables
-from stator_node.tables.catalog import Catalog
-from stator_node.tables.life import TableLife
 from stator_node.transport.frame_format import Hello
 from stator_node.transport.links import Links
 from stator_node.transport.seeds import Seeds
 from stator_node.transport.server import FrameServer
-from stator_node.transport.tls_files import TlsRefused, for_connecting, for_listening
+from stator_node.transport.tls_files import TlsRefused, for_connecting
 from stator_node.transport.tls_renewal import renewing
-from stator_node.usage.carrying import TELL
 
 logger = logging.getLogger(__name__)
 
 
 def run(settings: SupervisorSettings) -> int:
-    """Steer until told to stop. Returns the exit code."""
+    """Run until told to stop. Returns the exit code."""
     return process.run(_serve(settings))
 
 
@@ -83,7 +57,7 @@ async def _serve(settings: SupervisorSettings) -> int:
         encryption = Encryption(folder, key_source(settings))
         store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
         try:
-            return await _steer(settings, store, health)
+            return await _find_cluster(settings, store, health)
         finally:
             store.close()
     except (Damaged, LogDamaged, StorageFailed, ValueError) as error:
@@ -95,8 +69,8 @@ async def _serve(settings: SupervisorSettings) -> int:
         await health_door.stop()
 
 
-async def _steer(settings: SupervisorSettings, store: DiskStore, health: Health) -> int:
-    """Find the pods, and hear them where nothing is on record; then steer."""
+async def _find_cluster(settings: SupervisorSettings, store: DiskStore, health: Health) -> int:
+    """Find the pods, and ask them where nothing is on record; then run the control role."""
     clock, chance = SystemClock(), random.Random()
     hello = Hello(settings.cluster_id, process.process_name("supervisor"), "gateway", "")
     links = Links(hello, clock, chance.random, tls=for_connecting(settings.tls))
@@ -107,130 +81,53 @@ async def _steer(settings: SupervisorSettings, store: DiskStore, health: Health)
     looking = asyncio.create_task(pods.run())
     renewals = renewing(settings.tls, links)
     lost_seconds = Configuration().dead_node_seconds
-    found = FoundCluster(store, view, clock, lost_seconds, lambda: pods.unanswered)
+    features = Features(settings)
+    found = FoundCluster(
+        store, view, clock, lost_seconds, lambda: pods.unanswered, features.outdated
+    )
     # It may take long, and is no reason to start the process again.
     health.catches_up(process.nothing_to_hand_over)
     is_known = await found.take_up(lambda: not stopped.is_set())
     for task in renewals:
         task.cancel()
-    code = await _steer_on(settings, store, view, health, stopped) if is_known else 0
+    code = await _control(settings, features, store, view, health, stopped) if is_known else 0
     looking.cancel()
     links.close()
     store.flush()
     return code
 
 
-async def _steer_on(
+async def _control(
     settings: SupervisorSettings,
+    features: Features,
     store: DiskStore,
     view: ClusterView,
     health: Health,
     stopped: asyncio.Event,
 ) -> int:
-    """Put the parts together, steer, take them apart. Returns the exit code."""
-    clock, hello = SystemClock(), view.links.hello
-    catalog = Catalog(store)
-    supervisor = Supervisor(store, catalog, view, clock, Configuration())
+    """Run the control role until `stopped`. Returns the exit code."""
+    control = cluster_control(settings, features, store, view, Configuration(), SystemClock())
+    role, server, supervisor = control.role, control.server, control.data.supervisor
     supervisor.on_outdated = stopped.set
-    objects, describe = open_store(settings.store), supervisor.descriptions.describe
-    archive = objects.archive if objects else None
-    keeper = cluster_keeper(store, catalog, view, describe, archive, clock)
-    tables = _table_life(settings, catalog, view, supervisor)
-    errands, scratch = Errands(view, clock, random.random), _scratch(settings)
-    sink, scan = ClusterSink(errands), partial(ClusterRouter(view, errands, {}).execute, "Scan")
-    backups = BackupService(store, catalog, tables, sink, keeper, objects, clock, scan, scratch)
-    operations: dict[str, StreamOperation] = {**tables.operations(), **backups.operations()}
-    region = _region(settings, catalog, tables, errands)
-    caller = Caller("operator", settings.account, settings.region)
-    archived = OperatorBackups(backups.operations(), keeper if objects else None, caller)
-    kept: OperatorTables | None = None
-    if settings.tables_by_operator:
-        asks = TableAsks(tables, store)
-        wanted = WantedTables(store, catalog, tables, clock, caller, asks, archived.operations)
-        kept = OperatorTables(catalog, view, supervisor, tables.shown, wanted, asks, clock)
-        operations |= asks.operations()
-        operations["UpdateContinuousBackups"] = wanted.update_continuous_backups
-        if region.tables is not None:
-            region.tables.change_by(asks.operations())
-    operations |= {**region.operations(), HEAR: region.heard_by_gateway}
-    oversight = Oversight(store, catalog, tables, view, clock, caller, settings.prices)
-    region.connect(oversight.resources, backups)
-    operations |= {**oversight.operations(), TELL: oversight.told}
-    operations[LOOK_UP] = oversight.resources.look_up
-    book, want = oversight.accounts, region.tables.want if region.tables else None
-    tell = book.tell
-    requests = SupervisorRequests(settings.cluster_id, view, supervisor, clock, operations, tell)
-    server = FrameServer(hello, requests, tls=for_listening(settings.tls))
-    asked = OperatorRequests(
-        settings.cluster_id, view, supervisor, clock, kept, server.senders, archived, want, book
-    )
-    asked.more_facts = oversight.key_facts
-    door = OperatorDoor(asked.answer, tls=for_listening(settings.tls))
-    await _listen(settings, server, door)
-    listeners = (server,) if settings.operator_port is None else (server, door)
-    background = [asyncio.create_task(run()) for run in (supervisor.run, keeper.run, backups.run)]
-    background += renewing(settings.tls, view.links, *listeners) + oversight.begin(operations)
-    tables.resume()
-    region.begin()
-    oversight.sources.add_samples(region.samples)
-    if kept is not None:
-        wanted.scale_by(oversight.object_scaling)
-        background.append(asyncio.create_task(wanted.run()))
-    health.tells(lambda: (*keeper.families(), *region.families(), *oversight.families()))
-    health.has_caught_up()
-    announce(f"Stator supervisor is ready on {host_and_port(settings.host, server.port)}")
-    await stopped.wait()
-    health.ends()
-    for task in background:
-        task.cancel()
-    await door.stop()
-    await server.stop()
-    await region.close()
-    await supervisor.stop()
-    await tables.stop()
-    oversight.close()
+    role.at_start(partial(_listen, settings, server))
+    try:
+        await role.start()
+        health.tells(role.families)
+        health.has_caught_up()
+        announce(f"Stator supervisor is ready on {host_and_port(settings.host, server.port)}")
+        await stopped.wait()
+        health.ends()
+    finally:
+        await role.stop()
     return 1 if supervisor.check.outdated else 0
 
 
-def _table_life(
-    settings: SupervisorSettings, catalog: Catalog, view: ClusterView, supervisor: Supervisor
-) -> TableLife:
-    work = ClusterTableWork(catalog, view, supervisor, other_gateways=True)
-    delay = settings.table_delay_seconds
-    return TableLife(catalog, work, SystemClock(), delay_seconds=delay, account=settings.account)
-
-
-def _region(
-    settings: SupervisorSettings, catalog: Catalog, tables: TableLife, errands: Errands
-) -> Region:
-    """Under a wrong name it steers all the same: the pool needs its repairs."""
-    region = Region(settings.regions)
+async def _listen(settings: SupervisorSettings, server: FrameServer) -> None:
+    """Raises CannotStart."""
     try:
-        region.check_name(catalog, "--own-region")
-    except CannotStart as error:
-        logger.error("global tables are not kept: %s", error)
-    else:
-        region.control(catalog, tables, ClusterReplication(errands), SystemClock())
-    return region
-
-
-def _scratch(settings: SupervisorSettings) -> Path:
-    """A pod's volume is small, and a large restore must not fill the disk of the record."""
-    if settings.tables_by_operator:
-        return Path(tempfile.gettempdir()) / f"{SCRATCH}-{settings.cluster_id}"
-    return settings.folder / SCRATCH
-
-
-async def _listen(settings: SupervisorSettings, server: FrameServer, door: OperatorDoor) -> None:
-    """Open both ports, or only the one for gateways. Raises CannotStart."""
-    port = settings.port
-    try:
-        await server.start(settings.host, port)
-        if settings.operator_port is not None:
-            port = settings.operator_port
-            await door.start(settings.host, port)
+        await server.start(settings.host, settings.port)
     except OSError as error:
-        where = host_and_port(settings.host, port)
+        where = host_and_port(settings.host, settings.port)
         raise CannotStart(f"cannot listen on {where}: {error}") from error
     _say_where(settings, server.hello, server.port)
 

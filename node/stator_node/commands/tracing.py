@@ -10,9 +10,9 @@ import random
 from typing import TYPE_CHECKING
 
 from stator_node.clock import SystemClock
-from stator_node.commands.process import CannotStart
 from stator_node.doors import Executor
 from stator_node.gateway.trace_context import Sample
+from stator_node.roles.role import CannotStart
 from stator_node.telemetry.settings import Collector, TelemetrySettings
 
 if TYPE_CHECKING:

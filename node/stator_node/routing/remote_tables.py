@@ -11,20 +11,19 @@ it is not said that there is none.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from typing import Any
 
 import orjson
 
-from stator_core.accounts import actions
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
     ResourceNotFoundException,
     ServiceUnavailable,
 )
-from stator_node.backups import service
+from stator_core.services import IAM
 from stator_node.cluster.errand import refused_error
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.doors import Caller
@@ -34,7 +33,6 @@ from stator_node.tables.life import OPERATIONS, SETTLING_SECONDS_AFTER
 from stator_node.tables.reading import READS, TableReading
 from stator_node.transport.frame_format import Hello, Status
 from stator_node.transport.links import Address, Answer, Links
-from stator_node.usage import operation_names
 
 REQUEST_SECONDS_MAX = 8.0
 READ_SECONDS_MAX = 2.0  # then the pods' own reports are good enough
@@ -70,9 +68,9 @@ class RemoteTables:
     def has_supervisor(self) -> bool:
         return self._supervisor is not None and self._links.is_up(self._supervisor)
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self, of_features: Iterable[str] = ()) -> dict[str, StreamOperation]:
         """The operations by DynamoDB's names."""
-        names = (*OPERATIONS, *service.OPERATIONS, *operation_names.OPERATIONS, *actions.OPERATIONS)
+        names = (*OPERATIONS, *of_features)
         return {name: self.operation(name) for name in names}
 
     def operation(self, name: str) -> Callable[[dict[str, Any], Caller], Pending[bytes]]:
@@ -89,7 +87,7 @@ class RemoteTables:
             elif answer.status is not Status.UNAVAILABLE:
                 break
             if loop.time() >= deadline:
-                raise ServiceUnavailable(IAM_AWAY if name in actions.OPERATIONS else AWAY)
+                raise ServiceUnavailable(IAM_AWAY if name.startswith(f"{IAM}:") else AWAY)
             await asyncio.sleep(AGAIN_SECONDS)
         if answer.status is not Status.RESULT:
             raise _error(answer)

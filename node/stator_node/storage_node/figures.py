@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from typing import Any
 
 from stator_core.exposition import Family, one
-from stator_node.encryption import standing
 
 Report = dict[str, Any]
 
@@ -33,5 +32,3 @@ def storage_families(report: Report) -> Iterator[Family]:
         ("ending", "1 while it hands over what it leads", int(report["ending"])),
     ):
         yield Family(f"stator_storage_{name}", "gauge", said, one(value))
-    if standing.REPORTED in report:
-        yield from standing.families(report[standing.REPORTED])

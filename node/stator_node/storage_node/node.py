@@ -1,8 +1,7 @@
-"""One storage pod of a cluster: its parts, put together, and how it hands over what it leads.
+"""The engine of one storage node, put together, and how it hands over the partitions that it leads.
 
-In: a store and who the pod is, from `node_process.py`. Out: a `Node`, which serves frames to its
-peers and to gateways (`transport/`), hosts replicas (`partitions/host.py`), and is told by the
-supervisor who its peers are.
+It serves frames to its peers and to gateways, and hosts replicas. Features add to it through
+`roles/storage.py`.
 """
 
 from __future__ import annotations
@@ -11,14 +10,14 @@ import asyncio
 import contextlib
 import logging
 import random
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from stator_core.raft.settings import Settings
-from stator_node.archive.archivers import Archivers
-from stator_node.buckets.bucket import Objects
 from stator_node.cluster.errand import Errands
 from stator_node.cluster.members import ClusterMembers
+from stator_node.cluster.operation_codes import OperationCode
 from stator_node.cluster.view import ClusterView
 from stator_node.doors import Clock, ItemStore, StorageFailed
 from stator_node.followers import tombstone_sweep
@@ -29,23 +28,18 @@ from stator_node.followers.index_feeder import IndexFeeder
 from stator_node.movable_clock import MovableClock
 from stator_node.partitions.host import PartitionHost
 from stator_node.partitions.sync_loop import SyncLoop
-from stator_node.replication.progress import Carrier
 from stator_node.storage_node import (
-    fill_requests,
     member_requests,
     range_requests,
     replica_requests,
     transaction_requests,
-    usage_requests,
 )
-from stator_node.storage_node.archive_requests import ArchiveRequests
 from stator_node.storage_node.catching_up import CatchingUp
 from stator_node.storage_node.counter_requests import CounterRequests
 from stator_node.storage_node.item_requests import ItemRequests
 from stator_node.storage_node.node_requests import NodeRequests
 from stator_node.storage_node.partition_load import PartitionLoads
 from stator_node.storage_node.partition_requests import PartitionRequests
-from stator_node.storage_node.replication_requests import ReplicationRequests
 from stator_node.throttling.meters import Meters
 from stator_node.transactions.homes import Homes
 from stator_node.transport.frame_format import Hello
@@ -70,7 +64,6 @@ class Node:
 
     host: PartitionHost
     feeder: IndexFeeder
-    archivers: Archivers
     server: FrameServer
     links: Links
     requests: NodeRequests
@@ -81,15 +74,9 @@ class Node:
     catching_up: CatchingUp
     background: list[asyncio.Task[None]]
     ended: asyncio.Event  # the pod must end: its disk refuses
-    sources: Sources
+    free_bytes: Callable[[], int]  # of its volume
+    sources: Sources = field(default_factory=Sources)  # what it counts
     failed: bool = False
-
-    def replicate_by(self, carrier: Carrier) -> ReplicationRequests:
-        """Serve global tables too; before the start."""
-        replication = ReplicationRequests(self.host, carrier, self.errands)
-        self.background.append(replication.dock(self.items, self.requests))
-        self.sources.add_samples(replication.samples)
-        return replication
 
     async def hand_over(self) -> None:
         """Lead nothing any more, and let gateways hear of it; nothing else changes.
@@ -139,7 +126,6 @@ def build(
     tls: TlsFiles | None = None,
     *,
     ttl_round_seconds: float = ROUND_SECONDS,
-    archive: Objects | None = None,
     enforce_capacity: bool = False,
 ) -> Node:
     """Put the parts of a pod together; `server.start` and `host.start` are the caller's.
@@ -172,14 +158,12 @@ def build(
     expiries = ClusterExpiries(host, feeder, items.writes, clock, round_seconds=ttl_round_seconds)
     requests = NodeRequests(host, items, loads, members, feeder, expiries)
     items.dock(ItemRequests(host, items.writes, items.read_positions).kinds())
-    items.dock(fill_requests.kinds(loads.free_bytes))
     requests.dock(replica_requests.handlers(host))
     requests.dock(member_requests.handlers(host))
     requests.dock(range_requests.handlers(host))
     CounterRequests(host).dock(requests)
     host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
-    sources = usage_requests.dock(host, requests)
-    archiving = ArchiveRequests(host, archive, loads.free_bytes)
+    requests.reserve(OperationCode.TRACE)  # `traced_requests.py` takes it, where it is on.
     links.own = requests.own
     if isinstance(clock, MovableClock):
         clock.on_moved = expiries.wake
@@ -189,14 +173,13 @@ def build(
         loop.create_task(FeedKeeper(host.partitions, clock).run()),
         loop.create_task(expiries.run()),
         *transaction_requests.dock(host, items, requests, homes),
-        archiving.dock(items, requests),
     ]
     server = FrameServer(hello, requests, tls=for_listening(tls))
     server.on_greeted = links.wake
     background += renewing(tls, links, server)
     catching_up = CatchingUp(host, view)
     ended = asyncio.Event()
-    parts = host, feeder, archiving.archivers, server, links, requests, items, members
+    parts = host, feeder, server, links, requests, items, members
     looking = Errands(view, clock, chance.random, homes.look)
-    node = Node(*parts, errands, looking, catching_up, background, ended, sources)
+    node = Node(*parts, errands, looking, catching_up, background, ended, loads.free_bytes)
     return node

@@ -36,12 +36,21 @@ from stator_node.replication.progress import Carrier
 from stator_node.replication.remote import JOURNALS, REPLICATION, ClusterReplication
 from stator_node.replication.senders import Senders
 from stator_node.replication.taking import Taking
+from stator_node.storage_node.node import Node
 from stator_node.storage_node.node_requests import NodeRequests
 from stator_node.storage_node.partition_requests import OfBytes, PartitionRequests, RequestKinds
 from stator_node.strong.items import StrongItems
 from stator_node.strong.seats import Seats
 from stator_node.transport.frame_format import Status
 from stator_node.transport.server import Request
+
+
+def replicate(node: Node, carrier: Carrier) -> ReplicationRequests:
+    """Have a node serve global tables too, before it starts."""
+    replication = ReplicationRequests(node.host, carrier, node.errands)
+    node.background.append(replication.dock(node.items, node.requests))
+    node.sources.add_samples(replication.samples)
+    return replication
 
 
 class ReplicationRequests:

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from stator_core.partitions import catalog_rebuilding
 from stator_core.partitions.catalog_rebuilding import (
@@ -20,13 +20,11 @@ from stator_core.partitions.catalog_rebuilding import (
     RebuiltCatalog,
     Witness,
 )
-from stator_node.archive.record import ArchiveRecord
 from stator_node.cluster import counters
 from stator_node.cluster.counters import Counters
 from stator_node.cluster.reports import HeardReplica
 from stator_node.cluster.view import ClusterView, NodeView
 from stator_node.doors import Clock, ItemStore, Operation
-from stator_node.supervisor import creations, wanted_tables
 from stator_node.supervisor import record as supervisor_record
 from stator_node.supervisor.actions import ClusterActions
 from stator_node.supervisor.record import SupervisorRecord
@@ -40,9 +38,6 @@ LOOK_SECONDS = 0.1
 SAY_AFTER_SECONDS = 3.0  # pods that start with it have reported by then
 SAY_AGAIN_SECONDS = 30.0
 CONFIRM_SECONDS = 3.0  # then the supervisor starts, and changes nothing until it is confirmed
-# What an old copy says of tables. An object's spec is among it: that may be to delete a table whose
-# name is another's by now. The operator repeats those that still hold.
-OF_TABLES = TABLE_PREFIX, DELETED_PREFIX, wanted_tables.WANTED_PREFIX, f"{creations.KIND}/".encode()
 
 
 class FoundCluster:
@@ -55,12 +50,14 @@ class FoundCluster:
         clock: Clock,
         lost_seconds: float,
         unanswered: Callable[[], int],
+        outdated: Callable[[ItemStore], Iterable[bytes]] = lambda _: (),
     ) -> None:
         """`lost_seconds`: after which what is silent counts as lost.
 
-        `unanswered`: at how many addresses nobody answers.
+        `unanswered`: at how many addresses nobody answers. `outdated`: `Feature.outdated`.
         """
         self._store = store
+        self._outdated_prefixes = outdated
         self._view = view
         self._clock = clock
         self._lost_seconds = lost_seconds
@@ -151,12 +148,9 @@ class FoundCluster:
         )
         counted = given.merged(least)
         record = SupervisorRecord(counted.next_partition_id, members=self._view.members())
-        archive = ArchiveRecord(self._store)
-        if archive.owner:  # Timelines and backups that were begun since the copy are to be found.
-            archive.save_owner(archive.owner, is_lost=True)
         operations: list[Operation] = [
             ("meta", key, None)
-            for prefix in OF_TABLES
+            for prefix in (TABLE_PREFIX, DELETED_PREFIX, *self._outdated_prefixes(self._store))
             for key, _ in self._store.cursor("meta", prefix, prefix[:-1] + b"0")
         ]
         operations += Catalog.begun(found.tables, found.deleted, counted.next_identifier)

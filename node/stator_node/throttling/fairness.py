@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
 from functools import partial
 from math import inf
 from typing import Any, Final, NamedTuple
@@ -152,16 +152,6 @@ class FairExecutor:
         paid = max(now, until.get(table, now)) + 1 / REFUSALS_PER_SECOND
         until[table] = min(paid, now + free + HOLD_SECONDS_MAX)
         return until[table] - free - now
-
-
-def in_turns(
-    executor: Executor, clock: Clock, *, is_on: bool
-) -> tuple[Executor, Callable[[], Iterable[Family]]]:
-    """The executor, made fair where units are enforced, and the metrics of that."""
-    if not is_on:
-        return executor, tuple
-    fair = FairExecutor(executor, clock)
-    return fair, fair.families
 
 
 def table_of(body: dict[str, Any]) -> str:

@@ -23,10 +23,10 @@ from stator_core.tables.table import ResourcePolicy
 from stator_node.access import guard
 from stator_node.accounts.directory import Directory
 from stator_node.borders.forwarding import Forwarding
-from stator_node.commands.guarding import guard_before
 from stator_node.doors import Origin
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.pending import as_pending, wait
+from stator_node.processes.features import Features
 from stator_node.routing.remote_tables import RemoteTables
 from stator_node.tables.catalog import Catalog
 from support import table_bodies
@@ -51,8 +51,13 @@ class Front:
             self.catalog.save(MUSIC.changed(**table))
         self.directory = Directory(self.clock)
         self.directory.take(Account(ACCOUNT))
-        self.parts = parts = self.catalog, self.directory, guard.Place(ACCOUNT, REGION), self.clock
-        self.guard = guard_before(executor or Served(), *parts)
+        place = guard.Place(ACCOUNT, REGION)
+        if isinstance(executor, Forwarding):
+            place = guard.Place(ACCOUNT, executor.region, executor.others)
+        self.parts = self.catalog, self.directory, place, self.clock
+        self.guard = guard.Guard(executor or Served(), *self.parts)
+        if isinstance(executor, Forwarding):
+            executor.arrive = self.guard.execute
 
     def ask(self, who: Any, operation: str, body: Any, **caller: Any) -> Any:
         return self.guard.execute(operation, body, replace(CALLER, principal=who, **caller))
@@ -74,7 +79,10 @@ def of_table(*statements: Any) -> tuple[ResourcePolicy]:
 
 def test_every_operation_that_is_served_has_its_needs() -> None:
     nothing: Any = SimpleNamespace(operations=dict)
-    served = {*RemoteTables(nothing, nothing, nothing).operations(), *seeds.BODIES}
+    served = {
+        *RemoteTables(nothing, nothing, nothing).operations(Features().names()),
+        *seeds.BODIES,
+    }
 
     assert served - READERS.keys() - OF_THE_ACCOUNT == set()
 

@@ -27,7 +27,9 @@ class Gateway:
         self.now = self.monotonic = asyncio.get_running_loop().time
         self.directory = Directory(self, patience_seconds=60)
         self.fetching = Fetching(self.directory, self.ask, self, NUMBER)
-        self.tasks = self.fetching.begin(has_supervisor)
+        self.tasks = [asyncio.create_task(self.fetching.run())] if has_supervisor else []
+        if not has_supervisor:
+            self.fetching.do_without()
 
     async def ask(self, code, body, seconds):
         answer = self.instead or Answer(Status.RESULT, self.iam.book.tell(json.loads(body)))

@@ -82,7 +82,7 @@ async def test_while_the_store_is_away_writes_go_on_and_nothing_is_frozen(cluste
     await it.put(KEYS, "late")
     assert not await freeze(cluster)
     assert it.keeper.status()["tables"]["Music"]["lag_seconds"] > 10
-    metrics = page(cluster.leader().node.archivers.families())
+    metrics = page(cluster.leader().role.families())
     assert "stator_archive_lag_seconds 11." in metrics
     it.store_is_away(False)
     await it.check_history()

@@ -7,12 +7,8 @@ from pathlib import Path
 import pytest
 
 from stator_node.commands.cli import parse
-from stator_node.commands.settings import (
-    GatewaySettings,
-    LocalSettings,
-    NodeSettings,
-    VerifySettings,
-)
+from stator_node.commands.command_settings import VerifySettings
+from stator_node.commands.settings import GatewaySettings, LocalSettings, NodeSettings
 
 
 def test_local_keeps_its_promises_by_default() -> None:

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import tomllib
+
 import pytest
+import yaml
 
 from stator_node.commands.cli import parse
+from support.blackbox import ROOT
 
 SUPERVISOR = "supervisor --folder f --cluster-id c --seeds a:1"
 TLS = "--tls-certificate a --tls-key b --tls-authority c"
@@ -47,3 +51,25 @@ def test_wrong_words_are_explained(
     capsys: pytest.CaptureFixture[str], words: str, explanation: str
 ) -> None:
     assert explanation in refusal(capsys, *words.split())
+
+
+def test_the_version_is_the_same_in_the_command_the_chart_and_the_changelog(capsys):
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    chart = yaml.safe_load((ROOT / "charts" / "stator" / "Chart.yaml").read_text())
+
+    with pytest.raises(SystemExit, match="0"):
+        parse(["--version"])
+
+    assert capsys.readouterr().out == f"stator {project['version']}\n"
+    assert chart["version"] == chart["appVersion"] == project["version"]
+    assert f"\n## {project['version']}\n" in (ROOT / "CHANGELOG.md").read_text()
+
+
+@pytest.mark.parametrize("command", ["local", "node", "gateway", "supervisor"])
+def test_the_help_of_a_server_has_every_flag_under_a_topic(command, capsys):
+    with pytest.raises(SystemExit):
+        parse([command, "--help"])
+
+    without_topic = capsys.readouterr().out.split("\noptions:\n")[1].split("\n\n")[0]
+    assert without_topic.split()[:2] == ["-h,", "--help"]
+    assert without_topic.count("--") == 1

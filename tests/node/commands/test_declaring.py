@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError
 
 from stator_node.commands import cli
 from stator_node.commands.declaring import LocalAccess
-from stator_node.commands.process import CannotStart
+from stator_node.roles.role import CannotStart
 from support.blackbox import ROOT, STATOR, Stator, boto3_client, wait_for
 
 EXAMPLE = (ROOT / "examples" / "access" / "local.yaml").read_text()

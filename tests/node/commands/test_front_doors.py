@@ -13,11 +13,11 @@ import pytest
 from stator_node.clock import SystemClock
 from stator_node.commands import cli
 from stator_node.commands.front_doors import FrontDoors
-from stator_node.commands.process import CannotStart
 from stator_node.commands.settings import LocalSettings
 from stator_node.gateway.access_keys import AccessKeys
 from stator_node.listening import hosts_of
 from stator_node.pending import Pending
+from stator_node.roles.role import CannotStart
 from support.blackbox import AUTHORIZATION
 from support.small_table import SmallTable
 

@@ -7,10 +7,7 @@ from pathlib import Path
 import pytest
 
 from stator_node.commands.cli import parse
-from stator_node.commands.settings import (
-    LocalSettings,
-    NodeSettings,
-)
+from stator_node.commands.settings import LocalSettings, NodeSettings
 from stator_node.transport.tls_files import TlsFiles
 
 TLS = "--tls-certificate a --tls-key b --tls-authority c"

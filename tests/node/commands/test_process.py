@@ -14,7 +14,7 @@ from collections.abc import Iterator
 import pytest
 
 from stator_node.commands import process
-from stator_node.commands.process import CannotStart
+from stator_node.roles.role import CannotStart
 
 
 @pytest.fixture(autouse=True)

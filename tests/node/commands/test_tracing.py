@@ -6,8 +6,8 @@ import contextlib
 
 import pytest
 
-from stator_node.commands.process import CannotStart
 from stator_node.commands.tracing import Tracing
+from stator_node.roles.role import CannotStart
 from stator_node.telemetry.settings import Collector, TelemetrySettings
 from support.blackbox import Connection, Stator, wait_for
 from support.traces import SpanCollector, paths, traceparent

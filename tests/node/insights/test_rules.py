@@ -11,10 +11,11 @@ from stator_core.formats import item_format
 from stator_core.insights.rules import SCHEMA
 from stator_core.keys import keys
 from stator_core.services import ServiceError
-from stator_node.commands.oversight import Oversight
+from stator_node.commands.cli import parse
+from stator_node.features.monitoring.feature import Monitoring
 from stator_node.insights import tallies
 from stator_node.pending import as_pending, wait
-from stator_node.usage import operation_names
+from stator_node.roles.control import ControlRole
 from support import virtual_time
 from support.one_node import CALLER, Node, key, table_body
 
@@ -25,12 +26,14 @@ DEFINITION = json.dumps({"Schema": SCHEMA, "Metrics": METRICS, "GroupBy": ["part
 class Overseen:
     def __init__(self, store=None):
         self.node = node = Node(store)
-        self.oversight = Oversight(node.store, node.catalog, node.life, None, node.clock, CALLER)
+        parts = node.store, node.catalog, node.life, None, node.clock
+        self.role, self.monitoring = ControlRole(parse(["local"]), *parts), Monitoring()
+        self.monitoring.control(self.role)
 
     async def call(self, name, **members):
         name = name if "Contributor" in name else f"monitoring:{name}"
-        assert name in operation_names.OPERATIONS
-        answer = self.oversight.operations()[name](members, CALLER)
+        assert name in Monitoring.operations
+        answer = self.role.operations[name](members, CALLER)
         return orjson.loads(await wait(as_pending(answer)))
 
     async def switch(self, action):
@@ -72,7 +75,7 @@ def test_what_was_answered_outlives_a_power_cut_in_these_bytes():
 def test_reports_follow_the_rules_state_and_the_tables_setting():
     async def main():
         it, counted = Overseen(), tallies.Tallies()
-        it.oversight.sources.add(tallies.TOPIC, counted.drain)
+        it.role.sources.add(tallies.TOPIC, counted.drain)
         await it.node.create(table_body())
         await it.switch("ENABLE")
         table = it.node.catalog.tables["Music"]

@@ -10,10 +10,10 @@ from stator_core.errors import DynamoDBError
 from stator_core.monitoring.alarms import ALARMS_MAX
 from stator_core.usage.samples import of_table, to_json, value
 from stator_node.doors import Caller, StorageFailed
+from stator_node.features.monitoring.feature import ALARMS, METRICS
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.monitoring.service import READING_MAX, WAITING_MAX, Monitoring
 from stator_node.pending import as_pending, wait
-from stator_node.usage import operation_names
 from stator_node.usage.history import History
 from stator_node.usage.records import Records
 from support.past_minutes import BEGIN, alarm, metric
@@ -77,7 +77,7 @@ def world():
 
 
 def test_gateways_know_every_operation(world):
-    assert world.service.operations().keys() == {*operation_names.FIGURES, *operation_names.ALARMS}
+    assert world.service.operations().keys() == {*METRICS, *ALARMS}
 
 
 @in_a_world

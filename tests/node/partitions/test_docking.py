@@ -11,6 +11,7 @@ from stator_core.formats.entry_format import EntryKind
 from stator_node.cluster.operation_codes import OperationCode
 from stator_node.storage_node.node import Node
 from stator_node.storage_node.partition_requests import RequestKinds
+from stator_node.storage_node.replication_requests import replicate
 from stator_node.storage_node.steering import OK, led
 from stator_node.transport.frame_format import EVENTUAL, Status
 from support import virtual_hosts
@@ -70,7 +71,7 @@ def test_no_number_gets_a_second_owner() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
             node = cluster.pods[0].node
-            node.replicate_by(None)
+            replicate(node, None)
             node.requests.dock({OperationCode.FIGURES: lambda _: None})  # as its process does
             for kind in EntryKind:
                 with pytest.raises(ValueError, match=kind.name):

@@ -9,7 +9,7 @@ from botocore.validate import ParamValidator
 from stator_core.errors import DynamoDBError
 from stator_core.limits import SCALING_ACTIONS_MAX
 from stator_core.scaling.targets import Key
-from stator_node.usage.operation_names import AUTO_SCALING
+from stator_node.features.capacity.feature import AUTO_SCALING
 from support.scaling import INDEX_WRITES, READS, TRACKING, WRITES, minutes, music, named, policy
 from support.table_bodies import create_body
 from support.virtual_time import run

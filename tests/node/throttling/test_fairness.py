@@ -7,7 +7,7 @@ import pytest
 from stator_core.errors import ThrottlingException, ValidationException
 from stator_core.requests.transactions.actions import cancelled
 from stator_node.pending import as_pending, wait
-from stator_node.throttling.fairness import FairExecutor, in_turns, table_of
+from stator_node.throttling.fairness import FairExecutor, table_of
 from support import virtual_time
 from support.one_node import CALLER
 from support.told_links import LoopClock
@@ -113,9 +113,3 @@ async def test_few_refusals_come_at_once_and_many_are_spread(send, work, fair):
 )
 def test_any_body_has_a_turn(body, table) -> None:
     assert table_of(body) == table
-
-
-def test_where_nothing_is_enforced_nothing_stands_before_the_router() -> None:
-    work = Work()
-
-    assert in_turns(work, None, is_on=False)[0] is work

@@ -14,6 +14,7 @@ from sample_regions import AP, EU, REGION, US, global_table_spec, strong_spec
 from stator_node.borders.calls import RegionUnreachable
 from stator_node.regions.service import GlobalTables
 from stator_node.replication.remote import ClusterReplication
+from stator_node.storage_node.replication_requests import replicate
 from stator_operator.backups.outcome import said
 from stator_operator.metrics import Metrics
 from stator_operator.tables.adoption import TableAdoption
@@ -33,7 +34,7 @@ class Regions:
         cluster = await stack.enter_async_context(SmallCluster())
         server = await stack.enter_async_context(PretendedApi())
         for pod in cluster.pods:
-            pod.node.replicate_by(partial(self._carry, name))
+            replicate(pod.node, partial(self._carry, name))
         data, ask = ClusterReplication(cluster.errands), partial(self._ask, name)
         tables = GlobalTables(name, {}, cluster.catalog, cluster.tables, data, ask, cluster.clock)
         self._doors[name] = tables.hear, data.arrivals.take

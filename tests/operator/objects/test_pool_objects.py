@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from sample_pool import SETTINGS, a_pool
-from stator_node.audit.settings import AuditSettings
 from stator_node.commands.cli import parse
+from stator_node.commands.command_settings import DrainSettings
 from stator_node.commands.settings import (
-    DrainSettings,
+    AuditSettings,
     GatewaySettings,
     NodeSettings,
     SupervisorSettings,

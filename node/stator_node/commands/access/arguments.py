@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 
 from stator_node.commands.archive.arguments import add_endpoint
-from stator_node.commands.settings import ExplainSettings
+from stator_node.commands.command_settings import ExplainSettings
 
 
 def add(parser: argparse.ArgumentParser) -> None:

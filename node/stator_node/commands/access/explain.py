@@ -10,7 +10,7 @@ from pathlib import Path
 
 from stator_node.commands.archive.endpoint import Endpoint, Refused
 from stator_node.commands.archive.listing import Json
-from stator_node.commands.settings import ExplainSettings
+from stator_node.commands.command_settings import ExplainSettings
 
 FILE = "file://"
 UNMATCHED = {

@@ -17,7 +17,7 @@ from typing import Any
 from stator_node.commands.archive.endpoint import Endpoint, Refused, Unanswered
 from stator_node.commands.archive.listing import listing, table_text, time_text, window_cells
 from stator_node.commands.cluster import size
-from stator_node.commands.settings import ArchiveSettings
+from stator_node.commands.command_settings import ArchiveSettings
 
 Json = dict[str, Any]
 PAUSE_SECONDS_MIN = 0.05

@@ -7,7 +7,7 @@ import os
 import re
 from datetime import datetime
 
-from stator_node.commands.settings import ArchiveSettings
+from stator_node.commands.command_settings import ArchiveSettings
 
 ENDPOINT = "http://127.0.0.1:8000"
 UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400}

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 
 from stator_node.commands.archive.endpoint import Endpoint, Refused
 from stator_node.commands.archive.listing import Json, table_text, time_text
-from stator_node.commands.settings import ReplicationSettings
+from stator_node.commands.command_settings import ReplicationSettings
 
 READS = {"status": "StatorDescribeReplication", "conflicts": "StatorListConflicts"}
 # No Region has this name, so the endpoint's own answers, unless the environment names another.

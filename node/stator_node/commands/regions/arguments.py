@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 
 from stator_node.commands.archive.arguments import add_endpoint
-from stator_node.commands.settings import ReplicationSettings
+from stator_node.commands.command_settings import ReplicationSettings
 
 OF_A_REGION = {
     "pause": "stop replication with a Region, both ways",

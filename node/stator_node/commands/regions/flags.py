@@ -7,7 +7,9 @@ import re
 from pathlib import Path
 
 from stator_node.borders.words import address_of, is_loopback
+from stator_node.commands import topics
 from stator_node.commands.settings import RegionSettings
+from stator_node.commands.topics import group
 from stator_node.transport.links import Address
 
 FLAGS = ("own_region", "regions", "region_port", "region_tls")
@@ -15,23 +17,23 @@ PORT = 8002
 
 
 def add(parser: argparse.ArgumentParser, *, own: bool = True, others: bool = True) -> None:
-    group = parser.add_argument_group("Regions", "for global tables")
+    flags = group(parser, topics.GLOBAL_TABLES)
     if own:
-        group.add_argument("--own-region", metavar="NAME", help="the Region that this cluster is")
+        flags.add_argument("--own-region", metavar="NAME", help="the Region that this cluster is")
     if others:
-        group.add_argument(
+        flags.add_argument(
             "--regions",
             type=_endpoints,
             metavar="NAME=HOST:PORT,...",
             help="where each Region listens for the others"
             + ("" if own else "; --region says which of them this is"),
         )
-    group.add_argument(
+    flags.add_argument(
         "--region-tls",
         type=Path,
         metavar="FOLDER",
         help="has tls.crt (for the DNS name NAME.region.stator), tls.key and ca.crt; needed "
-        "beyond loopback. Replaced files are taken up at once",
+        "beyond loopback. Replaced files are reloaded",
     )
 
 
@@ -58,11 +60,6 @@ def of_pod(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Regio
     if "region_port" in parsed:
         listens = Address(parsed.host, PORT if parsed.region_port is None else parsed.region_port)
     return _settings(parser, parsed, parsed.own_region, listens)
-
-
-def for_node(regions: RegionSettings) -> list[str]:
-    tls = [f"--region-tls={regions.tls}"] if regions.tls else []
-    return [f"--own-region={regions.own}", *tls]
 
 
 def _settings(

@@ -9,8 +9,8 @@ from collections.abc import Callable
 
 from stator_node.commands.archive.endpoint import Endpoint, Refused
 from stator_node.commands.archive.listing import Json
+from stator_node.commands.command_settings import CostSettings, HotSettings
 from stator_node.commands.regions.actions import OWN_REGION
-from stator_node.commands.settings import CostSettings, HotSettings
 from stator_node.commands.usage.listing import cost_listing, hot_listing
 from stator_node.cost import price_file
 

@@ -8,8 +8,10 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
+from stator_node.commands import topics
 from stator_node.commands.archive.arguments import add_endpoint, period
-from stator_node.commands.settings import CostSettings, HotSettings
+from stator_node.commands.command_settings import CostSettings, HotSettings
+from stator_node.commands.topics import group
 
 HOT_PURPOSE = "the keys most accessed and most throttled, where insights are on"
 
@@ -31,8 +33,8 @@ def hot_settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> HotS
 
 
 def add_prices(parser: argparse.ArgumentParser, default: str = "AWS's in us-east-1") -> None:
-    parser.add_argument(
-        "--prices", type=Path, metavar="FILE", help=f"the prices to reckon costs by ({default})"
+    group(parser, topics.CAPACITY).add_argument(
+        "--prices", type=Path, metavar="FILE", help=f"the prices for cost estimates ({default})"
     )
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from stator_node.commands.cli import parse
-from stator_node.commands.regions.flags import for_node
+from stator_node.processes.node_flags import region_flags
 from stator_node.transport.links import Address
 
 NODE = "node --folder f --cluster-id c --zone z"
@@ -17,7 +17,7 @@ def test_the_region_alone_links_nothing():
 def test_a_process_listens_at_its_own_entry_and_tells_its_nodes():
     words = "local --region b --regions a=localhost:1,b=[::1]:2 --region-tls t"
     regions = parse(words.split()).regions
-    of_node = parse([*NODE.split(), *for_node(regions)]).regions
+    of_node = parse([*NODE.split(), *region_flags(regions)]).regions
 
     assert regions.listens == Address("::1", 2)
     assert (of_node.own, of_node.tls, of_node.listens) == ("b", regions.tls, None)

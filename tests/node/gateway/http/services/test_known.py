@@ -6,7 +6,7 @@ from stator_core.accounts.actions import SUBJECTS
 from stator_core.accounts.members import SHAPES as READ
 from stator_node.gateway.http.services.known import IAM_SHAPES
 from stator_node.gateway.http.services.known import MONITORING_SHAPES as SHAPES
-from stator_node.usage.operation_names import OPERATIONS
+from stator_node.processes.features import Features
 from support.accounts import iam_model
 
 # Kinds of alarms, and their settings, that are refused.
@@ -35,7 +35,9 @@ def members(name, shape):
 
 def test_every_member_has_its_type():
     model = botocore.session.get_session().get_service_model("cloudwatch")
-    names = [name.partition(":")[2] for name in OPERATIONS if name.startswith("monitoring:")]
+    names = [
+        name.partition(":")[2] for name in Features().names() if name.startswith("monitoring:")
+    ]
     operations = [model.operation_model(name) for name in names]
     asked = {each for it in operations for each in members("", it.input_shape)}
     told = {each for it in operations if it.output_shape for each in members("", it.output_shape)}

@@ -1,0 +1,27 @@
+"""The names of the operations on backups, apart from the code that gateways need not load."""
+
+OPERATIONS = (
+    "CreateBackup",
+    "DescribeBackup",
+    "ListBackups",
+    "DeleteBackup",
+    "DescribeContinuousBackups",
+    "UpdateContinuousBackups",
+    "RestoreTableFromBackup",
+    "RestoreTableToPointInTime",
+    "ExportTableToPointInTime",
+    "DescribeExport",
+    "ListExports",
+    "ImportTable",
+    "DescribeImport",
+    "ListImports",
+    "StatorDescribeArchive",
+    "StatorListArchive",
+    "StatorCreateBackup",
+    "StatorRestore",
+    "StatorCancelRestore",
+    "StatorCancelExport",
+    "StatorCancelImport",
+    "StatorRehearse",
+    "StatorCancelRehearsal",
+)

@@ -1,0 +1,29 @@
+"""The topics by which `--help` groups the flags of a server."""
+
+from __future__ import annotations
+
+import argparse
+from typing import Final
+
+DATA: Final = "data"
+CLIENTS: Final = "clients"
+CLUSTER: Final = "cluster"
+ACCESS: Final = "access and audit"
+CAPACITY: Final = "capacity"
+ENCRYPTION: Final = "encryption at rest"
+BACKUPS: Final = "object store, for backups, exports and imports"
+GLOBAL_TABLES: Final = "global tables"
+MONITORING: Final = "monitoring (OpenTelemetry's OTEL_* variables count too)"
+TIMING: Final = "timing, mostly for tests"
+_ORDER: Final = (
+    *(DATA, CLIENTS, CLUSTER, ACCESS, CAPACITY, ENCRYPTION),
+    *(BACKUPS, GLOBAL_TABLES, MONITORING, TIMING),
+)
+
+
+def group(parser: argparse.ArgumentParser, topic: str) -> argparse._ArgumentGroup:
+    """The parser's group for a topic. One that stays empty is not shown."""
+    groups = {each.title: each for each in parser._action_groups}
+    if topic not in groups:
+        groups = {each: parser.add_argument_group(each) for each in _ORDER}
+    return groups[topic]

@@ -1,0 +1,1 @@
+"""Access: users, roles and sessions, the authorization of each request, and the audit."""

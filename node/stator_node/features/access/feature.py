@@ -1,0 +1,116 @@
+"""What access adds to each role: control keeps the account, and gateways authorize and audit."""
+
+from __future__ import annotations
+
+import os
+from functools import partial
+from typing import TYPE_CHECKING
+
+from stator_core.accounts import actions
+from stator_node.commands.settings import GatewaySettings, LocalSettings, ServerSettings
+from stator_node.doors import Executor
+from stator_node.roles.feature import Feature
+from stator_node.roles.role import CannotStart
+
+if TYPE_CHECKING:
+    from stator_node.accounts.book import Book
+    from stator_node.accounts.directory import Directory
+    from stator_node.commands.declaring import LocalAccess
+    from stator_node.gateway.access_keys import AccessKeys
+    from stator_node.roles.control import ControlRole
+    from stator_node.roles.gateway import GatewayRole
+
+
+class Access(Feature):
+    operations = actions.OPERATIONS
+    keys: AccessKeys  # by which the servers verify signatures
+    account: Book  # of the present control role
+
+    def __init__(self) -> None:
+        self.directory: Directory | None = None  # the account as this process knows it
+        self._files: LocalAccess | None = None
+
+    def prepare(self, settings: ServerSettings) -> None:
+        from stator_node.commands.declaring import LocalAccess
+        from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
+
+        try:
+            if isinstance(settings, LocalSettings):
+                self._files = LocalAccess(settings)
+                self.keys = self._files.keys
+            elif isinstance(settings, GatewaySettings):
+                self.keys = AccessKeys.load(settings.access_keys, os.environ)
+        except AccessKeysRefused as error:
+            raise CannotStart(str(error)) from error
+
+    def control(self, role: ControlRole) -> None:
+        from stator_core.permissions.lookups import LOOK_UP
+        from stator_node.access.policy_warnings import warn_forever
+        from stator_node.access.resources import MESSAGE, Resources
+        from stator_node.accounts.book import Book
+        from stator_node.cluster.operation_codes import OperationCode
+
+        parts = role.store, role.life.storage_failed, role.clock, role.settings.account
+        self.account = account = Book(*parts, directory=self.directory)
+        self.directory = account.directory
+        role.operations |= account.operations()
+        role.requests[OperationCode.ACCOUNT] = account.tell
+        role.run(account.run)
+        role.at_stop(account.save_uses)
+        role.run(partial(warn_forever, lambda: account.account, role.catalog.tables))
+        if self._files is not None:
+            self._files.follow(role, account)
+        resources = Resources(
+            role.catalog.tables, role.settings.region, role.finders, role.ask_region
+        )
+        role.internal[LOOK_UP] = resources.look_up
+        role.listeners[MESSAGE] = resources.hear
+
+    def gateway(self, role: GatewayRole) -> None:
+        from stator_node.sessions.keys import SessionKeys
+        from stator_node.sessions.service import TokenService
+
+        directory = self.directory = self.directory or _fetched(role)
+        self.keys.join(directory)
+        sessions = SessionKeys(self.keys, role.clock)
+        directory.sessions = sessions.find
+        role.add_stage("authorization", partial(_authorization, role, directory))
+        role.add_stage(
+            "sessions", lambda inner: TokenService(inner, directory.account, sessions, role.clock)
+        )
+        if role.settings.audit is not None:
+            from stator_node.commands.auditing import auditor
+
+            role.add_stage("audit", partial(auditor, role, role.settings.audit))
+
+
+def _fetched(role: GatewayRole) -> Directory:
+    """The account of a gateway whose control role is another process."""
+    from stator_node.accounts.directory import Directory
+    from stator_node.accounts.fetching import Fetching
+
+    settings, remote = role.settings, role.control.remote
+    assert isinstance(settings, GatewaySettings) and remote is not None
+    directory = Directory(role.clock, settings.account_patience_seconds)
+    fetching = Fetching(directory, remote.ask, role.clock, settings.account)
+    role.operations = fetching.following(role.operations)
+    if settings.supervisor:
+        role.run(fetching.run)
+        role.ready.append(fetching.first)
+    else:
+        fetching.do_without()
+    role.add_metrics(directory.families)
+    return directory
+
+
+def _authorization(role: GatewayRole, directory: Directory, inner: Executor) -> Executor:
+    from stator_core.permissions.lookups import LOOK_UP
+    from stator_node.access.definitions import Place
+    from stator_node.access.guard import Guard
+
+    settings, regions = role.settings, role.settings.regions
+    others = frozenset(regions.endpoints) - {regions.own} if regions else None
+    is_strict = isinstance(settings, LocalSettings) and settings.strict
+    place = Place(settings.account, settings.region, others, is_strict)
+    look_up = role.control.operation(LOOK_UP)
+    return Guard(inner, role.known, directory, place, role.clock, role.turned_away, look_up)

@@ -1,0 +1,1 @@
+"""Backups: the archive in an object store, and the restores, exports and imports that use it."""

@@ -1,0 +1,1 @@
+"""Capacity: sharing units among nodes, fairness, auto scaling, cost estimates, and `--strict`."""

@@ -1,0 +1,131 @@
+"""What capacity adds to each role. The meters themselves are the engine's, on the path of items."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from stator_core.services import SCALING, named
+from stator_node.commands.settings import LocalSettings, ServerSettings
+from stator_node.doors import Clock, Executor
+from stator_node.features.monitoring.feature import Monitoring
+from stator_node.roles.feature import Feature
+from stator_node.roles.role import CannotStart
+
+if TYPE_CHECKING:
+    from stator_node.commit.group_commit import GroupCommit
+    from stator_node.roles.control import ControlRole
+    from stator_node.roles.gateway import GatewayRole
+    from stator_node.roles.storage import StorageRole
+    from stator_node.scaling.objects import ObjectScaling
+
+AUTO_SCALING: Final = (
+    *named(
+        SCALING, "RegisterScalableTarget", "DeregisterScalableTarget", "DescribeScalableTargets"
+    ),
+    *named(SCALING, "PutScalingPolicy", "DeleteScalingPolicy", "DescribeScalingPolicies"),
+    *named(SCALING, "PutScheduledAction", "DeleteScheduledAction", "DescribeScheduledActions"),
+    *named(SCALING, "DescribeScalingActivities"),
+    *named(SCALING, "TagResource", "UntagResource", "ListTagsForResource"),
+    *("DescribeTableReplicaAutoScaling", "UpdateTableReplicaAutoScaling"),
+)
+
+
+class Capacity(Feature):
+    operations = (*AUTO_SCALING, "StatorEstimateCost")
+    object_scaling: ObjectScaling  # of the present control role
+    _clock: Clock  # of its tables, which tests may move
+
+    def __init__(self, monitoring: Monitoring) -> None:
+        self._monitoring = monitoring
+        self._commit: GroupCommit | None = None  # where the items are in this process
+
+    def prepare(self, settings: ServerSettings) -> None:
+        """A supervisor with a bad price file runs all the same, and logs it."""
+        if isinstance(settings, LocalSettings) and settings.prices is not None:
+            from stator_node.cost import price_file
+
+            try:
+                price_file.read(settings.prices)
+            except price_file.PricesRefused as error:
+                raise CannotStart(str(error)) from None
+
+    def control(self, role: ControlRole) -> None:
+        from stator_node.clock import SystemClock
+        from stator_node.roles.control import LocalData
+        from stator_node.usage.sharing import Sharing
+        from stator_node.usage.warming import Warming
+
+        self._clock = role.clock
+        self._add_costs(role)
+        self._add_scaling(role)
+        warming = Warming(role.catalog.tables, role.life.save)
+        role.sinks.add_samples(warming.take)
+        role.run(warming.run)
+        role.add_metrics(warming.families)
+        if isinstance(role.data, LocalData):
+            self._commit = role.data.commit
+        else:
+            role.run(Sharing(role.data.view, SystemClock()).run)
+
+    def _add_costs(self, role: ControlRole) -> None:
+        from stator_node.cost.costs import WATCHED, Costs
+
+        collector = self._monitoring.collector
+        usage = collector.history, collector.gather
+        costs = Costs(role.catalog, role.life.statistics, *usage, role.clock, role.settings.prices)
+        role.sources.add(WATCHED.metric, costs.watched)  # A topic apart: it is no metric to show.
+        role.sinks.add(WATCHED.metric, collector.history.take)
+        role.operations |= costs.operations()
+        role.run(costs.run)
+        role.add_metrics(costs.families)
+
+    def _add_scaling(self, role: ControlRole) -> None:
+        from stator_core.permissions.needs import TARGET
+        from stator_node.scaling.book import Book
+        from stator_node.scaling.objects import ObjectScaling
+        from stator_node.scaling.operations import operations
+        from stator_node.scaling.scaler import Scaler
+
+        targets = Book(role.store, role.catalog, role.life, role.clock)
+        scaler = Scaler(targets, self._monitoring.collector.history, lambda: role.operations)
+        self.object_scaling = ObjectScaling(targets)
+        self._monitoring.alarms.derive(scaler.alarms)
+        role.operations |= operations(targets)
+        role.finders[TARGET] = targets.resources
+        role.run(scaler.run)
+        role.add_metrics(scaler.families)
+
+    def gateway(self, role: GatewayRole) -> None:
+        settings, tables = role.settings, role.known.tables
+        if settings.enforce_capacity:
+            role.add_stage("fairness", partial(self._fairness, role))
+        if isinstance(settings, LocalSettings) and settings.strict:
+            from stator_node.strict.front import StrictFront
+            from stator_node.strict.regions_apart import RegionsApart
+
+            role.add_stage("strict rules", partial(StrictFront, tables=tables, clock=self._clock))
+            if settings.regions is None:
+                apart = partial(RegionsApart, tables=tables, account=settings.account)
+                role.add_stage("own Region", apart)
+
+    def _fairness(self, role: GatewayRole, executor: Executor) -> Executor:
+        from stator_node.throttling.fairness import FairExecutor
+
+        fair = FairExecutor(executor, role.clock)
+        role.add_metrics(fair.families)
+        if self._commit is not None:
+            self._commit.is_shared = fair.is_shared
+        return fair
+
+    def storage(self, role: StorageRole) -> None:
+        from stator_node.cluster.operation_codes import OperationCode
+        from stator_node.usage import sharing
+
+        holdings, clock = role.node.host.meters.holdings, role.node.host.clock
+        role.node.requests.dock(
+            {
+                OperationCode.CLAIM_UNITS: partial(sharing.claim, holdings, clock),
+                OperationCode.SHARE_UNITS: partial(sharing.take, holdings, clock),
+            }
+        )

@@ -1,0 +1,1 @@
+"""Encryption at rest: the store that encrypts, its data keys, and the keys of tables."""

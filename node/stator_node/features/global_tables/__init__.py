@@ -1,0 +1,1 @@
+"""Global tables: links between Regions, agreement on replicas, and replication of items."""

@@ -1,0 +1,149 @@
+"""What global tables add to each role. Without the flags of Regions they add nothing.
+
+Storage nodes send items, gateways listen for other Regions, and control agrees on replicas.
+"""
+
+from __future__ import annotations
+
+import logging
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+import orjson
+
+from stator_core.errors import ServiceUnavailable
+from stator_node.clock import SystemClock
+from stator_node.commands.settings import LocalSettings, RegionSettings
+from stator_node.doors import Caller, Executor
+from stator_node.pending import Pending, Tasks, as_pending, wait
+from stator_node.roles.feature import Feature
+from stator_node.roles.role import CannotStart, Role
+
+if TYPE_CHECKING:
+    from stator_node.borders.calls import RegionCalls
+    from stator_node.borders.port import Take
+    from stator_node.regions import service
+    from stator_node.roles.control import ControlRole
+    from stator_node.roles.gateway import GatewayRole
+    from stator_node.roles.storage import StorageRole
+
+logger = logging.getLogger(__name__)
+
+HEAR: Final = "HearRegion"  # a gateway passes another Region's message to the control role
+
+
+class GlobalTables(Feature):
+    def __init__(self) -> None:
+        self.service: service.GlobalTables | None = None  # of the present control role
+        self._take: Take | None = None  # another Region's items, where they are in this process
+
+    def control(self, role: ControlRole) -> None:
+        regions, tasks = role.settings.regions, Tasks()
+        why_not = _wrong_name(role)
+        if why_not and isinstance(role.settings, LocalSettings):
+            raise CannotStart(why_not)
+        if why_not:  # A supervisor runs all the same: the pool needs its repairs.
+            logger.error("global tables are not kept: %s", why_not)
+        self.service = own = self._service(role, regions) if regions and not why_not else None
+
+        async def answer(message: dict[str, Any], sender: str) -> bytes:
+            if own is None:
+                raise ServiceUnavailable(why_not or "Its supervisor runs without --own-region")
+            return orjson.dumps(await own.hear(sender, message))
+
+        def hear(message: dict[str, Any], caller: Caller) -> Pending[bytes]:
+            return tasks.start(answer(message, caller.region))
+
+        role.internal[HEAR] = hear
+        role.at_stop(tasks.cancel)
+
+    def _service(self, role: ControlRole, regions: RegionSettings) -> service.GlobalTables:
+        from stator_node.regions import service
+        from stator_node.replication.progress import Replicating
+        from stator_node.replication.remote import ClusterReplication
+        from stator_node.roles.control import LocalData
+        from stator_node.single.replication import LocalReplication
+
+        data, calls = role.data, _calls(role, regions)
+        if isinstance(data, LocalData):
+            parts = role.catalog, data.commit, data.replica, data.streams
+            local = LocalReplication(*parts, calls.carry, role.clock)
+            self._take = local.arrivals.take
+            role.run(local.run)
+            role.add_metrics(local.families)
+            role.sources.add_samples(local.samples)
+            items: Replicating = local
+        else:
+            items = ClusterReplication(data.errands)
+        made = service.GlobalTables(
+            regions.own, regions.endpoints, role.catalog, role.life, items, calls.ask, role.clock
+        )
+        role.operations |= made.operations()
+        role.ask_region, made.listeners = made.ask, role.listeners
+        role.run(made.run)
+        role.add_metrics(made.families)
+        role.sources.add_samples(made.samples)
+        return made
+
+    def gateway(self, role: GatewayRole) -> None:
+        if (regions := role.settings.regions) is not None:
+            from stator_node.operations.own_region import OwnRegion
+
+            tables, account = lambda: role.known.tables, role.settings.account
+            role.add_stage("own Region", partial(OwnRegion, tables=tables, account=account))
+            role.add_stage("forwarding", partial(self._forwarding, role, regions))
+
+    def _forwarding(self, role: GatewayRole, regions: RegionSettings, inner: Executor) -> Executor:
+        from stator_node.borders import listening
+        from stator_node.borders.forwarding import Forwarding
+        from stator_node.borders.port import RegionPort
+        from stator_node.replication.remote import ClusterReplication
+
+        async def hear(sender: str, message: dict[str, Any]) -> dict[str, Any]:
+            answer = role.control.operation(HEAR)(message, Caller("", "", sender))
+            encoded: bytes = await wait(as_pending(answer))
+            return dict(orjson.loads(encoded))
+
+        settings, calls = role.settings, _calls(role, regions)
+        is_local = isinstance(settings, LocalSettings)
+        is_strict = isinstance(settings, LocalSettings) and settings.strict
+        forwarding = Forwarding(
+            inner, regions.own, settings.account, regions.endpoints, calls, is_strict=is_strict
+        )
+        # What other Regions forward is audited and authorized like any request.
+        forwarding.arrive = lambda *request: role.front.execute(*request)
+        take = ClusterReplication(role.errands).arrivals.take if role.errands else self._take
+        assert take is not None
+        port = RegionPort(regions.own, take, hear, forwarding.serve)
+        role.at_start(partial(listening.listen, role, port, regions, waits_for_files=not is_local))
+        return forwarding
+
+    def storage(self, role: StorageRole) -> None:
+        if role.regions is not None:
+            from stator_node.storage_node.replication_requests import replicate
+
+            role.add_metrics(replicate(role.node, _calls(role, role.regions).carry).families)
+
+
+def _calls(role: Role, regions: RegionSettings) -> RegionCalls:
+    from stator_node.borders.calls import RegionCalls
+
+    calls = RegionCalls(regions.own, SystemClock(), tls=regions.tls)
+    role.at_stop(calls.close)
+    return calls
+
+
+def _wrong_name(role: ControlRole) -> str | None:
+    """Why the flags cannot be right: a table here is the replica of another Region."""
+    regions = role.settings.regions
+    flag = "--region" if isinstance(role.settings, LocalSettings) else "--own-region"
+    for table in role.catalog.tables.values():
+        if table.replication is None or not table.replication.peers:
+            continue
+        own = table.replication.region
+        said = f"table {table.name} is a global table's replica in Region {own}"
+        if regions is None:
+            logger.warning("%s; without Regions its changes wait here, and none arrive", said)
+        elif own != regions.own:
+            return f"{said}, not {regions.own}: start with {flag} {own}"
+    return None

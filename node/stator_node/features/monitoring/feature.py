@@ -1,0 +1,120 @@
+"""What monitoring adds to each role: all processes count, and the control role keeps the counts."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+from stator_core.services import MONITORING, named
+from stator_node.doors import Caller
+from stator_node.roles.feature import Feature
+
+if TYPE_CHECKING:
+    from stator_node.monitoring.alarms import Alarms
+    from stator_node.roles.control import ControlRole
+    from stator_node.roles.gateway import GatewayRole
+    from stator_node.roles.storage import StorageRole
+    from stator_node.usage.collector import Collector
+
+METRICS: Final = named(MONITORING, "GetMetricData", "GetMetricStatistics", "ListMetrics")
+ALARMS: Final = named(
+    MONITORING,
+    *("PutMetricAlarm", "DescribeAlarms", "DescribeAlarmsForMetric", "DeleteAlarms"),
+    *("SetAlarmState", "EnableAlarmActions", "DisableAlarmActions"),
+    *("TagResource", "UntagResource", "ListTagsForResource"),
+)
+INSIGHTS: Final = (
+    *("DescribeContributorInsights", "ListContributorInsights", "UpdateContributorInsights"),
+    *named(MONITORING, "PutInsightRule", "DescribeInsightRules", "GetInsightRuleReport"),
+    *named(MONITORING, "DeleteInsightRules", "EnableInsightRules", "DisableInsightRules"),
+    "StatorListHotKeys",
+)
+
+
+class Monitoring(Feature):
+    operations = (*METRICS, *ALARMS, *INSIGHTS)
+    collector: Collector  # of the present control role, as is the next
+    alarms: Alarms
+
+    def control(self, role: ControlRole) -> None:
+        from stator_core.usage.totals import Totals
+        from stator_node.insights import tallies
+        from stator_node.roles.control import LocalData
+        from stator_node.usage import carrying
+        from stator_node.usage.collector import Collector
+        from stator_node.usage.history import History
+
+        tables, clock, totals = role.catalog.tables, role.clock, Totals()
+        history = History(role.store, clock, role.life.storage_failed)
+        self.collector = Collector(history, role.sources, role.sinks, role.view, clock)
+        role.internal[carrying.TELL] = self.collector.receive
+        role.run(self.collector.run)
+        role.at_stop(self.collector.close)
+        role.sinks.add_samples(lambda samples: totals.take(samples, tables, clock.monotonic()))
+        role.add_metrics(lambda: totals.families(tables, clock.monotonic()))
+        self._add_cloudwatch(role)
+        self._add_insights(role)
+        if isinstance(role.data, LocalData):
+            meters = role.data.meters
+            role.sources.add_samples(
+                lambda: meters.samples({each.identifier for each in tables.values()})
+            )
+            role.add_metrics(meters.families)
+            tallies.attach(meters, role.sources)
+
+    def _add_cloudwatch(self, role: ControlRole) -> None:
+        from stator_core.permissions.needs import ALARM
+        from stator_node.monitoring import service
+
+        usage = self.collector.history, self.collector.gather
+        cloudwatch = service.Monitoring(
+            role.store, role.life.storage_failed, role.catalog.tables, *usage, role.clock
+        )
+        self.alarms = cloudwatch.alarms
+        role.operations |= cloudwatch.operations()
+        role.finders[ALARM] = self.alarms.resources
+        role.sources.add_samples(cloudwatch.samples)
+        role.run(cloudwatch.run)
+        role.add_metrics(self.alarms.families)
+
+    def _add_insights(self, role: ControlRole) -> None:
+        from stator_node.insights import tallies
+        from stator_node.insights.hot_keys import HotKeys
+        from stator_node.insights.rules import RULES, InsightRules
+        from stator_node.insights.settings import InsightSettings
+        from stator_node.usage.records import Records
+
+        hot = HotKeys(role.catalog, role.clock, self.collector.gather)
+        settings = InsightSettings(role.catalog, role.life, role.view, role.clock)
+        rules = InsightRules(Records(role.store, RULES, role.life.storage_failed), hot)
+        role.operations |= settings.operations() | hot.operations() | rules.operations()
+        role.sinks.add(tallies.TOPIC, hot.take)
+        role.run(hot.run)
+        role.add_metrics(hot.families)
+
+    def gateway(self, role: GatewayRole) -> None:
+        from stator_node.usage import carrying
+
+        if (remote := role.control.remote) is None:
+            return  # It shares its sources with the control role.
+
+        async def send(counts: dict[str, Any]) -> None:
+            await remote.answer(carrying.TELL, counts, Caller("", role.settings.account, ""))
+
+        role.run(partial(carrying.bring, role.sources, remote.has_supervisor, send))
+
+    def storage(self, role: StorageRole) -> None:
+        from stator_node.cluster.operation_codes import OperationCode
+        from stator_node.insights import tallies
+        from stator_node.usage import carrying
+
+        node, host = role.node, role.node.host
+
+        def held() -> set[int]:
+            return {each.state.table.identifier for each in host.partitions.values() if each.state}
+
+        node.sources.add_samples(lambda: host.meters.samples(held()))
+        tallies.attach(host.meters, node.sources)
+        node.requests.dock({OperationCode.USAGE: partial(carrying.answer, node.sources)})
+        node.requests.reported[carrying.COUNTS] = lambda: True
+        role.add_metrics(host.meters.families)

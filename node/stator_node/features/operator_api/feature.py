@@ -1,0 +1,102 @@
+"""What the operator's API adds to a supervisor's control role, where it has `--operator-port`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from stator_node.commands.settings import SupervisorSettings
+from stator_node.doors import ItemStore
+from stator_node.features.access.feature import Access
+from stator_node.features.backups.feature import Backups
+from stator_node.features.capacity.feature import Capacity
+from stator_node.features.encryption.feature import EncryptionAtRest
+from stator_node.features.global_tables.feature import GlobalTables
+from stator_node.printing import host_and_port
+from stator_node.roles.feature import Feature
+from stator_node.roles.role import CannotStart
+
+if TYPE_CHECKING:
+    from stator_node.roles.control import ClusterData, ControlRole
+    from stator_node.supervisor.operator_backups import OperatorBackups
+    from stator_node.supervisor.operator_tables import OperatorTables
+
+
+class OperatorApi(Feature):
+    """Custom resources say something of each of these features."""
+
+    def __init__(
+        self,
+        global_tables: GlobalTables,
+        backups: Backups,
+        capacity: Capacity,
+        encryption: EncryptionAtRest,
+        access: Access,
+    ) -> None:
+        self._global_tables = global_tables
+        self._backups = backups
+        self._capacity = capacity
+        self._encryption = encryption
+        self._access = access
+
+    def outdated(self, store: ItemStore) -> Iterable[bytes]:
+        """An old spec could delete a newer table of its name. The operator sends them again."""
+        from stator_node.supervisor.creations import KIND
+        from stator_node.supervisor.wanted_tables import WANTED_PREFIX
+
+        return WANTED_PREFIX, f"{KIND}/".encode()
+
+    def control(self, role: ControlRole) -> None:
+        settings, data = role.settings, role.data
+        if not isinstance(settings, SupervisorSettings) or settings.operator_port is None:
+            return
+        from stator_node.roles.control import ClusterData
+        from stator_node.supervisor.operator_backups import OperatorBackups
+        from stator_node.supervisor.operator_door import OperatorDoor
+        from stator_node.supervisor.operator_requests import OperatorRequests
+        from stator_node.transport.tls_files import for_listening
+        from stator_node.transport.tls_renewal import Renewal
+
+        assert isinstance(data, ClusterData)
+        address, regions = (settings.host, settings.operator_port), self._global_tables.service
+        operations = self._backups.service.operations()
+        backups = OperatorBackups(operations, self._backups.archive, role.caller)
+        tables = self._tables(role, data, backups) if settings.tables_by_operator else None
+        requests = OperatorRequests(
+            *(settings.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
+            *(backups, regions.want if regions else None, self._access.account),
+        )
+        requests.more_facts = self._encryption.pool_facts
+        server = OperatorDoor(requests.answer, tls=for_listening(settings.tls))
+
+        async def listen() -> None:
+            try:
+                await server.start(*address)
+            except OSError as error:
+                raise CannotStart(f"cannot listen on {host_and_port(*address)}: {error}") from error
+
+        role.at_start(listen)
+        role.at_stop(server.stop)
+        if settings.tls is not None:
+            role.run(Renewal(settings.tls, None, server).run)
+
+    def _tables(
+        self, role: ControlRole, data: ClusterData, backups: OperatorBackups
+    ) -> OperatorTables:
+        """`Table` objects are the truth, so clients' changes of tables go through them."""
+        from stator_node.supervisor.operator_tables import OperatorTables
+        from stator_node.supervisor.table_asks import TableAsks
+        from stator_node.supervisor.wanted_tables import WantedTables
+
+        changes = TableAsks(role.life, role.store)
+        parts = role.store, role.catalog, role.life, role.clock, role.caller
+        specs = WantedTables(*parts, changes, backups.operations)
+        specs.scale_by(self._capacity.object_scaling)
+        role.run(specs.run)
+        role.operations |= changes.operations()
+        role.operations["UpdateContinuousBackups"] = specs.update_continuous_backups
+        if (regions := self._global_tables.service) is not None:
+            regions.change_by(changes.operations())
+            role.operations |= regions.operations()
+        cluster = role.catalog, data.view, data.supervisor
+        return OperatorTables(*cluster, role.life.shown, specs, changes, role.clock)

@@ -1,0 +1,7 @@
+"""The servers that `stator` starts. Each makes its roles, adds the features, and runs them.
+
+local.py, local_zones.py   control and gateway; the items are here, or in three child processes
+gateway.py                 gateway
+storage.py                 storage
+supervisor.py              control
+"""

@@ -1,0 +1,43 @@
+"""The features of every process. A new one is one more entry of this list."""
+
+from __future__ import annotations
+
+from stator_node.commands.settings import ServerSettings
+from stator_node.doors import ItemStore
+from stator_node.features.access.feature import Access
+from stator_node.features.backups.feature import Backups
+from stator_node.features.capacity.feature import Capacity
+from stator_node.features.encryption.feature import EncryptionAtRest
+from stator_node.features.global_tables.feature import GlobalTables
+from stator_node.features.monitoring.feature import Monitoring
+from stator_node.features.operator_api.feature import OperatorApi
+from stator_node.roles.feature import Feature
+
+
+class Features:
+    """`all` has each after those that it builds on. The servers get their keys from `access`."""
+
+    def __init__(self, settings: ServerSettings | None = None) -> None:
+        """With `settings` they read their files. Raises CannotStart."""
+        global_tables, backups, monitoring = GlobalTables(), Backups(), Monitoring()
+        capacity, encryption, self.access = Capacity(monitoring), EncryptionAtRest(), Access()
+        operator_api = OperatorApi(global_tables, backups, capacity, encryption, self.access)
+        self.all: list[Feature] = [
+            global_tables,
+            backups,
+            monitoring,
+            capacity,
+            encryption,
+            self.access,
+            operator_api,
+        ]
+        if settings is not None:
+            for feature in self.all:
+                feature.prepare(settings)
+
+    def names(self) -> list[str]:
+        """Of the operations that gateways pass on to the control role."""
+        return [name for feature in self.all for name in feature.operations]
+
+    def outdated(self, store: ItemStore) -> list[bytes]:
+        return [prefix for feature in self.all for prefix in feature.outdated(store)]

@@ -1,0 +1,95 @@
+"""Runs the gateway role behind the HTTP and gRPC servers, until the process is told to stop."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import AsyncExitStack, asynccontextmanager
+from functools import partial
+
+from stator_node.clock import SystemClock
+from stator_node.cluster import figures
+from stator_node.commands import process
+from stator_node.commands.front_doors import FrontDoors
+from stator_node.commands.settings import LocalSettings
+from stator_node.doors import Executor
+from stator_node.gateway.http.clock_door import side_doors
+from stator_node.gateway.http.request import SideDoor
+from stator_node.health import Health, HealthDoor
+from stator_node.operations.streams import StreamOperation
+from stator_node.printing import host_and_port
+from stator_node.processes.features import Features
+from stator_node.roles.control import ClusterData, ControlRole
+from stator_node.roles.gateway import ControlLink, GatewayRole
+from stator_node.roles.role import CannotStart
+from stator_node.telemetry.metrics import Metrics
+
+logger = logging.getLogger(__name__)
+
+MakeRouter = Callable[[Mapping[str, StreamOperation]], Executor]  # of the control operations
+
+
+@asynccontextmanager
+async def serving(
+    role: GatewayRole,
+    features: Features,
+    router: MakeRouter,
+    more: Mapping[bytes, SideDoor] | None = None,
+) -> AsyncIterator[FrontDoors]:
+    """Clients are served within. `more` are further HTTP paths. Raises CannotStart."""
+    async with AsyncExitStack() as stack:
+        stack.push_async_callback(role.stop)
+        for feature in features.all:
+            feature.gateway(role)
+        role.assemble(router(role.operations))
+        await role.start()
+        keys, directory = features.access.keys, features.access.directory
+        servers = await FrontDoors.open(
+            role.settings, role.front, keys, role.clock, more, directory, role.turned_away
+        )
+        stack.push_async_callback(servers.close)
+        yield servers
+        logger.info("stopping: no new requests are taken")
+
+
+async def serve_locally(
+    settings: LocalSettings,
+    features: Features,
+    control: ControlRole,
+    router: MakeRouter,
+    stopped: asyncio.Event,
+) -> None:
+    """`stator local`: a gateway beside the control role. Raises CannotStart."""
+    errands = control.data.errands if isinstance(control.data, ClusterData) else None
+    link = ControlLink(control.internal.__getitem__)
+    gateway = GatewayRole(
+        settings, control.catalog, link, control.operations, errands, control.sources, SystemClock()
+    )
+    health = Health(Metrics(settings.telemetry))
+    if control.view is not None:
+        health.metrics.of_others = partial(figures.fetch, control.view)
+    async with AsyncExitStack() as stack:
+        stack.push_async_callback(control.stop)
+        await control.start()
+        stack.push_async_callback((await _metrics_server(settings, health)).stop)
+        health.serves(None, lambda: (*gateway.families(), *control.families()))
+        stack.callback(health.ends)
+        async with serving(gateway, features, router, side_doors(control.clock)) as servers:
+            process.stop_on_signals(stopped)
+            process.settle()
+            servers.say_ready(f"data in {settings.folder}")
+            await stopped.wait()
+
+
+async def _metrics_server(settings: LocalSettings, health: Health) -> HealthDoor:
+    """It listens only with `--metrics-port`. Raises CannotStart."""
+    server, host, port = HealthDoor(health), settings.host, settings.metrics_port
+    if port is not None:
+        try:
+            await server.start(port, host)
+        except OSError as error:
+            where = host_and_port(host, port)
+            raise CannotStart(f"cannot listen on {where} (--metrics-port): {error}") from error
+        logger.info("metrics are at http://%s/metrics", host_and_port(host, server.port))
+    return server

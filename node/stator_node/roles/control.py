@@ -1,0 +1,87 @@
+"""The control role: the catalog, and all that is kept beside it."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from stator_core.permissions.lookups import Resource
+from stator_node.cluster.errand import Errands
+from stator_node.cluster.view import ClusterView
+from stator_node.commands.settings import LocalSettings, SupervisorSettings
+from stator_node.commit.group_commit import GroupCommit
+from stator_node.commit.replica import Replica
+from stator_node.doors import AskRegion, Caller, Clock, ItemStore, Listener
+from stator_node.operations.streams import StreamOperation
+from stator_node.roles.role import Role
+from stator_node.single.streams import LocalStreams
+from stator_node.supervisor.supervisor import Supervisor
+from stator_node.tables.catalog import Catalog
+from stator_node.tables.life import TableLife
+from stator_node.throttling.meters import Meters
+from stator_node.usage.news import Sinks, Sources
+
+
+@dataclass(frozen=True, slots=True)
+class LocalData:
+    """The items are in this process."""
+
+    commit: GroupCommit
+    replica: Replica
+    streams: LocalStreams
+    meters: Meters
+    folder: Path
+
+    def free_bytes(self) -> int:
+        return shutil.disk_usage(self.folder).free
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterData:
+    """The items are on storage nodes. `connected` gives the processes that have a link to us."""
+
+    view: ClusterView
+    errands: Errands
+    supervisor: Supervisor
+    connected: Callable[[], set[str]]
+
+
+class ControlRole(Role):
+    """`store` holds the catalog and the features' records."""
+
+    def __init__(
+        self,
+        settings: LocalSettings | SupervisorSettings,
+        store: ItemStore,
+        catalog: Catalog,
+        life: TableLife,
+        data: LocalData | ClusterData,
+        clock: Clock,
+    ) -> None:
+        super().__init__()
+        self.settings = settings
+        self.store = store
+        self.catalog = catalog
+        self.life = life
+        self.data = data
+        self.view = data.view if isinstance(data, ClusterData) else None
+        self.clock = clock
+        name = "stator" if isinstance(settings, LocalSettings) else "operator"
+        self.caller = Caller(name, settings.account, settings.region)  # who it acts as by itself
+        # Those that clients get. A feature may replace one with its own.
+        self.operations: dict[str, StreamOperation] = {**life.operations()}
+        self.internal: dict[str, StreamOperation] = {}  # that only gateways ask
+        self.requests: dict[int, Callable[[dict[str, Any]], bytes]] = {}  # by OperationCode
+        # By kind: the resources of a name, as policies see them.
+        self.finders: dict[str, Callable[[str], Iterable[Resource]]] = {}
+        self.sources, self.sinks = Sources(), Sinks()  # what this process counts; who keeps counts
+        self.ask_region: AskRegion | None = None  # where there are Regions
+        self.listeners: dict[str, Listener] = {}  # of other Regions' messages, by their member
+
+    async def start(self) -> None:
+        self.at_stop(self.life.stop)
+        await super().start()
+        self.life.resume()

@@ -1,0 +1,100 @@
+"""The gateway role: the stages that a request passes between the servers and the router."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping, Set
+from dataclasses import dataclass
+from typing import Final, Protocol
+
+from stator_core.tables.table import Table
+from stator_node.cluster.errand import Errands
+from stator_node.commands.settings import GatewaySettings, LocalSettings
+from stator_node.doors import Clock, Executor, TurnedAway, untold
+from stator_node.operations.request_figures import CountedExecutor
+from stator_node.operations.streams import StreamOperation
+from stator_node.roles.role import Role
+from stator_node.routing.remote_tables import RemoteTables
+from stator_node.usage.news import Sources
+
+# In the order in which a request passes them. A stage that no feature adds costs nothing.
+STAGES: Final = (
+    "audit",
+    "sessions",
+    "authorization",
+    "forwarding",  # to the Region that the request is signed for
+    "counting",
+    "fairness",
+    "own Region",  # refuses the names and ARNs of others
+    "strict rules",
+)
+
+Stage = Callable[[Executor], Executor]  # is given what stands behind it
+
+
+class KnownTables(Protocol):
+    """The catalog, or a gateway's view."""
+
+    @property
+    def tables(self) -> Mapping[str, Table]: ...
+    @property
+    def with_policies(self) -> Set[str]: ...
+    def check_informed(self) -> None:
+        """Raises ServiceUnavailable while a table that is not among `tables` may exist."""
+
+
+@dataclass(frozen=True, slots=True)
+class ControlLink:
+    """How a gateway reaches the control role. `remote` is None where that is in this process."""
+
+    operation: Callable[[str], StreamOperation]  # by name, the internal ones too
+    remote: RemoteTables | None = None
+
+
+class GatewayRole(Role):
+    """`errands` is None where the items are in this process."""
+
+    front: Executor  # what the servers ask, once it has started
+
+    def __init__(
+        self,
+        settings: LocalSettings | GatewaySettings,
+        known: KnownTables,
+        control: ControlLink,
+        operations: Mapping[str, StreamOperation],
+        errands: Errands | None,
+        sources: Sources,
+        clock: Clock,
+    ) -> None:
+        """`operations` are the control role's. A feature may wrap them."""
+        super().__init__()
+        self.settings = settings
+        self.known = known
+        self.control = control
+        self.operations = dict(operations)
+        self.errands = errands
+        self.sources = sources
+        self.clock = clock
+        self.turned_away: TurnedAway = untold
+        self.ready: list[Callable[[], Awaitable[object]]] = []  # awaited before it says so
+        self.stages: dict[str, Executor] = {}  # by name: each with all behind it, once it is made
+        self._stages: dict[str, Stage] = {"counting": self._counting}
+
+    def add_stage(self, name: str, stage: Stage) -> None:
+        if name not in STAGES or name in self._stages:
+            raise ValueError(f"{name!r} is no stage, or is taken")
+        self._stages[name] = stage
+
+    def assemble(self, router: Executor) -> None:
+        """Put the stages before the router. Call it before `start`."""
+        self.front = router
+        for name in reversed(STAGES):
+            if name in self._stages:
+                self.front = self._stages[name](self.front)
+            self.stages[name] = self.front
+
+    def _counting(self, executor: Executor) -> Executor:
+        counted = CountedExecutor(executor, self.clock, lambda: self.known.tables)
+        self.sources.add_samples(counted.samples)
+        self.add_metrics(counted.families)
+        self.turned_away = counted.turned_away
+        return counted

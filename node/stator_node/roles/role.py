@@ -1,0 +1,72 @@
+"""What all roles have: background work, metrics, and a start and stop as a whole."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from contextlib import AsyncExitStack
+from typing import Any, Final
+
+from stator_core.exposition import Family
+
+CANCEL_SECONDS: Final = 5.0  # for cancelled work to end
+
+Work = Callable[[], Coroutine[Any, Any, object]]
+Metrics = Callable[[], Iterable[Family]]
+
+
+class CannotStart(Exception):
+    """Why the command ends at once. The text is for the person who started it."""
+
+
+class Role:
+    """It runs once. To start again, a process makes a new one over the same store."""
+
+    def __init__(self) -> None:
+        self._opens: list[Callable[[], Awaitable[object]]] = []
+        self._work: list[Work] = []
+        self._tasks: list[asyncio.Task[Any]] | None = None
+        self._closing = AsyncExitStack()
+        self._metrics: list[Metrics] = []
+
+    def at_start(self, open_: Callable[[], Awaitable[object]]) -> None:
+        """Before the background work begins. It may raise CannotStart."""
+        self._opens.append(open_)
+
+    def run(self, work: Work) -> None:
+        """In the background, until the role stops."""
+        if self._tasks is None:
+            self._work.append(work)
+        else:
+            self._tasks.append(asyncio.create_task(work()))
+
+    def at_stop(self, close: Callable[[], Awaitable[object] | None]) -> None:
+        """The last is closed first. Those from before the start follow the background work."""
+
+        async def closing() -> None:
+            if (closed := close()) is not None:
+                await closed
+
+        self._closing.push_async_callback(closing)
+
+    def add_metrics(self, metrics: Metrics) -> None:
+        self._metrics.append(metrics)
+
+    def families(self) -> list[Family]:
+        return [family for metrics in self._metrics for family in metrics()]
+
+    async def start(self) -> None:
+        """Raises CannotStart. `stop` must follow either way."""
+        for open_ in self._opens:
+            await open_()
+        self._tasks = [asyncio.create_task(work()) for work in self._work]
+        self.at_stop(self._cancel)
+
+    async def stop(self) -> None:
+        await self._closing.aclose()
+
+    async def _cancel(self) -> None:
+        for task in self._tasks or ():
+            task.cancel()
+        if self._tasks:
+            await asyncio.wait(self._tasks, timeout=CANCEL_SECONDS)

@@ -1,0 +1,23 @@
+"""The storage role: one node of a cluster, with the replicas that it holds."""
+
+from __future__ import annotations
+
+from stator_node.buckets.bucket import Objects
+from stator_node.commands.settings import RegionSettings
+from stator_node.roles.role import Role
+from stator_node.storage_node.node import Node
+
+
+class StorageRole(Role):
+    """Features register their log entries and requests with `node`, before it starts.
+
+    Work that must end before the node's replicas do goes into `node.background`.
+    """
+
+    def __init__(
+        self, node: Node, archive: Objects | None = None, regions: RegionSettings | None = None
+    ) -> None:
+        super().__init__()
+        self.node = node
+        self.archive = archive
+        self.regions = regions

@@ -1,0 +1,100 @@
+"""A role starts and stops as a whole, and a gateway's stages stand in one order."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pytest
+
+from stator_node.commands.cli import parse
+from stator_node.doors import Caller
+from stator_node.memory import ManualClock
+from stator_node.processes.features import Features
+from stator_node.roles.gateway import STAGES, ControlLink, GatewayRole
+from stator_node.roles.role import CannotStart, Role
+from stator_node.usage.news import Sources
+from support import virtual_time
+
+
+def test_what_was_opened_before_the_start_is_closed_after_the_work_has_ended():
+    happened, role = [], Role()
+
+    async def work():
+        try:
+            await asyncio.Event().wait()
+        finally:
+            await asyncio.sleep(1)
+            happened.append("work")
+
+    async def story():
+        role.at_stop(lambda: happened.append("store"))
+        role.run(work)
+        await role.start()
+        role.at_stop(lambda: happened.append("server"))
+        await asyncio.sleep(1)
+        await role.stop()
+
+    virtual_time.run(story())
+
+    assert happened == ["server", "work", "store"]
+
+
+def test_a_start_that_fails_begins_no_work_and_closes_what_is_open():
+    happened, role = [], Role()
+
+    async def refuse():
+        raise CannotStart("the port is taken")
+
+    async def story():
+        role.at_stop(lambda: happened.append("closed"))
+        role.run(lambda: happened.append("worked"))
+        role.at_start(refuse)
+        with pytest.raises(CannotStart):
+            await role.start()
+        await role.stop()
+
+    virtual_time.run(story())
+
+    assert happened == ["closed"]
+
+
+def gateway(*flags):
+    known, link = SimpleNamespace(tables={}, with_policies=set()), ControlLink(lambda _: None)
+    settings = parse(["gateway", "--cluster-id=c", "--seeds=a:1", *flags])
+    return GatewayRole(settings, known, link, {}, None, Sources(), ManualClock())
+
+
+def executor(execute):
+    return SimpleNamespace(operations=frozenset({"ListTables"}), execute=execute)
+
+
+def test_a_request_passes_the_stages_in_their_order_whichever_was_added_first():
+    role, passed = gateway(), []
+
+    def stage(name):
+        return lambda inner: executor(lambda *asked: passed.append(name) or inner.execute(*asked))
+
+    added = sorted(set(STAGES) - {"counting"})
+    for name in added:
+        role.add_stage(name, stage(name))
+    role.assemble(executor(lambda *_: b"{}"))
+
+    assert role.front.execute("ListTables", {}, Caller("key", "1", "here")) == b"{}"
+    assert passed == [name for name in STAGES if name in added]
+    for name in (added[0], "unknown"):
+        with pytest.raises(ValueError, match=name):
+            role.add_stage(name, stage(name))
+
+
+@pytest.mark.parametrize("is_on", [False, True])
+def test_where_units_are_not_enforced_nothing_stands_before_the_router(is_on):
+    role, router = gateway(*["--enforce-capacity"] * is_on), executor(None)
+
+    async def story():
+        for feature in Features().all:
+            if type(feature).__name__ != "Access":
+                feature.gateway(role)
+        role.assemble(router)
+
+    virtual_time.run(story())
+
+    assert (role.stages["fairness"] is router) != is_on
