@@ -5,11 +5,11 @@ from __future__ import annotations
 from stator_core.regions.agreement import Agreement
 from stator_core.regions.settings import Settings, index_names, settings_of, wanted_of
 from stator_core.requests.tables import create_table
-from stator_core.requests.tables.throughput import REMOVE_CAP
 from stator_core.tables.arn import kms_key_arn
 from stator_core.tables.table import Table
 from stator_core.wishes import table_steps
 from stator_core.wishes.desired_table import DesiredTable
+from stator_core.wishes.settings import Capacity
 from stator_core.wishes.table_steps import Members, Step, Waiting
 
 UNITS = {"read": "ReadCapacityUnits", "write": "WriteCapacityUnits"}
@@ -56,27 +56,19 @@ def next_step(table: Table, agreement: Agreement) -> Step | Waiting | None:
         return None
     body = creation(table.name, agreement)
     body["DeletionProtectionEnabled"] = table.deletion_protection
-    desired = DesiredTable(body, create_table.parse(body), wanted.get("expires_by:"))
+    parts = {"": body} | {it["IndexName"]: it for it in body.get("GlobalSecondaryIndexes", ())}
+    capacity = {name: Capacity(it.get("OnDemandThroughput", {})) for name, it in parts.items()}
+    body["TableClass"] = wanted["class:"]
+    request, expires_by = create_table.parse(body), wanted.get("expires_by:")
+    desired = DesiredTable(body, request, expires_by, capacity=capacity)
     if step := table_steps.next_step(desired, table.changed(tags=())):
         return step
-    change = _other_change(table, wanted, present)
-    return Step("UpdateTable", {"TableName": table.name, **change}) if change else None
-
-
-def _other_change(table: Table, wanted: Settings, present: Settings) -> Members:
-    """Of what a `Table` object cannot say."""
-    if wanted["class:"] != present["class:"]:
-        return {"TableClass": wanted["class:"]}
+    # Keys of one name in two Regions or accounts are different keys.
     keys = {kms_key_arn(table.arn, each.get("key:")) for each in (wanted, present)}
     if wanted.get("encrypted:") != present.get("encrypted:") or len(keys) > 1:
-        return {"SSESpecification": _encryption(wanted)}
-    for part in ("", *index_names(wanted)):
-        caps = _named(CAPS, wanted, part)
-        if caps != _named(CAPS, present, part):
-            change = {"OnDemandThroughput": dict.fromkeys(CAPS.values(), REMOVE_CAP) | caps}
-            updates = [{"Update": {"IndexName": part, **change}}]
-            return {"GlobalSecondaryIndexUpdates": updates} if part else change
-    return {}
+        change = {"TableName": table.name, "SSESpecification": _encryption(wanted)}
+        return Step("UpdateTable", change)
+    return None
 
 
 def _throughput(settings: Settings, part: str) -> Members:
