@@ -237,7 +237,7 @@ def test_a_region_outlasts_bad_peers_and_wrong_starts(pair, start_stator, tmp_pa
 def test_the_client_of_the_page_leaves_a_frozen_region_and_a_killed_one(pair, monkeypatch):
     eu, us, _ = pair
     monkeypatch.setattr(boto3, "DEFAULT_SESSION", boto3.Session("any", "any"))
-    page, text = {}, blocks(ROOT / "docs/how-to/lose-a-region.md")[0].text
+    page, text = {}, blocks(ROOT / "docs/global-tables/replicate.md")[-1].text
     for port, door in ((8000, eu), (8010, us)):
         assert f":{port}" in text
         text = text.replace(f":{port}", f":{door.server.port}")

@@ -8,7 +8,7 @@ from docs.pages import ROOT
 
 
 def test_every_metric_is_on_the_page():
-    page = (ROOT / "docs" / "reference" / "metrics.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "monitoring" / "metrics.md").read_text(encoding="utf-8")
     sources = [file for package in ("core", "node") for file in (ROOT / package).rglob("*.py")]
     named = {
         name

@@ -24,7 +24,7 @@ from stator_operator import naming
 from support.blackbox import boto3_client, surely, wait_for
 from testbed.kubectl import Kubectl
 
-PAGE = ROOT / "docs" / "how-to" / "declare-access-on-kubernetes.md"
+PAGE = ROOT / "docs" / "access" / "declare.md"
 CUSTOMER = {"customerId": {"S": "ann"}}
 GATEWAYS = 2
 STOP_SECONDS = 5.0

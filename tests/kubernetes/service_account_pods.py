@@ -20,7 +20,7 @@ from stator_operator.kubernetes.token_issuer import audience_of
 from stator_operator.naming import gateway_name
 from testbed.kubectl import Kubectl
 
-PAGE = ROOT / "docs" / "how-to" / "give-pods-access.md"
+PAGE = ROOT / "docs" / "access" / "roles.md"
 SDK = ("boto3", "botocore", "s3transfer", "jmespath", "dateutil", "urllib3", "six")
 MODELS = ("dynamodb", "sts")
 APPLICATION = """

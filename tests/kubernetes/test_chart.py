@@ -373,7 +373,7 @@ def test_dashboard_and_alerts_ask_for_metrics_that_there_are(file: str) -> None:
 
 
 def test_every_metric_is_on_its_page() -> None:
-    page = (ROOT / "docs" / "reference" / "metrics.md").read_text()
+    page = (ROOT / "docs" / "monitoring" / "metrics.md").read_text()
 
     assert {name for name in figures() if f"`{name}`" not in page} == set()
 

@@ -25,7 +25,7 @@ def strong_spec(witness=None, **marked):
 
 def certificates_of_the_page(folder, names):
     """A folder for each Region in `folder`, made by the commands of the how-to."""
-    page = (ROOT / "docs" / "how-to" / "replicate-between-clusters.md").read_text()
+    page = (ROOT / "docs" / "global-tables" / "kubernetes.md").read_text()
     script = page.split("```")[1].removeprefix("sh").replace(f"{EU} {US}", " ".join(names))
     folder.mkdir()
     subprocess.run(["bash", "-ec", script], cwd=folder, check=True, capture_output=True)

@@ -265,8 +265,8 @@ def _pod_metrics(scratch):
 
 def _documented_metrics(tree):
     """Most figures have a series only while their feature is in use. The page names all."""
-    page = tree / "docs/reference/metrics.md"
-    names = re.findall(r"`((?:stator|aws)_\w+)`", page.read_text() if page.exists() else "")
+    pages = tree.glob("docs/*/metrics.md")  # its folder differs between releases
+    names = re.findall(r"`((?:stator|aws)_\w+)`", "".join(page.read_text() for page in pages))
     return [(f"documented metric {name}", {}) for name in names]
 
 
