@@ -36,7 +36,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance conformance-zones guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
-	bench-quick bench-cluster bench-transactions bench-backups bench-regions bench-capacity bench-kubernetes bench-cluster-quick etcd format profile proto crds peers version clean
+	bench-quick bench-cluster-quick etcd format profile proto crds peers version clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -122,53 +122,53 @@ differential: setup $(DYNOXIDE_FOR_TESTS) ## the same requests to Stator and Dyn
 fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (SECONDS_EACH=30)
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
-bench: setup peers ## Stator beside its peers; writes benchmarks/results.md
+# One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
+BENCHMARKS := peers cluster transactions followers backups regions capacity metrics encryption access kubernetes
+.PHONY: $(addprefix bench-,$(BENCHMARKS))
+
+bench: ## run every benchmark, and write docs/performance.md; the last one needs root
+	@for name in $(BENCHMARKS); do $(MAKE) --no-print-directory bench-$$name || exit; done
+
+bench-peers: setup peers ## one process beside Dynoxide and dynalite
 	$(BIN)/python benchmarks/run.py
-	$(BIN)/python benchmarks/transactions.py
-	$(BIN)/python benchmarks/backups.py
-	$(BIN)/python benchmarks/regions.py
-	$(BIN)/python benchmarks/capacity.py
-	$(BIN)/python benchmarks/metrics.py
-	$(BIN)/python benchmarks/encryption.py
-	$(BIN)/python benchmarks/access.py
 
 bench-quick: setup peers ## the same in two minutes, printed only
 	$(BIN)/python benchmarks/run.py --quick
 
-bench-cluster: setup etcd ## three zones beside etcd; writes benchmarks/results-cluster.md
+bench-cluster: setup etcd ## three zones beside etcd
 	$(BIN)/python benchmarks/beside_etcd.py
-	$(BIN)/python benchmarks/transactions.py --zones 3
-
-bench-transactions: setup $(DYNOXIDE) etcd ## the transactions of bench and bench-cluster alone; writes two pages
-	$(BIN)/python benchmarks/transactions.py
-	$(BIN)/python benchmarks/transactions.py --zones 3
-
-bench-backups: setup ## recovery, restore, export and import alone (ZONES=1); writes a page of results
-	$(BIN)/python benchmarks/backups.py --zones $(ZONES)
-
-bench-regions: setup ## a global table alone: lag, cost and catching up; writes a page of results
-	$(BIN)/python benchmarks/regions.py
-
-bench-capacity: setup ## throttling, and a neighbour beside a flood; writes a page of results
-	$(BIN)/python benchmarks/capacity.py
-
-bench-metrics: setup ## metrics on beside off; writes a page of results
-	$(BIN)/python benchmarks/metrics.py
-
-bench-encryption: setup ## encryption at rest beside none; writes a page of results
-	$(BIN)/python benchmarks/encryption.py
-
-bench-access: setup ## a user with a policy beside an administrator; writes a page of results
-	$(BIN)/python benchmarks/access.py
-
-bench-followers: setup ## indexes, streams and time to live; writes a page of results
-	$(BIN)/python benchmarks/followers.py
-
-bench-kubernetes: setup kubernetes-packages ## the operator and a pool in a real cluster; writes a page of results
-	PYTHONPATH=tests:tests/kubernetes:tests/operator:tests/core/raft:benchmarks $(BIN)/python tests/kubernetes/measure.py $(QUICK)
 
 bench-cluster-quick: setup etcd ## the same in three minutes, printed only
 	$(BIN)/python benchmarks/beside_etcd.py --quick
+
+bench-transactions: setup $(DYNOXIDE) etcd ## transactions, statements and deduplicated retries
+	$(BIN)/python benchmarks/transactions.py
+	$(BIN)/python benchmarks/transactions.py --zones 3
+
+bench-followers: setup ## indexes, streams and time to live
+	$(BIN)/python benchmarks/followers.py
+
+bench-backups: setup ## recovery, restore, export and import
+	$(BIN)/python benchmarks/backups.py
+	$(BIN)/python benchmarks/backups.py --zones 3 --items 300000
+
+bench-regions: setup ## a global table: lag, cost and catching up
+	$(BIN)/python benchmarks/regions.py
+
+bench-capacity: setup ## throttling, and a neighbour beside a flood
+	$(BIN)/python benchmarks/capacity.py
+
+bench-metrics: setup ## metrics on beside off
+	$(BIN)/python benchmarks/metrics.py
+
+bench-encryption: setup ## encryption at rest beside none
+	$(BIN)/python benchmarks/encryption.py
+
+bench-access: setup ## a user with a policy beside an administrator
+	$(BIN)/python benchmarks/access.py
+
+bench-kubernetes: setup kubernetes-packages ## the operator and a pool in a real cluster
+	PYTHONPATH=tests:tests/kubernetes:tests/operator:tests/core/raft:benchmarks $(BIN)/python tests/kubernetes/measure.py $(QUICK)
 
 etcd: ## etcd and the program that drives it, where both can be had; else they are left out
 	@command -v etcd >/dev/null || apt-get install -y -qq etcd-server >/dev/null 2>&1 || \

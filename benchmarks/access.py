@@ -3,7 +3,7 @@
     python benchmarks/access.py [--quick]
 
 One server is asked in turns by an administrator and by users with policies. Unless --quick, writes
-benchmarks/results-access.md.
+docs/performance.md.
 """
 
 from __future__ import annotations
@@ -11,21 +11,17 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
-import os
-import platform
 import statistics
 import tempfile
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 import boto3
 
-from clusters import load_average
 from load import Connections, Signer
+from performance_page import Section, first_columns
 from processor_time import given_nanoseconds
-from report import QUIET, processor
-from servers import ACCESS_KEY, ROOT, SECRET, SIGNER, Server, servers
+from servers import ACCESS_KEY, SECRET, SIGNER, Server, servers
 from workloads import item, prepare, requests
 
 CLIENTS = 16
@@ -42,7 +38,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=15)
     options = parser.parse_args()
     rounds, server = 3 if options.quick else options.rounds, servers()[0]
-    lines = foreword(rounds)
+    section, lines = Section("Policies", "make bench-access"), foreword(rounds)
     with contextlib.ExitStack() as stack:
         parent = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="stator-bench-")))
         stack.callback(server.stop)
@@ -54,7 +50,7 @@ def main() -> None:
             lines += compare(workload, server, signers, rounds)
     print("\n".join(lines))
     if not options.quick:
-        (ROOT / "benchmarks" / "results-access.md").write_text("\n".join(lines) + "\n")
+        section.write(first_columns(lines, 5))
 
 
 def user(server: Server, name: str) -> Signer:
@@ -107,20 +103,10 @@ def compare(workload: str, server: Server, signers: dict[str, Signer], rounds: i
 
 
 def foreword(rounds: int) -> list[str]:
-    load = load_average()
-    busy = ": others used the machine, so even the ratios are rough" if load > QUIET else ""
     return [
-        "# Benchmark of policies: one process",
-        "",
-        f"Written by `python benchmarks/access.py` on {datetime.now(UTC):%Y-%m-%d}:",
-        f"{processor()}, {os.cpu_count()} cores, Python {platform.python_version()}.",
-        f"The load average before the run was {load:.2f}{busy}.",
-        "",
-        "An administrator and three users take turns at one server. The policy *tables* allows",
-        "four actions on three tables. *Keys* adds a condition on `dynamodb:LeadingKeys` with a",
-        "variable and a wildcard, and *attributes* one on `dynamodb:Attributes` as well.",
-        f"A turn has {TURN_SECONDS} s and {CLIENTS} clients. Figures and ratios are the middle of",
-        f"{rounds} rounds. The aim is a cost of at most 5 %.",
+        f"One process, {CLIENTS} clients, median of {rounds} rounds. *Tables* allows four actions",
+        "on three tables, *keys* adds a condition on `dynamodb:LeadingKeys`, and *attributes* one",
+        "on `dynamodb:Attributes`. The aim is a cost of at most 5%.",
         "",
         "| | policy | administrator, per second | user | ratio | processor µs | user | ratio |",
         "| --- " * 8 + "|",

@@ -3,33 +3,30 @@
     python benchmarks/backups.py [--zones 3] [--items N] [--quick]
 
 The store is the folder that `stator local` has by default. Prints as it goes and, unless --quick,
-writes benchmarks/results-backups.md or benchmarks/results-backups-cluster.md.
+writes docs/performance.md.
 """
 
 from __future__ import annotations
 
 import argparse
 import contextlib
-import os
-import platform
 import random
 import statistics
 import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 import orjson
 
 from cluster_events import Zones
-from clusters import ZONES, load_average, stator_single, stator_zones
+from clusters import ZONES, stator_single, stator_zones
 from load import Connections, Outcome, ask
-from report import QUIET, processor
+from performance_page import Section
 from run import ROUNDS
-from servers import ROOT, SIGNER, Server
+from servers import SIGNER, Server
 from workloads import ITEMS, PAYLOAD_BYTES, SEED, batches, create_table, item, key_of
 
 CLIENTS = 64
@@ -54,7 +51,11 @@ def main() -> None:
         lambda server: cost_and_lag(server, seconds),
         lambda server: moving(server, items, options.zones),
     ]
-    lines = foreword(options.zones, items)
+    section = Section(
+        f"Backups in {'one process' if options.zones == 1 else 'three zones'}",
+        f"python benchmarks/backups.py --zones {options.zones} --items {items}",
+    )
+    lines = ["The archive is compressed, encrypted and on the data's disk."]
     with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
         for part in parts:
             server = stator_single() if options.zones == 1 else stator_zones()
@@ -66,8 +67,7 @@ def main() -> None:
             print("\n".join(table), flush=True)
             lines += table
     if not options.quick:
-        page = "results-backups" + ("" if options.zones == 1 else "-cluster")
-        (ROOT / "benchmarks" / page).with_suffix(".md").write_text("\n".join(lines) + "\n")
+        section.write(lines)
 
 
 class Rewriting:
@@ -278,22 +278,7 @@ def send(
 
 
 def head(title: str, *columns: str) -> list[str]:
-    return ["", f"## {title}", "", f"| {' | '.join(columns)} |", "| --- " * len(columns) + "|"]
-
-
-def foreword(zones: int, items: int) -> list[str]:
-    load = load_average()
-    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
-    return [
-        f"# Benchmarks of backups: {'one process' if zones == 1 else 'three zones'}",
-        "",
-        f"Written by `python benchmarks/backups.py --zones {zones} --items {items}` on",
-        f"{datetime.now(UTC):%Y-%m-%d}: {processor()}, {os.cpu_count()} cores,",
-        f"Python {platform.python_version()}.",
-        "Server and load share the machine. The store is a folder on the data's disk, so no",
-        "network is measured. The archive is compressed and encrypted.",
-        f"The load average before the run was {load:.2f}{busy}.",
-    ]
+    return ["", f"### {title}", "", f"| {' | '.join(columns)} |", "| --- " * len(columns) + "|"]
 
 
 if __name__ == "__main__":

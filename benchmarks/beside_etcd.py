@@ -6,7 +6,7 @@
 All run at once and idle; each cell is measured on one after the other, in rounds of which the
 middle one counts. Then Stator alone: what a killed leader costs, a split, and a replica that moves
 (`cluster_events.py`). Prints as it goes and, for a whole run, writes
-benchmarks/results-cluster.md (`cluster_report.py`).
+docs/performance.md (`cluster_report.py`).
 """
 
 from __future__ import annotations
@@ -24,9 +24,10 @@ import cluster_report
 from cluster_report import Results
 from clusters import ETCD, Etcd, load_average, stator_single, stator_zones, yardstick_zones
 from load import Outcome
-from report import QUIET, Cell
+from performance_page import QUIET, Section
+from report import Cell
 from run import measure, middle
-from servers import GENERATOR_CORE, ROOT, SIGNER, Server
+from servers import GENERATOR_CORE, SIGNER, Server
 from workloads import ITEMS, create_table, fill, get_item, item, put_item, requests_of
 
 CLIENTS = (1, 16, 64)
@@ -64,10 +65,10 @@ def main() -> None:
         shutil.rmtree(parent, ignore_errors=True)
     notes = [(each.name, each.note) for each in servers]
     notes += [(etcd.name, etcd.note)] if etcd is not None else []
-    text = cluster_report.markdown(results, notes)
-    print("\n" + text)
+    print("\n" + cluster_report.markdown(results, notes))
     if options.write:
-        (ROOT / "benchmarks" / "results-cluster.md").write_text(text)
+        section = Section("Three zones", "make bench-cluster", results.load_before)
+        section.write(cluster_report.summary(results, notes))
     if any(cell.outcome.errors for cell in results.cells):
         sys.exit("some answers were errors: the figures above are not to be trusted")
 

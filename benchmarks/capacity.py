@@ -3,29 +3,26 @@
     python benchmarks/capacity.py [--quick]
 
 The flood comes from a process of its own. Prints as it goes and, unless --quick, writes
-benchmarks/results-capacity.md.
+docs/performance.md.
 """
 
 from __future__ import annotations
 
 import argparse
 import contextlib
-import os
-import platform
 import statistics
 import tempfile
 import time
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 
 from backups import CLIENTS, call, head, send, until
-from clusters import load_average, stator_single, stator_zones
+from clusters import stator_single, stator_zones
 from load import Connections, Outcome
-from report import QUIET, processor
-from servers import ROOT, SIGNER, Server
+from performance_page import Section
+from servers import SIGNER, Server
 from workloads import key_of
 
 UNITS, AMPLE = 100, 1_000_000
@@ -46,7 +43,7 @@ def main() -> None:
     parser.add_argument("--quick", action="store_true", help="short, printed only")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
-    lines = foreword()
+    section, lines = Section("Throttling and fairness", "make bench-capacity"), foreword()
     for title, kind in (("One process", stator_single), ("Three zones", stator_zones)):
         table = head(title, *COLUMNS)
         for state, flags in (("enforced", ["--enforce-capacity"]), ("not enforced", [])):
@@ -60,7 +57,7 @@ def main() -> None:
         print("\n".join(table), flush=True)
         lines += table
     if not options.quick:
-        (ROOT / "benchmarks/results-capacity.md").write_text("\n".join(lines) + "\n")
+        section.write(lines)
 
 
 @contextlib.contextmanager
@@ -144,23 +141,10 @@ def beside_floods(server: Server, other: Server, seconds: float, *, is_on: bool)
 
 
 def foreword() -> list[str]:
-    load = load_average()
-    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
     return [
-        "# Benchmarks of throttling and fairness",
-        "",
-        f"Written by `make bench-capacity` on {datetime.now(UTC):%Y-%m-%d}: {processor()},",
-        f"{os.cpu_count()} cores, Python {platform.python_version()}.",
-        f"The load average before the run was {load:.2f}{busy}.",
-        "",
-        f"One client reads its table while {CLIENTS} others put items of one unit into another,",
-        f"and retry at once. The table that is flooded beyond its units has {UNITS}, and has used",
-        f"up its burst. The latencies are the reader's, by the middle of {ROUNDS} turns. The aim",
-        "is a p99 of at most 1.2 times that alone.",
-        "",
-        "Servers and clients share the machine's cores. So the same flood is also sent",
-        "*elsewhere*, to a second server on this machine. The last column leaves out what that",
-        "costs the reader, and shows what sharing the server adds.",
+        f"The latency of one reader while {CLIENTS} clients flood another table, median of",
+        f"{ROUNDS} turns. The aim is a p99 of at most 1.2 times that alone. A flood *elsewhere*",
+        "goes to a second server, so the last column shows what sharing the server adds.",
     ]
 
 

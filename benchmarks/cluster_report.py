@@ -1,16 +1,13 @@
-"""What `cluster.py` measured, as lines while it goes and as benchmarks/results-cluster.md."""
+"""Formats what `beside_etcd.py` measured: in full, and as a summary for docs/performance.md."""
 
 from __future__ import annotations
 
-import os
-import platform
 import statistics
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 
 from cluster_events import Events
 from clusters import ETCD, OURS, SINGLE, YARDSTICK
-from report import QUIET, Cell, processor
+from report import Cell, rates
 
 AIMS = (
     "Aims: within 1.5 of the yardstick; at 64 clients ahead of etcd's writes and of twice its",
@@ -56,8 +53,8 @@ class Results(Events):
 
 
 def markdown(results: Results, notes: list[tuple[str, str]]) -> str:
-    """The page."""
-    lines = ["# Benchmarks of three zones", "", *_foreword(results), "", *AIMS, ""]
+    """All that was measured."""
+    lines = [*_generators(results), "", *AIMS, ""]
     lines += [f"- **{name}**: {note}" for name, note in notes]
     lines.append("")
     for workload in dict.fromkeys(cell.workload for cell in results.cells):
@@ -70,26 +67,23 @@ def markdown(results: Results, notes: list[tuple[str, str]]) -> str:
     return "\n".join(lines).rstrip() + "\n"
 
 
-def _foreword(results: Results) -> list[str]:
-    versions = f"Linux {platform.release()}, Python {platform.python_version()}"
-    quiet = f"The load average before the run was {results.load_before:.2f}"
-    busy = ": others used the machine, so take the ratios and no figure."
-    lines = [
-        f"Written by `make bench-cluster` on {datetime.now(UTC):%Y-%m-%d}: {processor()},",
-        f"{os.cpu_count()} cores, {versions}.",
-        "Every process of every cluster and the load generator share the machine and speak over",
-        "loopback; the generator keeps to one core. Closed loop: N clients, one request in flight",
-        "each, 10,000 keys of 1 KB. Middle of three rounds, the clusters turn by turn.",
-        quiet + ("." if results.load_before <= QUIET else busy),
-    ]
-    if results.generator_seconds:
-        micros = results.generator_seconds * 1e6
+def summary(results: Results, notes: list[tuple[str, str]]) -> list[str]:
+    """The page's section."""
+    lines = ["10,000 keys, median of three rounds.", *_generators(results), ""]
+    lines += rates(results.cells, notes)
+    if seconds := results.recoveries:
         lines += [
-            f"etcd is driven by its own Go client over gRPC, which takes {micros:.0f} µs of",
-            "processor for an operation; Stator and the yardstick by the generator of `make bench`",
-            "over HTTP with signed requests, which takes about 9.",
+            f"After `kill -9` of the leader ({len(seconds)} times), writes resume in",
+            f"{statistics.median(seconds):.2f} s at the median and {max(seconds):.2f} s at most.",
         ]
-    return lines
+    return [*lines, "With 16 writers:", "", *(f"- {it.line()}" for it in results.changes)]
+
+
+def _generators(results: Results) -> list[str]:
+    if not results.generator_seconds:
+        return []
+    micros = results.generator_seconds * 1e6
+    return [f"etcd's Go client takes {micros:.0f} µs for an operation, the others' about 9."]
 
 
 def _workload(results: Results, workload: str, names: list[str]) -> list[str]:

@@ -3,24 +3,21 @@
     python benchmarks/encryption.py [--zones 3] [--quick]
 
 Two servers take turns under the same load, and one of them has a key. Unless --quick, writes
-benchmarks/results-encryption.md.
+docs/performance.md.
 """
 
 from __future__ import annotations
 
 import argparse
 import contextlib
-import os
-import platform
 import tempfile
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 
-from clusters import ZONES, load_average, stator_zones
+from clusters import ZONES, stator_zones
 from metrics import CLIENTS, compare
-from report import QUIET, processor
-from servers import ROOT, SIGNER, servers
+from performance_page import Section, first_columns
+from servers import SIGNER, servers
 from workloads import prepare
 
 WORKLOADS = ("GetItem 1 KB", "PutItem 1 KB", "Query of ten")
@@ -33,7 +30,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     options = parser.parse_args()
     rounds = 3 if options.quick else options.rounds
-    lines = foreword(options.zones, rounds)
+    section, lines = Section("Encryption", "make bench-encryption"), foreword(options.zones, rounds)
     plain = servers()[0] if options.zones == 1 else stator_zones()
     with contextlib.ExitStack() as stack:
         parent = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="stator-bench-")))
@@ -47,21 +44,13 @@ def main() -> None:
         lines += [compare(workload, plain, sealed, rounds) for workload in WORKLOADS]
     print("\n".join(lines))
     if not options.quick and options.zones == 1:
-        (ROOT / "benchmarks" / "results-encryption.md").write_text("\n".join(lines) + "\n")
+        section.write(first_columns(lines, 4))
 
 
 def foreword(zones: int, rounds: int) -> list[str]:
-    load = load_average()
-    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
     return [
-        f"# Benchmark of encryption at rest: {'one process' if zones == 1 else 'three zones'}",
-        "",
-        f"Written by `python benchmarks/encryption.py` on {datetime.now(UTC):%Y-%m-%d}:",
-        f"{processor()}, {os.cpu_count()} cores, Python {platform.python_version()}.",
-        f"The load average before the run was {load:.2f}{busy}.",
-        "",
-        f"A plain server and one with `--encryption-key` take short turns under {CLIENTS} clients.",
-        f"Figures and ratios are the middle of {rounds} rounds.",
+        f"{'One process' if zones == 1 else 'Three zones'} with and without `--encryption-key`,",
+        f"{CLIENTS} clients, median of {rounds} rounds.",
         "",
         "| | plain, per second | encrypted | ratio | plain, processor µs | encrypted | ratio |",
         "| --- " * 7 + "|",

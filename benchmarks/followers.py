@@ -5,8 +5,8 @@
 One process of Stator, then three zones: writes to a plain table beside writes to one with a stream
 and an ALL index, turn by turn; how long an answered write needs to be in the index, and in the
 stream, while writes go on; GetRecords from the beginning of a stream; an index added to a table
-with items; a sweep of expired items beside reads. Prints as it goes and, for a whole run, writes a
-page beside the other results. Aims: at least half of the plain rate; an index behind by less than
+with items; a sweep of expired items beside reads. Prints as it goes and, for a whole run, writes
+docs/performance.md. Aims: at least half of the plain rate; an index behind by less than
 a second at p99; the p99 of reads beside a sweep within 1.5 of that without one.
 """
 
@@ -20,18 +20,17 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 import boto3
 from botocore.config import Config
 
-from clusters import load_average, stator_single, stator_zones
+from clusters import stator_single, stator_zones
 from load import Outcome
-from report import QUIET, processor
+from performance_page import Section
 from run import measure, middle
-from servers import ACCESS_KEY, ROOT, SECRET, SIGNER, Server
+from servers import ACCESS_KEY, SECRET, SIGNER, Server
 from workloads import ITEMS, create_table, fill, get_item, item, requests_of
 
 CLIENTS = (16, 64)
@@ -46,6 +45,10 @@ INDEX = {
 }
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
 DEFINITIONS = [{"AttributeName": name, "AttributeType": "S"} for name in ("id", "name")]
+AIMS = (
+    "Aims: half of the plain rate; an index under a second behind at p99; a sweep raises the p99",
+    "of reads at most 1.5 times.",
+)
 
 
 def main() -> None:
@@ -59,23 +62,21 @@ def main() -> None:
     options = parser.parse_args()
     if options.quick:
         options.backfill, options.expired, options.seconds = 20_000, 5_000, 1.5
-    load_before = load_average()
+    section = Section("Indexes, streams and time to live", "make bench-followers")
     servers = {"one": stator_single(), "three": stator_zones()}
     parent = Path(tempfile.mkdtemp(prefix="stator-bench-followers-", dir=options.folder))
-    lines: list[str] = []
+    lines = [*AIMS, ""]
     for name, server in servers.items():
         if options.only in (None, name):
             lines += measure_server(server, parent, options)
     shutil.rmtree(parent, ignore_errors=True)
-    page = markdown(lines, load_before)
-    print("\n" + page)
     if not options.quick and options.only is None:
-        (ROOT / "benchmarks" / "results-followers.md").write_text(page)
+        section.write(lines)
 
 
 def measure_server(server: Server, parent: Path, options: argparse.Namespace) -> list[str]:
     """All measurements of one server, as lines of the page."""
-    lines = [f"## {server.name}", ""]
+    lines = [f"### {server.name}", ""]
 
     def say(line: str) -> None:
         lines.append(f"- {line}")
@@ -284,24 +285,6 @@ def measure_sweep(client: Client, count: int, seconds: float, say: Callable[[str
         f"GetItem beside it {worst[len(worst) // 2]:.2f} ms in the middle second, {worst[-1]:.2f} "
         f"in the worst, without it {before.percentile_ms(99):.2f}"
     )
-
-
-def markdown(lines: list[str], load_before: float) -> str:
-    """The page."""
-    busy = ": others used the machine, so take the ratios and no figure"
-    busy = busy if load_before > QUIET else ""
-    head = [
-        "# Benchmarks of what follows from a write",
-        "",
-        f"Written by `make bench-followers` on {datetime.now(UTC):%Y-%m-%d}: {processor()}.",
-        "Server and load share the machine.",
-        f"The load average before the run was {load_before:.2f}{busy}.",
-        "",
-        "Aims: at least half of the plain rate with a stream and an ALL index; an index behind by",
-        "less than a second at p99; a p99 of reads beside a sweep within 1.5 of that without one.",
-        "",
-    ]
-    return "\n".join(head + lines).rstrip() + "\n"
 
 
 if __name__ == "__main__":

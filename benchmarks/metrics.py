@@ -3,7 +3,7 @@
     python benchmarks/metrics.py [--zones 3] [--quick]
 
 Two servers take turns under the same load, and one of them is watched. Both count requests, so the
-counting is timed by itself. Unless --quick, writes benchmarks/results-metrics.md.
+counting is timed by itself. Unless --quick, writes docs/performance.md.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ import contextlib
 import http.server
 import multiprocessing
 import os
-import platform
 import statistics
 import tempfile
 import threading
@@ -21,15 +20,14 @@ import time
 import timeit
 import urllib.request
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, cast
 
-from clusters import ZONES, load_average, stator_zones
+from clusters import ZONES, stator_zones
 from load import Connections
+from performance_page import Section
 from processor_time import given_nanoseconds
-from report import QUIET, processor
-from servers import GENERATOR_CORE, ROOT, SIGNER, Server, free_port, servers
+from servers import GENERATOR_CORE, SIGNER, Server, free_port, servers
 from stator_core.tables.table import Table
 from stator_node.clock import SystemClock
 from stator_node.doors import Caller, Executor
@@ -84,7 +82,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=11)
     options = parser.parse_args()
     rounds, watcher = 3 if options.quick else options.rounds, Watcher()
-    lines = foreword(options.zones, rounds)
+    section, lines = Section("Metrics", "make bench-metrics"), foreword(options.zones, rounds)
     off = servers()[0] if options.zones == 1 else stator_zones()
     off.words = ["env", "PYTHONHASHSEED=0", *off.words]  # so that their dictionaries are alike
     on = watcher.watching(off)
@@ -111,7 +109,7 @@ def main() -> None:
     lines += [f"Both servers count requests. That takes {counting():.2f} µs of a GetItem."]
     print("\n".join(lines))
     if not options.quick and options.zones == 1:
-        (ROOT / "benchmarks/results-metrics.md").write_text("\n".join(lines) + "\n")
+        section.write(lines)
 
 
 def compare(workload: str, off: Server, on: Server, rounds: int) -> str:
@@ -175,19 +173,10 @@ def counting() -> float:
 
 
 def foreword(zones: int, rounds: int) -> list[str]:
-    load = load_average()
-    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
     return [
-        f"# Benchmark of metrics: {'one process' if zones == 1 else 'three zones'}",
-        "",
-        f"Written by `python benchmarks/metrics.py` on {datetime.now(UTC):%Y-%m-%d}:",
-        f"{processor()}, {os.cpu_count()} cores, Python {platform.python_version()}.",
-        f"The load average before the run was {load:.2f}{busy}.",
-        "",
-        "*On* is scraped every second and pushes by OTLP every second. *Off* has neither.",
-        f"They take turns of {TURN_SECONDS} s under {CLIENTS} clients. Figures and ratios are the",
-        f"middle of {rounds} rounds of two seconds. The aim is a cost of at most 3 %.",
-        "Processor time includes the scrapes and pushes during the other's turns.",
+        f"{'One process' if zones == 1 else 'Three zones'}, {CLIENTS} clients, median of",
+        f"{rounds} rounds. *On* is scraped, and pushes by OTLP, every second. The aim is a cost of",
+        "at most 3%.",
         "",
         "| | off, per second | on | ratio | off, processor µs | on | ratio |",
         "| --- " * 7 + "|",

@@ -3,7 +3,7 @@
     python benchmarks/regions.py [--quick]
 
 Each Region is a `stator local` process. Prints as it goes and, unless --quick, writes
-benchmarks/results-regions.md.
+docs/performance.md.
 """
 
 from __future__ import annotations
@@ -11,7 +11,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
-import platform
 import signal
 import statistics
 import tempfile
@@ -19,16 +18,15 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 
 from backups import CLIENTS, Rewriting, call, head, send, until
-from clusters import load_average, stator_single
+from clusters import stator_single
 from load import Signer, ask
+from performance_page import Section
 from processor_time import given_nanoseconds
-from report import QUIET, processor
 from run import ROUNDS
-from servers import ACCESS_KEY, ROOT, SECRET, SIGNER, Server, free_port
+from servers import ACCESS_KEY, SECRET, SIGNER, Server, free_port
 from workloads import create_table
 
 FAR_SIGNER = Signer(ACCESS_KEY, SECRET, "eu-west-1")
@@ -48,7 +46,8 @@ def main() -> None:
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     seconds, backlog = (0.3, BACKLOG // 30) if options.quick else (1.5, BACKLOG)
-    lines = foreword()
+    section = Section("Global tables", "make bench-regions")
+    lines = ["Each Region is one process. They share cores and disk, and link without TLS."]
     with regions(options.folder, SIGNER.region, FAR_SIGNER.region) as servers:
         pair = Pair(*servers)
         for part, size in ((cost, seconds), (lag, 4 * seconds), (catching_up, backlog)):
@@ -60,7 +59,7 @@ def main() -> None:
     print("\n".join(table))
     lines += table
     if not options.quick:
-        (ROOT / "benchmarks/results-regions.md").write_text("\n".join(lines) + "\n")
+        section.write(lines)
 
 
 @contextlib.contextmanager
@@ -226,20 +225,6 @@ def strong(servers: list[Server], seconds: float) -> list[str]:
         "",
         "Three replicas, items of 1 KB and consistent reads, in the Region that made the table.",
         "Between real Regions, add one round trip if this Region leads the table, and else two.",
-    ]
-
-
-def foreword() -> list[str]:
-    load = load_average()
-    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
-    return [
-        "# Benchmarks of a global table",
-        "",
-        f"Written by `make bench-regions` on {datetime.now(UTC):%Y-%m-%d}: {processor()},",
-        f"{os.cpu_count()} cores, Python {platform.python_version()}.",
-        "Each Region is one process. Both share cores and disk with the load, so the receiver",
-        "takes throughput from the sender. The link is loopback without TLS.",
-        f"The load average before the run was {load:.2f}{busy}.",
     ]
 
 

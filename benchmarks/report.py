@@ -1,18 +1,15 @@
-"""What `run.py` measured, as lines while it goes and as the page benchmarks/results.md."""
+"""Formats what `run.py` measured: in full to print, and as a summary for docs/performance.md."""
 
 from __future__ import annotations
 
-import os
-import platform
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
-from pathlib import Path
 
 from load import Outcome
+from performance_page import table
 from stalls import Stall
 
 OURS = "Stator"
-QUIET = 0.5  # a load average up to which the figures are the servers' own
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,9 +49,8 @@ class Results:
 
 
 def markdown(results: Results, servers: list[tuple[str, str]]) -> str:
-    """The page: what was measured, on what, and how many times faster or slower Stator is."""
-    lines = ["# Benchmarks", "", *_foreword(results.load_before), ""]
-    lines += [f"- **{name}**: {note}" for name, note in servers]
+    """All that was measured, and how many times faster or slower Stator is."""
+    lines = [f"- **{name}**: {note}" for name, note in servers]
     lines += ["", "## Operations per second", ""]
     lines += ["`x` is Stator's figure divided by this one: above 1, Stator is faster.", ""]
     for workload in dict.fromkeys(cell.workload for cell in results.cells):
@@ -67,28 +63,49 @@ def markdown(results: Results, servers: list[tuple[str, str]]) -> str:
     return "\n".join(lines).rstrip() + "\n"
 
 
-def _foreword(load_before: float) -> list[str]:
-    versions = f"Linux {platform.release()}, Python {platform.python_version()}"
-    machine = f"{processor()}, {os.cpu_count()} cores, {versions}"
-    quiet = f"The load average before the run was {load_before:.2f}"
-    quiet += "." if load_before <= QUIET else ": others used the machine, so take no figure at all."
-    return [
-        f"Written by `make bench` on {datetime.now(UTC):%Y-%m-%d}: {machine}.",
-        "Servers and load generator share the machine and speak over loopback; the generator keeps",
-        "to one core, servers may use all. Closed loop: N connections, one request in flight each;",
-        "the generator itself ends near 60,000 requests a second. Middle of three rounds.",
-        "Every server gets the same signed requests. 10,000 items of 1 KB, 1,000 counters, 1,000",
-        "partitions of ten small items. The mix is half GetItem, a quarter PutItem, an eighth each",
-        "of UpdateItem and Query.",
-        quiet,
+def summary(results: Results, servers: list[tuple[str, str]]) -> list[str]:
+    """The page's section."""
+    lines = [
+        "10,000 items of 1 KB, signed requests, median of three rounds. The generator ends near",
+        "60,000 a second. The mix is half GetItem, a quarter PutItem, and UpdateItem and Query.",
+        "",
+        *rates(results.cells, servers),
     ]
+    starts = [
+        (name, f"{seconds:.2f} s", f"{memory / 2**20:.0f} MiB")
+        for name, (seconds, memory) in results.starts.items()
+    ]
+    lines += table(("server", "first answer", "idle memory"), starts)[1:]
+    if results.sizes:
+        sizes = (f"{it.operations_per_second:,.0f} at {n:,}" for n, it in results.sizes.items())
+        lines.append(f"GetItems a second as the table grows: {', '.join(sizes)} items.")
+    if results.stalls:
+        longest = max(stall.milliseconds for stall in results.stalls.values())
+        lines.append(f"The worst oversized or invalid body delays a GetItem by {longest:.0f} ms.")
+    return lines
 
 
-def processor() -> str:
-    for line in Path("/proc/cpuinfo").read_text().splitlines():
-        if line.startswith("model name"):
-            return line.split(":", 1)[1].strip()
-    return platform.machine()
+def rates(cells: list[Cell], servers: list[tuple[str, str]]) -> list[str]:
+    """Each server's rates with the fewest and the most clients, and the first server's p99."""
+    found = {(it.server, it.workload, it.connections): it.outcome for it in cells}
+    workloads = list(dict.fromkeys(it.workload for it in cells))
+    counts = min(it.connections for it in cells), max(it.connections for it in cells)
+
+    def pairs(server: str, shown: Callable[[Outcome], str]) -> list[str]:
+        return [" / ".join(shown(found[server, it, n]) for n in counts) for it in workloads]
+
+    rows = [
+        [f"{name} ({note})", *pairs(name, lambda it: f"{it.operations_per_second:,.0f}")]
+        for name, note in servers
+    ]
+    first = servers[0][0]
+    rows.insert(1, ["its p99 in ms", *pairs(first, lambda it: f"{it.percentile_ms(99):.2f}")])
+    errors = sum(it.outcome.errors for it in cells)
+    warning = f" **{errors} answers were errors.**" if errors else ""
+    return [
+        f"Operations a second with {counts[0]} / {counts[1]} clients:{warning}",
+        *table(("", *workloads), rows),
+    ]
 
 
 def _workload(results: Results, workload: str, names: list[str]) -> list[str]:

@@ -4,7 +4,7 @@
 
 All servers run at once and idle; each cell of the matrix is measured on one after the other, in
 three rounds of which the middle one counts, so that what else the machine does falls on all of them
-or on none. Prints as it goes and, unless --quick or --only, writes benchmarks/results.md.
+or on none. Prints as it goes and, unless --quick or --only, writes docs/performance.md.
 """
 
 from __future__ import annotations
@@ -20,8 +20,9 @@ from pathlib import Path
 import report
 import stalls
 from load import Connections, Outcome
+from performance_page import QUIET, Section
 from report import Cell, Results
-from servers import GENERATOR_CORE, ROOT, SIGNER, Server, servers
+from servers import GENERATOR_CORE, SIGNER, Server, servers
 from workloads import WORKLOADS, check, create_table, fill, get_item, item, prepare, requests
 
 CONNECTIONS = (1, 16, 64)
@@ -41,7 +42,7 @@ def main() -> None:
         print(f"{server.name}: not here ({server.needs}); `make peers` builds the peers")
     chosen = [server for server in chosen if server not in missing]
     results = Results(load_before=os.getloadavg()[0])
-    if results.load_before > report.QUIET:
+    if results.load_before > QUIET:
         print(f"load average {results.load_before:.2f}: others use this machine; figures will lie")
     parent = Path(tempfile.mkdtemp(prefix="stator-bench-", dir=options.folder))
     try:
@@ -58,10 +59,11 @@ def main() -> None:
         for server in chosen:
             server.stop()
         shutil.rmtree(parent, ignore_errors=True)
-    text = report.markdown(results, [(server.name, server.note) for server in chosen])
-    print("\n" + text)
+    notes = [(server.name, server.note) for server in chosen]
+    print("\n" + report.markdown(results, notes))
     if options.write:
-        (ROOT / "benchmarks" / "results.md").write_text(text)
+        section = Section("One process", "python benchmarks/run.py", results.load_before)
+        section.write(report.summary(results, notes))
     if any(cell.outcome.errors for cell in results.cells):
         sys.exit("some answers were errors: the figures above are not to be trusted")
 

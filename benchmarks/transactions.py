@@ -4,7 +4,7 @@
 
 One process stands beside Dynoxide, three zones beside etcd. The rows of a table take turns, in
 five rounds of which the middle one counts. Prints as it goes and, unless --quick, writes
-benchmarks/results-transactions.md or benchmarks/results-transactions-cluster.md.
+docs/performance.md.
 """
 
 from __future__ import annotations
@@ -12,22 +12,20 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
-import platform
 import tempfile
 from collections.abc import Callable
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
 
 import transaction_workloads as asked
 from cluster_events import TABLE, Zones
-from clusters import ZONES, Etcd, load_average, stator_zones
+from clusters import ZONES, Etcd, stator_zones
 from load import Connections, Outcome, ask
+from performance_page import Section, cells_of, table
 from processor_time import given_nanoseconds
-from report import QUIET, processor
 from run import CONNECTIONS
-from servers import GENERATOR_CORE, ROOT, SIGNER, Server, servers
+from servers import GENERATOR_CORE, SIGNER, Server, servers
 from workloads import ITEMS, create_table, fill, get_item, item, put_item, update_item
 
 ROUNDS = 5
@@ -55,7 +53,11 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=0.5, help="length of one turn, at most")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
-    lines = foreword(options.zones)
+    section = Section(
+        f"Transactions in {'one process' if options.zones == 1 else 'three zones'}",
+        f"python benchmarks/transactions.py --zones {options.zones}",
+    )
+    lines: list[str] = []
     with contextlib.ExitStack() as stack:
         folder = tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder)
         parent = Path(stack.enter_context(folder))
@@ -63,12 +65,11 @@ def main() -> None:
         with contextlib.suppress(OSError):  # Only now: a server started later would inherit it.
             os.sched_setaffinity(0, {GENERATOR_CORE})
         for title, rows in tables.items():
-            table = measure(title, rows, (16,) if options.quick else CONNECTIONS, options.seconds)
-            print("\n".join(table), flush=True)
-            lines += table
+            found = measure(title, rows, (16,) if options.quick else CONNECTIONS, options.seconds)
+            print("\n".join(found), flush=True)
+            lines += found
     if not options.quick:
-        page = "results-transactions" + ("" if options.zones == 1 else "-cluster")
-        (ROOT / "benchmarks" / page).with_suffix(".md").write_text("\n".join(lines) + "\n")
+        section.write(summary(lines, options.zones))
 
 
 def one_process(parent: Path, stack: contextlib.ExitStack) -> Tables:
@@ -167,9 +168,9 @@ def row(server: Server, requests: asked.Round) -> Row:
 
 
 def measure(title: str, rows: dict[str, Row], counts: tuple[int, ...], seconds: float) -> list[str]:
-    """One table of the page. Ends the run at an error other than a cancellation."""
+    """One printed table. Ends the run at an error other than a cancellation."""
     head = "| clients | | per second | p50 ms | p99 ms | processor µs | cancelled |"
-    lines = ["", f"## {title}", "", head, "| --- " * 7 + "|"]
+    lines = ["", f"### {title}", "", head, "| --- " * 7 + "|"]
     for clients in counts:
         rounds = [[each(clients, seconds) for each in rows.values()] for _ in range(ROUNDS)]
         first = None
@@ -200,24 +201,19 @@ def figures(turn: Turn, first: Turn | None) -> str:
     return " | ".join(cells)
 
 
-def foreword(zones: int) -> list[str]:
-    load = load_average()
-    busy = ": others used the machine, so take the ratios and no figure" if load > QUIET else ""
+def summary(printed: list[str], zones: int) -> list[str]:
+    """The page's one table: of each printed table, the rows with the most clients."""
+    rows, title = [], ""
+    for line in printed:
+        if line.startswith("### "):
+            title = line.removeprefix("### ")
+        elif line.startswith(f"| {CONNECTIONS[-1]} |"):
+            rows.append([title, *cells_of(line)[1:4]])
+            title = ""
     return [
-        f"# Benchmarks of transactions: {'one process' if zones == 1 else 'three zones'}",
-        "",
-        f"Written by `python benchmarks/transactions.py --zones {zones}` on",
-        f"{datetime.now(UTC):%Y-%m-%d}: {processor()}, {os.cpu_count()} cores,",
-        f"Python {platform.python_version()}.",
-        "Servers and load share the machine. Stator syncs writes and verifies signatures.",
-        f"The load average before the run was {load:.2f}{busy}.",
-        "",
-        "Each client has one request in flight, and each request a new client token or invocation",
-        "id. The run ends before these expire, so deleting them is not measured. Figures are of",
-        "successes, in the middle of five rounds; cancellations are counted over all five.",
-        "`x` is a figure divided by that of the first row with as many clients.",
-        "",
-        f"Aims: {AIMS[zones]}.",
+        f"{CONNECTIONS[-1]} clients. `x` compares with a workload's first row. Aims:",
+        f"{AIMS[zones]}.",
+        *table(("workload", "", "per second", "p50 ms"), rows),
     ]
 
 

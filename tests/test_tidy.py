@@ -199,18 +199,8 @@ BANNED_WORDS = {
 # What only one machine has: a reader elsewhere cannot follow it.
 MACHINE_PATHS = re.compile(r"(?<![\w.])/(?:root|work|home)/\w|\.\./shared\b|\bshared/")
 CITED_FILE = re.compile(r"(?<![\w/.{*<-])((?:[\w.-]+/)*[A-Za-z_][\w-]*\.(?:md|toml|proto))\b")
-# Files that are cited though they are made by a run, or belong to somebody else's project.
+# Files that are cited though they belong to somebody else's project.
 CITED_ELSEWHERE = {
-    "results.md",
-    "benchmarks/results.md",
-    "results-cluster.md",
-    "benchmarks/results-cluster.md",
-    "benchmarks/results-transactions.md",
-    "benchmarks/results-transactions-cluster.md",
-    "benchmarks/results-backups.md",
-    "benchmarks/results-backups-cluster.md",
-    "benchmarks/results-regions.md",
-    "benchmarks/results-metrics.md",
     "SKILL.md",
     "opentelemetry.proto",  # a package
 }

@@ -6,7 +6,7 @@ import re
 
 from docs.pages import ROOT, table_rows
 
-PAGE = (ROOT / "docs" / "reference" / "complaints.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs" / "design" / "complaints.md").read_text(encoding="utf-8")
 ROWS = [row for part in PAGE.split("## ")[1:] for row in table_rows(part, "complaint")]
 DEFINITION = re.compile(r"^(?:async )?def (test_\w+)", re.MULTILINE)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -20,16 +21,27 @@ def test_links_lead_somewhere(page: Path) -> None:
     assert [target for target in targets(page) if not target.exists()] == []
 
 
-def test_every_page_is_reached_from_the_index() -> None:
-    """By a link, or by the name of its folder."""
-    index = ROOT / "docs" / "index.md"
-    linked, text = targets(index), index.read_text(encoding="utf-8")
+def anchors(page: Path) -> set[str]:
+    """Of its headings, as forges make them."""
+    text = re.sub(r"(?ms)^```.*?^```", "", page.read_text(encoding="utf-8"))
+    headings = re.findall(r"^#+ (.*)", text, re.MULTILINE)
+    return {re.sub(r"[^\w\- ]", "", each.lower()).replace(" ", "-") for each in headings}
+
+
+@pytest.mark.parametrize("page", pages(), ids=name_of)
+def test_links_name_headings_that_exist(page: Path) -> None:
+    links = [link.partition("#") for link in LINK.findall(page.read_text(encoding="utf-8"))]
     missing = [
-        name_of(page)
-        for page in pages()
-        if page.is_relative_to(ROOT / "docs")
-        and page not in (index, *linked)
-        and f"`{page.parent.name}/`" not in text
+        f"{path}#{anchor}"
+        for path, _, anchor in links
+        if anchor and "://" not in path and anchor not in anchors(page.parent / (path or page.name))
     ]
 
     assert missing == []
+
+
+def test_every_page_is_linked_from_the_index() -> None:
+    index = ROOT / "docs" / "index.md"
+    linked = {index, *targets(index)}
+
+    assert [name_of(page) for page in ROOT.glob("docs/**/*.md") if page not in linked] == []

@@ -14,7 +14,7 @@ from stator_operator.operator_settings import parse
 from stator_operator.pools.actions import Reason
 
 PAGE = (ROOT / "docs" / "reference" / "operator.md").read_text(encoding="utf-8")
-TABLES = (ROOT / "docs" / "how-to" / "keep-tables-as-objects.md").read_text(encoding="utf-8")
+TABLES = (ROOT / "docs" / "production" / "tables-as-objects.md").read_text(encoding="utf-8")
 POD = {"POD_NAME": "one", "POD_NAMESPACE": "ours"}
 
 

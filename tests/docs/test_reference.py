@@ -128,7 +128,7 @@ def test_a_limit_is_enforced_here_exactly_where_the_page_says_so() -> None:
 
 
 def test_the_limits_of_the_http_server_are_on_the_page() -> None:
-    page = rows("limits.md", "limit of the HTTP door")
+    page = rows("limits.md", "limit of the HTTP server")
     defaults = HttpLimits()
 
     assert {name: number(cells[0]) for name, cells in page.items()} == {
@@ -167,10 +167,12 @@ PLUGIN = {
 def test_every_action_and_option_of_the_plugin_is_on_its_page(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    text = (REFERENCE / "kubectl-stator.md").read_text(encoding="utf-8")
+    text = (REFERENCE / "cli.md").read_text(encoding="utf-8")
     actions = [row[0].strip("`").split()[0] for row in table_rows(text, "action")]
     options = {
-        name for row in table_rows(text, "option") for name in re.findall(r"--[a-z-]+", row[0])
+        name
+        for row in table_rows(text, "plugin option")
+        for name in re.findall(r"--[a-z-]+", row[0])
     }
     for words in PLUGIN.values():
         command_line.parse(words)

@@ -8,7 +8,7 @@ read saw, before and while every storage pod is replaced by a rolling change of 
 tables in the pool how long until all of them are Ready, what a look at a Table takes, how much the
 operator writes when nothing changes, and its memory; the same again when each table has been cut
 into several partitions, with what supervisor and storage pods take of a processor then. Prints as
-it goes and, for a whole run, writes benchmarks/results-kubernetes.md. Aims: no second below half of
+it goes and, for a whole run, writes docs/performance.md. Aims: no second below half of
 the middle one; no strong read that is older than an answered write of the same client; an operator
 under 150 MB.
 """
@@ -26,15 +26,12 @@ import time
 import urllib.request
 from collections import Counter
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from clusters import load_average
 from gateways import TABLE, Gateway, create_table
+from performance_page import Section
 from pools import Pool
-from report import QUIET, processor
-from servers import ROOT
 from support.blackbox import wait_for
 from support.history_doors import Boto3Door, Heard
 from testbed.chart import CHART, RELEASE, Helm
@@ -43,6 +40,7 @@ from testbed.images import STATOR
 from testbed.kubectl import Kubectl
 from testbed.programs import program
 
+SETTING = "Three nodes, the control plane, all pods and the clients share one machine."
 NAMESPACE = "measured"
 OWN = f"--namespace={NAMESPACE}"
 POOL = "default"
@@ -348,23 +346,6 @@ def table(number: int) -> dict[str, Any]:
     }
 
 
-def markdown(lines: list[str], load_before: float) -> str:
-    quiet = "" if load_before <= QUIET else " It was not quiet: read ratios, not figures."
-    return "\n".join(
-        [
-            "# The operator and a pool in a cluster",
-            "",
-            f"{datetime.now(UTC):%Y-%m-%d}, {processor()}.",
-            f"Load {load_before:.2f} before it.{quiet}",
-            "The cluster is that of tests/kubernetes: three nodes, the control plane, all pods and",
-            "the clients share this one machine. `make bench-kubernetes` measures it again.",
-            "",
-            *lines,
-            "",
-        ]
-    )
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description="The operator and a pool in a real cluster")
     parser.add_argument("--quick", action="store_true", help="few tables, printed only")
@@ -374,7 +355,7 @@ def main() -> None:
     options = parser.parse_args()
     if options.quick:
         options.tables, options.partitions, options.seconds = 10, 3, 8.0
-    load_before = load_average()
+    section = Section("Kubernetes", "make bench-kubernetes")
     with tempfile.TemporaryDirectory(prefix="stator-bench-kubernetes-") as name:
         folder = Path(name)
         cluster = Cluster(folder / "cluster")
@@ -389,10 +370,8 @@ def main() -> None:
                 measured.many_partitions(options.tables, options.partitions)
         finally:
             cluster.end()
-    page = markdown(measured.lines, load_before)
-    print("\n" + page)
     if not options.quick:
-        (ROOT / "benchmarks" / "results-kubernetes.md").write_text(page)
+        section.write([SETTING, "", *measured.lines])
 
 
 if __name__ == "__main__":
