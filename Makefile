@@ -59,7 +59,7 @@ else ifneq ($(filter 2 3,$(REGIONS)),)
 	while { kill -0 $$first && kill -0 $$second && kill -0 $${third:-$$first}; } 2>/dev/null; do sleep 1; done; \
 	end 1
 else
-	@echo "REGIONS is 1, 2 or 3; for more see docs/how-to/make-a-global-table.md"; exit 2
+	@echo "REGIONS is 1, 2 or 3; for more see docs/global-tables/replicate.md"; exit 2
 endif
 
 setup: .venv/installed-development ## install the product and everything its tests need into .venv

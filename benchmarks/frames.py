@@ -5,7 +5,7 @@
 Both ends run in this process, so the processor time is that of both together. One side sends a
 batch of 1 KB messages in one turn of the event loop and waits for one answer, as a leader does with
 its log entries. gRPC gets bytes without protobuf, its best case. Takes about ten seconds; prints
-one line each, and their ratio. docs/reasons/frames-between-pods.md quotes it.
+one line each, and their ratio. docs/design/network.md quotes it.
 """
 
 from __future__ import annotations

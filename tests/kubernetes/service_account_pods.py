@@ -1,4 +1,4 @@
-"""A step for a test that has a pool: pods as docs/how-to/give-pods-access.md shows them.
+"""A step for a test that has a pool: pods as docs/access/roles.md shows them.
 
 The cluster has no image with an SDK, so the pods are handed the boto3 that the tests use.
 """

@@ -13,7 +13,7 @@ import yaml
 from testbed.chart import CHART
 
 RULES = CHART / "monitoring" / "alerts.yaml"
-PAGE = CHART.parents[1] / "docs" / "operations" / "kubernetes.md"
+PAGE = CHART.parents[1] / "docs" / "production" / "playbook.md"
 POOL = 'kind="StoragePool",namespace="music",name="default"'
 VOLUME = 'namespace="music",persistentvolumeclaim="data-default-zone-1-0"'
 ENDS = 'stator_operator_certificate_end_timestamp_seconds{namespace="music",name="default"}'

@@ -1,4 +1,4 @@
-"""docs/how-to/install-on-kubernetes.md: what it says in a cluster works as printed."""
+"""docs/production/install.md: what it says in a cluster works as printed."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from testbed.cluster import Cluster
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl
 
-PAGE = ROOT / "docs" / "how-to" / "install-on-kubernetes.md"
+PAGE = ROOT / "docs" / "production" / "install.md"
 NAMESPACE = "--namespace=stator-system"
 VERSION = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
 IMAGE = f"localhost/stator:{VERSION}"

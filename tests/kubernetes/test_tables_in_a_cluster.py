@@ -25,7 +25,7 @@ from testbed.kubectl import Kubectl
 
 Object = dict[str, Any]
 STARTED_SECONDS = 180.0
-PAGE = ROOT / "docs" / "how-to" / "keep-tables-as-objects.md"
+PAGE = ROOT / "docs" / "production" / "tables-as-objects.md"
 FILMS = {
     "tableName": "Films",
     "attributeDefinitions": [{"attributeName": "pk", "attributeType": "S"}],
@@ -132,7 +132,7 @@ def test_tables_of_kubectl_and_of_boto3_are_the_same(
 
 
 def the_page_is_true(place: Place, folder: Path) -> None:
-    """What docs/how-to/keep-tables-as-objects.md says works as printed, in one shell."""
+    """What docs/production/tables-as-objects.md says works as printed, in one shell."""
     kubeconfig = folder / "kubeconfig"
     kubeconfig.write_bytes(place.kubectl.kubeconfig.read_bytes())
     here = Kubectl(place.kubectl.program, kubeconfig)

@@ -24,7 +24,7 @@ def strong_spec(witness=None, **marked):
 
 
 def certificates_of_the_page(folder, names):
-    """A folder for each Region in `folder`, made by the commands of the how-to."""
+    """A folder for each Region in `folder`, made by the commands of the manual."""
     page = (ROOT / "docs" / "global-tables" / "kubernetes.md").read_text()
     script = page.split("```")[1].removeprefix("sh").replace(f"{EU} {US}", " ".join(names))
     folder.mkdir()

@@ -1,4 +1,4 @@
-# Each alert has a page of what to do: docs/operations/kubernetes.md, under its name.
+# Each alert has a page of what to do: docs/production/playbook.md, under its name.
 groups:
   - name: stator
     rules:

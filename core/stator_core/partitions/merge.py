@@ -2,7 +2,7 @@
 
 In: a partition's state and an entry of kind FREEZE, MERGE, THAW or REFUSE_MERGE. Out: the next
 state; ChangeRefused where the entry does not fit. Called by `changes.py` when the entry
-is applied, and by a leader that wants to know beforehand. docs/reasons has the protocol and why
+is applied, and by a leader that wants to know beforehand. docs/design/replication.md says why
 each of its conditions is needed.
 
 No item moves: both partitions lie on the same nodes, and each node hands over what the right one

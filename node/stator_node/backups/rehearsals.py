@@ -1,6 +1,6 @@
 """Rehearsals: a job restores a table's newest state into a scratch table, and compares the two.
 
-Their operation, StatorRehearse, is in docs/reference/archive-operations.md.
+Their operation, StatorRehearse, is in docs/backups/reference.md.
 One runs at a time. After a restart it begins anew, so that its time is that of a whole restore.
 Invariants: it ends only when its scratch table is gone; it writes to no other table.
 """

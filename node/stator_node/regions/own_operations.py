@@ -1,4 +1,4 @@
-"""Stator's own operations on global tables. docs/reference/regions.md has their members.
+"""Stator's own operations on global tables. docs/global-tables/reference.md has their members.
 
 `want` is for the operator alone: {TableName, Regions: [{Name, Endpoint, Paused}], GivenUp: [NAME]}.
 It answers at once, with one table of StatorDescribeReplication. Where Regions lack the own one, the

@@ -7,7 +7,7 @@ A crash leaves an incomplete last record, which was never acknowledged and which
 RocksDB cannot tell it from a record whose length is wrong, and drops that as well, with all that
 follows; and a record whose type became a "recycled" one ends the log for it, or never ends its
 reading. So one flipped bit could take acknowledged writes away in silence, or, in MANIFEST, whole
-table files. What is looked for here is exactly that (docs/reasons/what-a-crash-may-drop.md
+table files. What is looked for here is exactly that (docs/design/storage.md
 has the study). Invariant: a log that a crash has cut short is never called damaged.
 
 The layout (RocksDB: db/log_format.h), integers little-endian: blocks of 32 KB, each of them

@@ -22,7 +22,7 @@ from support.sealed_stores import MemoryShelf
 
 USUAL, OWN = table_of(3), table_of(9).changed(name="Own", key_name="own")
 OWN_KEY = keys.item_key(OWN, {"pk": {"S": "a"}})
-CLOSED_WITHIN_SECONDS = 210  # docs/how-to/encrypt-at-rest.md
+CLOSED_WITHIN_SECONDS = 210  # docs/encryption/encrypt-at-rest.md
 clouds = pytest.mark.parametrize("kind", [Google, Aws, Azure])
 
 

@@ -2,7 +2,7 @@
 
 Arrives: the method, the serialized request and the metadata. Leaves: the access key that signed it.
 `client.py` signs, `door.py` verifies. The scheme, and why it is not SigV4, is written down in
-docs/reasons/grpc-authentication.md. Whoever ports it to another language needs only
+docs/design/network.md. Whoever ports it to another language needs only
 `string_to_sign` and the names below:
 
     x-stator-access-key   the access key's identifier

@@ -190,7 +190,7 @@ def detail_of(details: bytes) -> data_pb2.DynamoDBErrorDetail:
 
 
 def test_the_how_to_tells_the_same_table() -> None:
-    page = Path(__file__).resolve().parents[4] / "docs" / "how-to" / "use-grpc.md"
+    page = Path(__file__).resolve().parents[4] / "docs" / "develop" / "grpc.md"
     rows = dict(re.findall(r"^\| ([A-Z_]+) \| (.*) \|$", page.read_text(), re.MULTILINE))
     told = {
         (code, name) for code, names in rows.items() for name in names.split(", ") if name.isalpha()
