@@ -123,7 +123,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := peers cluster transactions followers backups regions capacity metrics encryption access kubernetes
+BENCHMARKS := peers cluster transactions feeds backups regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -145,8 +145,8 @@ bench-transactions: setup $(DYNOXIDE) etcd ## transactions, statements and dedup
 	$(BIN)/python benchmarks/transactions.py
 	$(BIN)/python benchmarks/transactions.py --zones 3
 
-bench-followers: setup ## indexes, streams and time to live
-	$(BIN)/python benchmarks/followers.py
+bench-feeds: setup ## indexes, streams and time to live
+	$(BIN)/python benchmarks/feed_consumers.py
 
 bench-backups: setup ## recovery, restore, export and import
 	$(BIN)/python benchmarks/backups.py
@@ -183,8 +183,8 @@ profile: setup ## record where a running server spends its time: PID=...
 
 proto: setup ## regenerate the gRPC code from proto/
 	$(BIN)/python -m grpc_tools.protoc --proto_path=proto \
-		--python_out=node/stator_node/gateway/generated \
-		--pyi_out=node/stator_node/gateway/generated \
+		--python_out=node/stator_node/api/generated \
+		--pyi_out=node/stator_node/api/generated \
 		proto/stator/v1/data.proto proto/stator/kms/plugin.proto
 
 crds: setup ## write crds/ and the chart's rules anew from operator/stator_operator

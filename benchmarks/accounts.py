@@ -15,21 +15,21 @@ from typing import cast
 
 import orjson
 
-from stator_node.accounts.book import Book
-from stator_node.accounts.directory import Directory
-from stator_node.accounts.fetching import Fetching
 from stator_node.clock import SystemClock
-from stator_node.doors import Caller, ItemStore
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.links import Answer
+from stator_node.features.access.accounts.account_cache import AccountCache
+from stator_node.features.access.accounts.account_store import AccountStore
+from stator_node.features.access.accounts.account_sync import AccountSync
+from stator_node.interfaces import Caller, ItemStore
 from stator_node.memory import MemoryItemStore
-from stator_node.transport.frame_format import Status
-from stator_node.transport.links import Answer
 
 NUMBER = "111122223333"
 
 
 async def measure(users: int) -> str:
     clock, fetched = SystemClock(), 0
-    book = Book(cast(ItemStore, MemoryItemStore()), print, clock, NUMBER)
+    book = AccountStore(cast(ItemStore, MemoryItemStore()), print, clock, NUMBER)
 
     async def ask(_code: object, body: bytes, _seconds: float) -> Answer:
         nonlocal fetched
@@ -37,7 +37,7 @@ async def measure(users: int) -> str:
         fetched += len(told)
         return Answer(Status.RESULT, told)
 
-    fetching, operations = Fetching(Directory(clock), ask, clock, NUMBER), book.operations()
+    fetching, operations = AccountSync(AccountCache(clock), ask, clock, NUMBER), book.operations()
     began = time.process_time()
     for number in range(users):
         for name in ("iam:CreateUser", "iam:CreateAccessKey"):

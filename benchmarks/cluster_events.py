@@ -23,9 +23,10 @@ from typing import Any
 from clusters import ZONES, node_folder, stator_zones, storage_pid
 from load import Connections, ask
 from servers import SIGNER, Server
-from stator_node.commands import cli, cluster_file
-from stator_node.commands import cluster as cluster_command
-from stator_node.commands.command_settings import ClusterSettings
+from stator_node.cli import cluster as cluster_command
+from stator_node.cli import commands
+from stator_node.cli.settings import ClusterSettings
+from stator_node.processes import cluster_file
 from workloads import ITEMS, create_table, fill, item, put_item, requests_of
 
 TABLE = "items"
@@ -82,7 +83,7 @@ class Zones:
 
     def ask(self, *words: str) -> Any:
         """What `stator cluster` answers. Raises NotDone, ClusterFileRefused."""
-        settings = cli.parse(["cluster", *words, "--folder", str(self.data)])
+        settings = commands.parse(["cluster", *words, "--folder", str(self.data)])
         assert isinstance(settings, ClusterSettings)
         return cluster_command.ask(settings)
 

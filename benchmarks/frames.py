@@ -19,10 +19,10 @@ import grpc
 import uvloop
 
 from stator_node.clock import SystemClock
+from stator_node.engine.transport.frame_format import Hello, Status
+from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.server import FrameServer, Request
 from stator_node.pending import wait
-from stator_node.transport.frame_format import Hello, Status
-from stator_node.transport.links import Address, Links
-from stator_node.transport.server import FrameServer, Request
 
 MESSAGE = bytes(1024)
 BATCHES = (1, 32)

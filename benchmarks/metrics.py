@@ -28,10 +28,10 @@ from load import Connections
 from performance_page import Section
 from processor_time import given_nanoseconds
 from servers import GENERATOR_CORE, SIGNER, Server, free_port, servers
-from stator_core.tables.table import Table
+from stator_core.model.tables.table import Table
 from stator_node.clock import SystemClock
-from stator_node.doors import Caller, Executor
-from stator_node.operations.request_figures import CountedExecutor
+from stator_node.engine.operations.request_metrics import CountedExecutor
+from stator_node.interfaces import Caller, Executor
 from workloads import ITEMS, create_table, fill, item, requests
 
 CLIENTS = 16

@@ -13,8 +13,8 @@ from typing import Any
 
 from cluster_events import TABLE, Zones
 from servers import SIGNER
-from stator_core.keys.key_format import HASH_SPACE, Layout, hash_of
-from stator_core.tables.table import KeyAttribute
+from stator_core.model.keys.key_format import HASH_SPACE, Layout, hash_of
+from stator_core.model.tables.table import KeyAttribute
 from workloads import ITEMS, Request, item, key_of, requests_of
 
 ITEMS_EACH_ROUND = 30_000  # a round ends early when it has used them up

@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 import functools
 import gc
+import graphlib
 import re
 import subprocess
 from collections.abc import Iterator
@@ -20,7 +21,7 @@ import pytest
 ROOT = Path(__file__).resolve().parent.parent
 PRODUCT = ("core", "node", "operator")
 SOURCES = (*PRODUCT, "tests", "benchmarks")
-GENERATED = "node/stator_node/gateway/generated/"
+GENERATED = "node/stator_node/api/generated/"
 # The only files that are no text; tests/released/test_folders.py looks into them.
 PACKED = re.compile(r"tests/released/\w+/[\w-]+\.tar\.gz")
 
@@ -41,7 +42,7 @@ LONG_FUNCTIONS: dict[str, str] = {}
 # Modules that nothing in the product imports, and who does.
 ENTRANCES: dict[str, str] = {
     "stator_node.__main__": "the `stator` command",
-    "stator_node.plugin.__main__": "the `kubectl-stator` command",
+    "stator_node.cli.kubectl.__main__": "the `kubectl-stator` command",
     "stator_node.client": "imported by users: the asynchronous Python client",
     "stator_core.raft.memory_storage": "the log's in-memory twin, likewise",
     "stator_node.memory": "the doors' twins in memory: tests, and whoever needs no disk",
@@ -53,132 +54,170 @@ ENTRANCES: dict[str, str] = {
 
 # Modules that need no test file of their own name, and why; a folder stands for all in it.
 TESTED_ELSEWHERE: dict[str, str] = {
-    "core/stator_core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
-    "core/stator_core/policies/": "one evaluation: test_documents, test_decisions and test_model",
-    "core/stator_core/permissions/": "by what is refused: test_operations, and node/access",
-    "node/stator_node/commands/access/": "node/access/test_explaining",
-    "core/stator_core/audit/": "by what a record shows: test_records, and node/audit",
-    "node/stator_node/commands/auditing.py": "wiring; tests/node/audit",
-    "operator/stator_operator/resources/pod_schema.py": "resource_changes.py",
-    "operator/stator_operator/resources/table_settings_schema.py": "resource_changes.py",
-    "node/stator_node/access/definitions.py": "test_guard",
-    "node/stator_node/access/lanes.py": "test_guard",
-    "core/stator_core/references/": "node/access/test_every_operation, strict/test_regions_apart",
-    "node/stator_node/operations/own_region.py": "likewise",
-    "node/stator_node/supervisor/creations.py": "test_operator_tables, operator/tables",
-    "node/stator_node/borders/callers.py": "access/test_guard",
-    "node/stator_node/sealing/": "one store: test_store, test_steward, test_folder and test_ring",
-    "node/stator_node/commands/encryption.py": "wiring: node/sealing/test_folder",
-    "core/stator_core/throttling/meter.py": "by what clients get: node/throttling/test_meters",
-    "core/stator_core/throttling/bill.py": "likewise",
-    "core/stator_core/accounts/": "through IAM and declarations: tests/core/accounts",
-    "core/stator_core/journal/": "one machine: tests/node/strong, and the simulator",
-    "node/stator_node/strong/": "three Regions together: test_items, and the simulator",
-    "node/stator_node/replication/journals.py": "tests/node/strong",
-    "core/stator_core/scaling/targets.py": "types, and their JSON: node/scaling/test_book",
-    "core/stator_core/scaling/settings.py": "as clients meet it: node/scaling/test_operations",
-    "core/stator_core/scaling/members.py": "likewise",
-    "core/stator_core/scaling/changes.py": "likewise",
-    "core/stator_core/scaling/descriptions.py": "likewise",
-    "core/stator_core/scaling/wishes.py": "node/scaling/test_objects",
-    "core/stator_core/scaling/replica": "two Regions together: node/scaling/test_replicas",
-    "core/stator_core/partiql/": "stages of one translation: tests/core/partiql, test_partiql",
-    "node/stator_node/commands/settings.py": "dataclasses alone; test_arguments makes them",
-    "node/stator_node/commands/archive/listing.py": "test_actions, and the plugin's test_main",
-    "node/stator_node/borders/line.py": "test_calls, test_port",
-    "node/stator_node/borders/words.py": "test_calls, test_port",
-    "node/stator_node/gateway/http/services/": "as clients speak to it: test_door there",
-    "core/stator_core/monitoring/": "stages of one answer: test_figures, test_metric_math there",
-    "node/stator_node/monitoring/": "through its operations: test_service",
-    "core/stator_core/services.py": "likewise, and test_errand",
-    "node/stator_node/usage/carrying.py": "between processes: tests/cluster/test_capacity.py",
-    "node/stator_node/telemetry/outages.py": "with a real exporter: test_span_export",
-    "node/stator_node/telemetry/log_lines.py": "test_spans, gateway/test_trace_context",
-    "node/stator_node/telemetry/metric_export.py": "test_metrics",
-    "node/stator_node/operations/request_counts.py": "test_request_figures",
-    "node/stator_node/cluster/figures.py": "between processes: tests/cluster/test_metrics.py",
-    "node/stator_node/roles/": "roles/test_role, processes/test_control, and every black-box test",
-    "node/stator_node/processes/": "processes/test_control, and every black-box test",
-    "node/stator_node/audit/choices.py": "constants alone; commands/test_audit_flags",
-    "node/stator_node/backups/operations.py": "names alone; processes/test_control",
-    "node/stator_node/borders/listening.py": "tests/cluster/test_regions.py",
-    "node/stator_node/usage/collector.py": "insights/test_rules, conformance/test_cloudwatch",
-    "node/stator_node/commands/command_settings.py": "dataclasses alone; test_arguments makes them",
-    "node/stator_node/commands/topics.py": "test_cli",
-    "node/stator_node/commands/local.py": "wiring; every black-box test starts it",
-    "node/stator_node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
-    "node/stator_node/commands/cluster.py": "tests/cluster/test_cluster_command.py",
-    "node/stator_node/doors.py": "Protocols alone; each implementation has its tests",
-    "node/stator_node/partitions/surroundings.py": "Protocols alone; host.py has its tests",
-    "node/stator_node/partitions/applying.py": "needs a Raft group: test_splits, test_merges",
-    "node/stator_node/partitions/proposing.py": "needs a Raft group: test_hosted, test_splits",
-    "node/stator_node/partitions/lives.py": "on running pods: test_host, test_merges",
-    "node/stator_node/partitions/snapshots.py": "on running pods: test_host",
-    "node/stator_node/partitions/scrubbing.py": "on running pods: test_scrub",
-    "node/stator_node/cluster/counters.py": "supervisor/test_record_check",
-    "node/stator_node/storage_node/counter_requests.py": "likewise",
-    "node/stator_node/storage_node/steering.py": "asked over the wire: test_node_requests",
-    "node/stator_node/storage_node/member_requests.py": "likewise: test_node_requests",
-    "node/stator_node/storage_node/replica_requests.py": "likewise: test_node_requests",
-    "node/stator_node/storage_node/range_requests.py": "likewise: test_splits, test_merges",
-    "node/stator_node/storage_node/item_requests.py": "likewise: test_partition_requests",
-    "node/stator_node/storage_node/fill_requests.py": "likewise: backups/test_filling",
-    "node/stator_node/backups/item_sinks.py": "test_filling, test_restores",
-    "core/stator_core/regions/membership.py": "tests/node/regions",
-    "core/stator_core/regions/strong.py": "tests/node/regions",
-    "core/stator_core/regions/rounds.py": "tests/node/regions",
-    "core/stator_core/regions/settings.py": "tests/node/regions",
-    "core/stator_core/wishes/replica_steps.py": "tests/node/regions",
-    "core/stator_core/requests/tables/replica_updates.py": "conformance/test_global_tables",
-    "core/stator_core/requests/tables/legacy_global_tables.py": "likewise",
-    "node/stator_node/tables/no_regions.py": "likewise",
-    "node/stator_node/tables/old_counts.py": "through boto3: test_local_rules",
-    "node/stator_node/regions/joining.py": "test_replica_changes, test_wishes",
-    "node/stator_node/regions/parts.py": "every test of its room",
-    "node/stator_node/regions/service.py": "wiring; every test of its room asks it",
-    "node/stator_node/commands/regions/actions.py": "regions/test_own_operations",
-    "node/stator_node/commands/regions/arguments.py": "likewise",
-    "node/stator_node/commands/usage/arguments.py": "test_actions, test_insights_and_cost",
-    "node/stator_node/backups/parts.py": "every test of its room",
-    "node/stator_node/backups/service.py": "wiring; every test of its room asks it",
-    "core/stator_core/requests/backups/": "as clients meet them: conformance/test_backups",
-    "node/stator_node/storage_node/transaction_requests.py": "wiring; tests/node/transactions",
-    "node/stator_node/operations/engine.py": "a Protocol alone; both engines have their tests",
-    "node/stator_node/operations/fence.py": "ranges: test_items; locks: test_participant",
-    "node/stator_node/commit/open_records.py": "needs a Raft group: test_participant",
-    "node/stator_node/transactions/staging.py": "test_one_process, test_participant",
-    "node/stator_node/transactions/parts.py": "the splits of test_coordinator",
-    "node/stator_node/transactions/homes.py": "test_recovery, test_deleted_tables",
-    "node/stator_node/transactions/memo_sweep.py": "test_one_process, test_recovery",
-    "core/stator_core/tables/replication.py": "types alone; test_batches",
-    "core/stator_core/partitions/arrivals.py": "judged by what arrives: test_sender",
-    "node/stator_node/replication/": "likewise: test_sender, and the simulator's Regions",
-    "node/stator_node/single/replication.py": "likewise: test_sender",
-    "node/stator_node/storage_node/replication_requests.py": "the simulator's Regions",
-    "core/stator_core/transactions/trial.py": "the first half of every step: test_steps",
-    "core/stator_core/transactions/messages.py": "test_steps",
-    "core/stator_core/archive/lines.py": "types alone; test_objects",
-    "core/stator_core/archive/coverage.py": "against random histories: test_reader",
-    "core/stator_core/archive/needs.py": "likewise: test_reader",
-    "node/stator_node/archive/": "judged by what comes back: test_reader, test_keeper, test_remote",
-    "node/stator_node/storage_node/archive_requests.py": "asked by the keeper: test_remote",
-    "node/stator_node/buckets/settings.py": "on a folder and on S3: test_store",
-    "node/stator_node/buckets/stored.py": "on a folder and on S3: test_store",
-    "node/stator_node/buckets/clouds.py": "on a folder and on S3: test_store",
-    "node/stator_node/buckets/whole_files.py": "on a folder and on S3: test_store",
-    "node/stator_node/buckets/bucket.py": "Protocols alone",
-    "node/stator_node/files/": "stages of reading a file: tests/node/files, by format",
-    "node/stator_node/backups/transfers.py": "test_exports, test_imports",
-    "node/stator_node/backups/import_run.py": "test_imports",
-    "core/stator_core/requests/transfers/members.py": "test_export_table, test_import_table",
-    "node/stator_node/commands/local_zones.py": "wiring; every test in tests/cluster starts it",
-    "node/stator_node/commands/gateway_process.py": "wiring; test_separate_processes",
-    "node/stator_node/commands/supervisor_process.py": "wiring; test_separate_processes",
-    "node/stator_node/supervisor/operator_backups.py": "tests/operator/backups/test_reconcile.py",
-    "node/stator_node/single/table_work.py": "the work of test_table_life, which runs on it",
-    "node/stator_node/supervisor/requests.py": "asked by the command, as people ask: "
-    "tests/cluster/test_cluster_command.py",
-    "core/stator_core/expressions/reserved_words.py": "data; test_substitutions and test_parser",
+    "core/engine/partitions/archive_coverage.py": "against random histories: test_reader",
+    "core/engine/throttling/bill.py": "by what clients get: node/throttling/test_meters",
+    "core/engine/throttling/meter.py": "by what clients get: node/throttling/test_meters",
+    "core/engine/transactions/evaluation.py": "the first half of every step: test_steps",
+    "core/engine/transactions/messages.py": "test_steps",
+    "core/features/access/accounts/": (
+        "through IAM and declarations: tests/core/features/access/accounts"
+    ),
+    "core/features/access/audit/": (
+        "by what a record shows: test_records, and node/features/access/audit"
+    ),
+    "core/features/access/authorization/": (
+        "by what is refused: test_operations, and node/features/access/authorization"
+    ),
+    "core/features/backups/archive/retention.py": "likewise: test_reader",
+    "core/features/backups/archive/timelines.py": "types alone; test_objects",
+    "core/features/backups/requests/": "as clients meet them: conformance/test_backups",
+    "core/features/backups/transfers/members.py": "test_export_table, test_import_table",
+    "core/features/capacity/scaling/changes.py": "as clients meet it: node/scaling/test_operations",
+    "core/features/capacity/scaling/descriptions.py": (
+        "as clients meet it: node/scaling/test_operations"
+    ),
+    "core/features/capacity/scaling/members.py": "as clients meet it: node/scaling/test_operations",
+    "core/features/capacity/scaling/replica": "two Regions together: the node's test_replicas",
+    "core/features/capacity/scaling/settings.py": (
+        "as clients meet it: node/scaling/test_operations"
+    ),
+    "core/features/capacity/scaling/specs.py": "node/scaling/test_objects",
+    "core/features/capacity/scaling/targets.py": "types, and their JSON: node/scaling/test_book",
+    "core/features/global_tables/legacy_requests.py": "conformance/test_global_tables",
+    "core/features/global_tables/membership/membership.py": (
+        "tests/node/features/global_tables/membership"
+    ),
+    "core/features/global_tables/membership/repair_rounds.py": (
+        "tests/node/features/global_tables/membership"
+    ),
+    "core/features/global_tables/membership/strong.py": (
+        "tests/node/features/global_tables/membership"
+    ),
+    "core/features/global_tables/replicated_writes.py": "judged by what arrives: test_sender",
+    "core/features/global_tables/strong/": (
+        "one machine: tests/node/features/global_tables/strong, and the simulator"
+    ),
+    "core/features/monitoring/cloudwatch/": (
+        "stages of one answer: test_figures, test_metric_math there"
+    ),
+    "core/features/operator_api/specs/replica_steps.py": (
+        "tests/node/features/global_tables/membership"
+    ),
+    "core/model/expressions/reserved_words.py": "data; test_substitutions and test_parser",
+    "core/model/policies/": "one evaluation: test_documents, test_decisions and test_model",
+    "core/model/replicas/settings.py": "tests/node/features/global_tables/membership",
+    "core/model/tables/replication.py": "types alone; test_batches",
+    "core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
+    "core/requests/partiql/": (
+        "stages of one translation: tests/core/requests/partiql, test_partiql"
+    ),
+    "core/requests/references/": "node/access/test_every_operation, strict/test_regions_apart",
+    "core/requests/tables/replica_updates.py": "conformance/test_global_tables",
+    "core/services.py": "likewise, and test_errand",
+    "node/api/http/services/": "as clients speak to it: test_door there",
+    "node/cli/access/": "node/access/test_explaining",
+    "node/cli/backups/listing.py": "test_actions, and the plugin's test_main",
+    "node/cli/cluster.py": "tests/cluster/test_cluster_command.py",
+    "node/cli/global_tables/actions.py": "regions/test_own_operations",
+    "node/cli/global_tables/arguments.py": "regions/test_own_operations",
+    "node/cli/settings.py": "dataclasses alone; test_arguments makes them",
+    "node/cli/topics.py": "test_cli",
+    "node/cli/usage/arguments.py": "test_actions, test_insights_and_cost",
+    "node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
+    "node/engine/cluster/counters.py": "supervisor/test_record_check",
+    "node/engine/cluster/metrics.py": "between processes: tests/cluster/test_metrics.py",
+    "node/engine/commit/open_records.py": "needs a Raft group: test_participant",
+    "node/engine/local/table_work.py": "the work of test_table_life, which runs on it",
+    "node/engine/object_store/atomic_files.py": "on a folder and on S3: test_store",
+    "node/engine/object_store/bucket.py": "Protocols alone",
+    "node/engine/object_store/clouds.py": "on a folder and on S3: test_store",
+    "node/engine/object_store/obstore_buckets.py": "on a folder and on S3: test_store",
+    "node/engine/object_store/settings.py": "on a folder and on S3: test_store",
+    "node/engine/operations/fence.py": "ranges: test_items; locks: test_participant",
+    "node/engine/operations/own_region.py": (
+        "node/access/test_every_operation, strict/test_regions_apart"
+    ),
+    "node/engine/operations/request_counts.py": "test_request_figures",
+    "node/engine/operations/transaction_engine.py": (
+        "a Protocol alone; both engines have their tests"
+    ),
+    "node/engine/replicas/applying.py": "needs a Raft group: test_splits, test_merges",
+    "node/engine/replicas/context.py": "Protocols alone; host.py has its tests",
+    "node/engine/replicas/lifecycle.py": "on running pods: test_host, test_merges",
+    "node/engine/replicas/proposing.py": "needs a Raft group: test_hosted, test_splits",
+    "node/engine/replicas/scrubbing.py": "on running pods: test_scrub",
+    "node/engine/replicas/snapshots.py": "on running pods: test_host",
+    "node/engine/storage_node/control_requests.py": "asked over the wire: test_node_requests",
+    "node/engine/storage_node/counter_requests.py": "supervisor/test_record_check",
+    "node/engine/storage_node/item_requests.py": "likewise: test_partition_requests",
+    "node/engine/storage_node/member_requests.py": "likewise: test_node_requests",
+    "node/engine/storage_node/range_requests.py": "likewise: test_splits, test_merges",
+    "node/engine/storage_node/replica_requests.py": "likewise: test_node_requests",
+    "node/engine/storage_node/transaction_requests.py": "wiring; tests/node/engine/transactions",
+    "node/engine/supervisor/requests.py": (
+        "asked by the command, as people ask: tests/cluster/test_cluster_command.py"
+    ),
+    "node/engine/tables/no_regions.py": "conformance/test_global_tables",
+    "node/engine/tables/stale_counts.py": "through boto3: test_local_rules",
+    "node/engine/transactions/fan_out.py": "the splits of test_coordinator",
+    "node/engine/transactions/lock_resolver.py": "test_recovery, test_deleted_tables",
+    "node/engine/transactions/memo_sweep.py": "test_one_process, test_recovery",
+    "node/engine/transactions/staging.py": "test_one_process, test_participant",
+    "node/engine/usage/delivery.py": "between processes: tests/cluster/test_capacity.py",
+    "node/features/access/audit/choices.py": "constants alone; commands/test_audit_flags",
+    "node/features/access/audit/stage.py": "wiring; tests/node/features/access/audit",
+    "node/features/access/authorization/definitions.py": "test_guard",
+    "node/features/access/authorization/fast_path.py": "test_guard",
+    "node/features/backups/archive/": (
+        "judged by what comes back: test_reader, test_keeper, test_remote"
+    ),
+    "node/features/backups/archive/node_requests.py": "asked by the keeper: test_remote",
+    "node/features/backups/files/": (
+        "stages of reading a file: tests/node/features/backups/files, by format"
+    ),
+    "node/features/backups/jobs/context.py": "every test of its package",
+    "node/features/backups/jobs/fill_requests.py": "likewise: backups/test_filling",
+    "node/features/backups/jobs/import_run.py": "test_imports",
+    "node/features/backups/jobs/item_sinks.py": "test_filling, test_restores",
+    "node/features/backups/jobs/operations.py": "names alone; processes/test_control",
+    "node/features/backups/jobs/service.py": "wiring; every test of its package asks it",
+    "node/features/backups/jobs/transfers.py": "test_exports, test_imports",
+    "node/features/encryption/": "one store: test_store, test_steward, test_folder and test_ring",
+    "node/features/encryption/opening.py": "wiring: node/sealing/test_folder",
+    "node/features/global_tables/links/callers.py": "access/test_guard",
+    "node/features/global_tables/links/link.py": "test_calls, test_port",
+    "node/features/global_tables/links/listening.py": "tests/cluster/test_regions.py",
+    "node/features/global_tables/links/protocol.py": "test_calls, test_port",
+    "node/features/global_tables/membership/context.py": "every test of its package",
+    "node/features/global_tables/membership/joining.py": "test_replica_changes, test_wishes",
+    "node/features/global_tables/membership/service.py": (
+        "wiring; every test of its package asks it"
+    ),
+    "node/features/global_tables/node_requests.py": "the simulator's Regions",
+    "node/features/global_tables/replication/": (
+        "likewise: test_sender, and the simulator's Regions"
+    ),
+    "node/features/global_tables/replication/local.py": "likewise: test_sender",
+    "node/features/global_tables/replication/region_log_client.py": (
+        "tests/node/features/global_tables/strong"
+    ),
+    "node/features/global_tables/strong/": "three Regions together: test_items, and the simulator",
+    "node/features/monitoring/cloudwatch/": "through its operations: test_service",
+    "node/features/monitoring/usage/collector.py": (
+        "insights/test_rules, conformance/test_cloudwatch"
+    ),
+    "node/features/operator_api/backups.py": "tests/operator/backups/test_reconcile.py",
+    "node/features/operator_api/creations.py": "test_operator_tables, operator/tables",
+    "node/interfaces.py": "Protocols alone; each implementation has its tests",
+    "node/processes/": "processes/test_control, and every black-box test",
+    "node/processes/gateway.py": "wiring; test_separate_processes",
+    "node/processes/local_zones.py": "wiring; every test in tests/cluster starts it",
+    "node/processes/supervisor.py": "wiring; test_separate_processes",
+    "node/roles/": "roles/test_role, processes/test_control, and every black-box test",
+    "node/roles/settings.py": "dataclasses alone; test_arguments makes them",
+    "node/telemetry/collector_outages.py": "with a real exporter: test_span_export",
+    "node/telemetry/log_lines.py": "test_spans, gateway/test_trace_context",
+    "node/telemetry/metric_export.py": "test_metrics",
 }
 
 BANNED_FILE_NAMES = {"utils", "util", "helpers", "helper", "common", "manager", "misc", "base"}
@@ -412,6 +451,20 @@ def test_no_module_is_dead() -> None:
     assert dead - set(ENTRANCES) == set()
 
 
+def test_no_modules_import_each_other_in_a_circle() -> None:
+    product = {module_name(path): imports_of(path) for path in python_files(*PRODUCT)}
+    modules = {module_name(path) for path in python_files(*PRODUCT) if "__init__" not in path}
+
+    graphlib.TopologicalSorter({name: product[name] & modules for name in modules}).prepare()
+
+
+@pytest.mark.parametrize("package", ["core/stator_core", "node/stator_node"])
+def test_a_package_has_at_most_ten_folders_at_its_top(package: str) -> None:
+    folders = {path.split("/")[2] for path in tracked() if re.match(f"{package}/.+/", path)}
+
+    assert 0 < len(folders) <= 10
+
+
 def test_the_core_reads_no_clock_and_has_no_coroutine() -> None:
     """import-linter watches the imports; these two need none."""
     core = python_files("core")
@@ -432,7 +485,7 @@ def test_every_core_and_node_module_has_a_test_file_of_its_name() -> None:
         path
         for path in python_files("core", "node")
         if not path.endswith(("__init__.py", "__main__.py", "/feature.py"))
-        and not path.startswith(tuple(TESTED_ELSEWHERE))
+        and not re.sub(r"/stator_\w+", "", path).startswith(tuple(TESTED_ELSEWHERE))
         and re.sub(r"(\w+)/\w+/(.*/)?(.+)", r"tests/\1/\2test_\3", path) not in tracked()
     ]
 

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from stator_core.followers.indexes import IndexChange
 from stator_core.limits import READ_UNIT_BYTES, WRITE_UNIT_BYTES
+from stator_core.model.feeds.indexes import IndexChange
 
 _NO_INDEXES: Final[Mapping[str, float]] = {}
 

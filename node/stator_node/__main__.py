@@ -7,7 +7,7 @@ import logging
 import os
 import sys
 
-from stator_node.commands import cli
+from stator_node.cli import commands
 from stator_node.printing import LOG_FORMAT, escape_what_cannot_be_printed
 
 # Imports make many objects and no garbage. Collecting among them would be a tenth of a start.
@@ -20,7 +20,7 @@ def main() -> None:
     gc.set_threshold(OBJECTS_BETWEEN_COLLECTIONS)
     logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)
     escape_what_cannot_be_printed()
-    sys.exit(cli.run(sys.argv[1:]))
+    sys.exit(commands.run(sys.argv[1:]))
 
 
 if __name__ == "__main__":

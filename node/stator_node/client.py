@@ -5,7 +5,7 @@
 
 Arrives: DynamoDB's members as keywords, values typed (`{"S": "a"}`, binary as bytes). Leaves: the
 answer as a dict, or the exception of `stator_core.errors` that the server raised. Imported by
-users; `gateway/grpc/door.py` is the other end. docs/develop/grpc.md shows it at work.
+users; `api/grpc/server.py` is the other end. docs/develop/grpc.md shows it at work.
 
 What must hold: every call has a deadline, which its repetitions share; a call that may have changed
 something is never repeated unless changing it twice is the same.
@@ -30,12 +30,12 @@ import grpc.aio
 from stator_core import errors
 from stator_core.errors import DynamoDBError
 from stator_core.limits import REQUEST_BYTES_MAX
-from stator_node.gateway.access_keys import AccessKey
-from stator_node.gateway.grpc import errors as grpc_errors
-from stator_node.gateway.grpc import signature as grpc_signature
-from stator_node.gateway.grpc.contract import OPERATIONS, NotInContract, Operation
-from stator_node.gateway.grpc.convert import PYTHON
-from stator_node.gateway.invocations import INVOCATION_ID
+from stator_node.api.access_keys import AccessKey
+from stator_node.api.grpc import errors as grpc_errors
+from stator_node.api.grpc import signature as grpc_signature
+from stator_node.api.grpc.contract import OPERATIONS, NotInContract, Operation
+from stator_node.api.grpc.convert import PYTHON
+from stator_node.api.invocations import INVOCATION_ID
 
 __all__ = ["Client", "NotInContract", "RetryPolicy"]
 

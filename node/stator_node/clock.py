@@ -1,4 +1,4 @@
-"""The real clock behind `doors.Clock`.
+"""The real clock behind `interfaces.Clock`.
 
 Leases need time that goes on while the machine sleeps: a leader that wakes must find its lease run
 out. `time.monotonic` stands still then. Linux has CLOCK_BOOTTIME; on macOS CLOCK_MONOTONIC, which

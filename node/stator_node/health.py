@@ -1,6 +1,6 @@
 """A pod's health server: probes, the metrics page and draining.
 
-In: plain HTTP on a port of its own, from a kubelet's probes and from `commands/drain.py`. Out: 200
+In: plain HTTP on a port of its own, from a kubelet's probes and from `cli/drain.py`. Out: 200
 or 503, and the phase as the reason.
 
     GET  /started   200 once the pod has begun to serve
@@ -9,7 +9,7 @@ or 503, and the phase as the reason.
     GET  /metrics   its metrics, as Prometheus reads them, once it serves
     POST /drain     from the pod itself only: 200 when everything has been handed over
 
-Wired by `node_process.py`. Invariants: a probe costs next to nothing, and nothing here changes
+Wired by `storage.py`. Invariants: a probe costs next to nothing, and nothing here changes
 anything, but for draining; a pod that drains serves again only after it was fenced, if it does not
 end; one that has caught up is ready until then, however far it falls behind meanwhile.
 """
@@ -26,7 +26,7 @@ from ipaddress import IPv6Address, ip_address
 from typing import Any
 
 from stator_node.listening import EVERY_ADDRESS, Listener
-from stator_node.telemetry.metrics import Figures, Metrics
+from stator_node.telemetry.metrics import Collect, Metrics
 
 logger = logging.getLogger(__name__)
 
@@ -58,7 +58,7 @@ class Health:
     def serves(
         self,
         hand_over: Callable[[], Coroutine[Any, Any, None]] | None,
-        figures: Figures | None = None,
+        figures: Collect | None = None,
     ) -> None:
         """The pod has begun to serve; `hand_over` gives away what it leads, and returns then.
 
@@ -70,7 +70,7 @@ class Health:
     def catches_up(
         self,
         hand_over: Callable[[], Coroutine[Any, Any, None]] | None,
-        figures: Figures | None = None,
+        figures: Collect | None = None,
     ) -> None:
         """The same, but that it may lack what others wrote before: it serves, and is not ready."""
         assert self.phase not in (Phase.CATCHING_UP, Phase.SERVING)
@@ -78,7 +78,7 @@ class Health:
         self._hand_over, self._draining = hand_over, None
         self.metrics.tell(figures)
 
-    def tells(self, figures: Figures) -> None:
+    def tells(self, figures: Collect) -> None:
         """Metrics that were not there yet when it began."""
         self.metrics.tell(figures)
 
@@ -121,7 +121,7 @@ class Health:
         return (200 if is_so[path] else 503), self.phase.value
 
 
-class HealthDoor:
+class HealthServer:
     """The port that is asked."""
 
     def __init__(self, health: Health) -> None:

@@ -10,11 +10,11 @@ import itertools
 from bisect import bisect_left, insort
 from collections.abc import Iterator, Sequence
 
-from stator_node.doors import FAMILIES, Family, Operation, StorageFailed
+from stator_node.interfaces import FAMILIES, Family, Operation, StorageFailed
 
 
 class WalkCursor:
-    """A `doors.Cursor` over entries that no write changes any more."""
+    """An `interfaces.Cursor` over entries that no write changes any more."""
 
     def __init__(self, entries: Iterator[tuple[bytes, bytes]]) -> None:
         self._rest = entries
@@ -27,7 +27,7 @@ class WalkCursor:
 
 
 class MemoryCursor(WalkCursor):
-    """A `doors.SeekingCursor` over a list in key order."""
+    """An `interfaces.SeekingCursor` over a list in key order."""
 
     def __init__(self, entries: list[tuple[bytes, bytes]], *, reverse: bool = False) -> None:
         super().__init__(reversed(entries) if reverse else iter(entries))
@@ -40,7 +40,7 @@ class MemoryCursor(WalkCursor):
 
 
 class MemoryItemStore:
-    """A `doors.ItemStore` in memory. `fail_with` makes it refuse, as a full disk would."""
+    """An `interfaces.ItemStore` in memory. `fail_with` makes it refuse, as a full disk would."""
 
     def __init__(self) -> None:
         self._values: dict[Family, dict[bytes, bytes]] = {name: {} for name in FAMILIES}
@@ -109,7 +109,7 @@ class MemoryItemStore:
 
 
 class ManualClock:
-    """A `doors.Clock` that stands still until it is moved."""
+    """An `interfaces.Clock` that stands still until it is moved."""
 
     def __init__(self, now: float = 1_800_000_000.0) -> None:
         self._now = now

@@ -1,6 +1,6 @@
 """The clock of `--test-clock`: the machine's, moved forward by as much as a test asks.
 
-Moved through the HTTP server (`gateway/http/clock_door.py`), read by everything that lasts: time to
+Moved through the HTTP server (`api/http/clock_endpoint.py`), read by everything that lasts: time to
 live, the timestamps of writes and so the ages of streams, the times of tables. Not by the servers:
 signatures and the Date of answers concern the client and keep to the machine's clock. With
 three zones each process has one, and those of the storage processes follow (`cluster/clock.py`).
@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from stator_core.clock import MILLISECONDS_MAX
-from stator_node.doors import Clock
+from stator_node.interfaces import Clock
 
 NOW_MAX = MILLISECONDS_MAX // 1000 - 1  # timestamps end there
 
@@ -22,7 +22,7 @@ class CannotMove(ValueError):
 
 
 class MovableClock:
-    """A `doors.Clock` ahead of another one."""
+    """An `interfaces.Clock` ahead of another one."""
 
     def __init__(self, under: Clock) -> None:
         self._under = under

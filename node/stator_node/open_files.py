@@ -21,7 +21,7 @@ from functools import cache
 logger = logging.getLogger(__name__)
 
 # Where the hard limit is none, or none to speak of: what Linux allows by default, what macOS does.
-WANTED = (1_048_576, 10_240)
+LIMIT_TARGET = (1_048_576, 10_240)
 RESERVE_MIN = 64  # twice what the health port takes
 # The loop accepts one connection in a turn, and closes one that is turned away a few turns later.
 # With fewer numbers than these kept free, its number would pass for free capacity, again and again.
@@ -31,7 +31,7 @@ FREE_MIN = 8
 def raise_limit() -> None:
     """Take what the hard limit allows: the soft one is 1,024 on many systems, or 256."""
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    for wanted in WANTED:
+    for wanted in LIMIT_TARGET:
         allowed = wanted if hard == resource.RLIM_INFINITY else min(wanted, hard)
         if allowed > _limit():
             with contextlib.suppress(ValueError, OSError):
@@ -43,7 +43,7 @@ def grpc_connections_max() -> int:
     return _limit() // 4
 
 
-def has_room() -> bool:
+def has_capacity() -> bool:
     """Whether a connection that has just been accepted may stay."""
     limit = _limit()
     free: list[int] = []
@@ -58,24 +58,24 @@ def has_room() -> bool:
     finally:
         for number in free:
             os.close(number)
-    _say_once(limit)
+    _warn_once(limit)
     return False
 
 
-def guarded(context: ssl.SSLContext | None) -> ssl.SSLContext | None:
+def with_capacity_check(context: ssl.SSLContext | None) -> ssl.SSLContext | None:
     """Make a listening context check capacity: its server sees nobody before the handshake."""
-    if context is not None and not issubclass(context.sslobject_class, _Guard):
-        context.sslobject_class = type("Guarded", (_Guard, context.sslobject_class), {})
+    if context is not None and not issubclass(context.sslobject_class, _CapacityCheck):
+        context.sslobject_class = type("Guarded", (_CapacityCheck, context.sslobject_class), {})
     return context
 
 
-class _Guard(ssl.SSLObject):
+class _CapacityCheck(ssl.SSLObject):
     """The event loop begins the handshake as it accepts, even if the client is silent."""
 
     _admitted = False
 
     def do_handshake(self) -> None:
-        self._admitted = self._admitted or has_room()
+        self._admitted = self._admitted or has_capacity()
         if not self._admitted:
             raise ssl.SSLError("too many open files")
         super().do_handshake()
@@ -83,11 +83,11 @@ class _Guard(ssl.SSLObject):
 
 def _limit() -> int:
     soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-    return WANTED[0] if soft == resource.RLIM_INFINITY else soft
+    return LIMIT_TARGET[0] if soft == resource.RLIM_INFINITY else soft
 
 
 @cache
-def _say_once(limit: int) -> None:
+def _warn_once(limit: int) -> None:
     logger.warning(
         "connections are turned away while the limit of %d open files is near; see `ulimit -Hn`",
         limit,

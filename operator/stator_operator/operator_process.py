@@ -18,12 +18,12 @@ import time
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from stator_operator.access.keeping import ACCESS_KINDS, AccessKeeper
+from stator_operator.access.account_sync import ACCESS_KINDS, AccountSync
 from stator_operator.backups.reconcile import BACKUP_KINDS, BackupReconcile, concerned
-from stator_operator.certificates.access_key_spreading import AccessKeySpreader
+from stator_operator.certificates.access_key_propagation import AccessKeyPropagator
 from stator_operator.each_pool import EachPool
 from stator_operator.global_tables.reconcile import GlobalTableReconcile
-from stator_operator.health_door import HealthDoor
+from stator_operator.health_server import HealthServer
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.connection import Connection, NoCluster
@@ -43,8 +43,8 @@ from stator_operator.pools.reconcile import PoolReconcile
 from stator_operator.pools.supervisor_client import SupervisorClient
 from stator_operator.resync import Resync
 from stator_operator.tables.adoption import TableAdoption
-from stator_operator.tables.ask_listening import AskListener
-from stator_operator.tables.ask_taking import AskTaker
+from stator_operator.tables.change_handler import ChangeHandler
+from stator_operator.tables.change_listener import ChangeListener
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.reconcile import TableReconcile
 from stator_operator.tables.writing import TableWriter
@@ -61,7 +61,7 @@ def run(settings: OperatorSettings) -> int:
     return asyncio.run(_run(settings))
 
 
-def _watches(access: AccessKeeper) -> tuple[Watch, ...]:
+def _watches(access: AccountSync) -> tuple[Watch, ...]:
     return (
         Watch("StoragePool", itself("StoragePool")),
         Watch("Table", itself("Table")),
@@ -88,22 +88,22 @@ class _Parts:
         self.table_observer = TableObserver(self.api, self.supervisors, self.observer)
         poster = EventPoster(self.api, settings.identity, _wall)
         status_writer = StatusWriter(self.api, poster, self.metrics)
-        access = AccessKeeper(self.observer, status_writer, _wall)
+        access = AccountSync(self.observer, status_writer, _wall)
         self.watches = _watches(access)
         kinds = [each.kind for each in self.watches]
         self.freshness = WatchFreshness(kinds, time.monotonic, self.metrics)
-        self.health_server = HealthDoor(self.freshness, self.metrics)
+        self.health_server = HealthServer(self.freshness, self.metrics)
         reconciles = self._reconciles(status_writer) | dict.fromkeys(ACCESS_KINDS, access.reconcile)
         self.queue = WorkQueue(reconciles, settings.workers, self.metrics)
-        taker = AskTaker(
+        taker = ChangeHandler(
             self.api, self.supervisors, self.table_observer, self.metrics, self.queue.wake
         )
         publisher = PartitionPublisher(
             self.api, self.supervisors, self.observer, self.metrics, _wall
         )
         adoption = TableAdoption(self.api, self.supervisors, self.table_observer, self.metrics)
-        spreader = AccessKeySpreader(self.api, self.metrics)
-        doings = (AskListener(taker).once, adoption.once, publisher.once, spreader.once)
+        spreader = AccessKeyPropagator(self.api, self.metrics)
+        doings = (ChangeListener(taker).once, adoption.once, publisher.once, spreader.once)
         self.each_pool = EachPool(self.api, settings.namespaces, (*doings, access.once))
         self.resync = Resync(
             self.api,

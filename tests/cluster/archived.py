@@ -11,7 +11,7 @@ import uuid
 from typing import NamedTuple
 
 from cluster.zones import TABLE
-from stator_node.commands import cli
+from stator_node.cli import commands
 from support.blackbox import Connection, wait_for
 from support.table_bodies import attributes, create_body, keys
 
@@ -44,7 +44,7 @@ class Archived:
     def command(self, *words):
         out, err = io.StringIO(), io.StringIO()
         with contextlib.redirect_stdout(out), contextlib.redirect_stderr(err):
-            code = cli.run([*map(str, words), "--endpoint-url", self.server.url])
+            code = commands.run([*map(str, words), "--endpoint-url", self.server.url])
         return Said(code, out.getvalue(), err.getvalue())
 
     def until(self, look, what):

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from cluster import judge
+from cluster import porcupine_checker
 from simulation import bank
 from simulation.bank import KEYS, Call, Ledger
 from simulation.serializability import write_deeds
@@ -95,5 +95,5 @@ class BankLoad:
         print(dict(self.ledger.outcomes))
         write_deeds(folder / "deeds.json", self.ledger.history())
         self.ledger.check()
-        theirs = judge.verdict(folder / "deeds.json", transactions=True)
+        theirs = porcupine_checker.verdict(folder / "deeds.json", transactions=True)
         assert theirs.answer == "linearizable", theirs.lines

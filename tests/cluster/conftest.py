@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from cluster.zones import Zones
-from stator_node.commands.cluster import NotDone
-from stator_node.commands.cluster_file import ClusterFileRefused
+from stator_node.cli.cluster import NotDone
+from stator_node.processes.cluster_file import ClusterFileRefused
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:

@@ -6,10 +6,10 @@ from typing import Any
 
 from cluster.frames import FramePeer
 from cluster.zones import TABLE, ZONES, Zones
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.commands import cluster_file
-from stator_node.operations.items import END_PLACE, START_PLACE
-from stator_node.transport.frame_format import EVENTUAL, Status
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.operations.items import END_PLACE, START_PLACE
+from stator_node.engine.transport.frame_format import EVENTUAL, Status
+from stator_node.processes import cluster_file
 from support.blackbox import wait_for
 
 

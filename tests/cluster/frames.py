@@ -13,9 +13,8 @@ from typing import Any
 
 import orjson
 
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.commands.cluster_file import ClusterFile, Place
-from stator_node.transport.frame_format import (
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.transport.frame_format import (
     ANSWER_HEADER,
     FRAME_HEADER,
     REQUEST_HEADER,
@@ -25,6 +24,7 @@ from stator_node.transport.frame_format import (
     encode_hello,
     frame_header,
 )
+from stator_node.processes.cluster_file import ClusterFile, Place
 
 ANSWER_SECONDS = 20.0
 names = itertools.count()

@@ -11,7 +11,7 @@ from typing import Any
 from cluster.copies import assert_copies_agree
 from cluster.zones import TABLE, Zones
 from support.blackbox import Connection
-from support.history_doors import GrpcDoor, HttpDoor
+from support.history_clients import GrpcApiClient, HttpApiClient
 from support.history_load import Load, judged_load
 
 HTTP_CLIENTS = 4
@@ -24,8 +24,8 @@ WRITE_MUCH_SECONDS = 60.0
 def under_load(zones: Zones, folder: Path, seed: int) -> Iterator[Load]:
     """Clients at work; at the end their history is checked, and the replicas are compared."""
     doors = [
-        *(HttpDoor(lambda: f"127.0.0.1:{zones.port}") for _ in range(HTTP_CLIENTS)),
-        *(GrpcDoor(lambda: f"127.0.0.1:{zones.grpc_port}") for _ in range(GRPC_CLIENTS)),
+        *(HttpApiClient(lambda: f"127.0.0.1:{zones.port}") for _ in range(HTTP_CLIENTS)),
+        *(GrpcApiClient(lambda: f"127.0.0.1:{zones.grpc_port}") for _ in range(GRPC_CLIENTS)),
     ]
     with judged_load(doors, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
         yield load

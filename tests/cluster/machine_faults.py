@@ -16,7 +16,7 @@ import subprocess
 from collections.abc import Mapping
 from pathlib import Path
 
-from cluster.judge import CACHE
+from cluster.porcupine_checker import CACHE
 
 SOURCE = Path(__file__).resolve().parent / "machine_faults.c"
 BUILD_SECONDS = 60.0

@@ -18,10 +18,10 @@ from contextlib import contextmanager
 
 from cluster.frames import FramePeer
 from cluster.zones import ZONES, Zones
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.commands import cluster_file
-from stator_node.commands.cluster_file import Place
-from stator_node.transport.frame_format import Status
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.transport.frame_format import Status
+from stator_node.processes import cluster_file
+from stator_node.processes.cluster_file import Place
 
 PIECE_BYTES = 65_536
 LOOK_SECONDS = 0.02

@@ -13,7 +13,7 @@ from botocore.exceptions import ClientError
 from cluster.separate import ZONES, Pods, create_music
 from support.accounts import document
 from support.blackbox import boto3_client, surely, wait_for
-from support.figures import Figures
+from support.metrics_page import MetricsPage
 from support.service_clients import client_of
 
 UNKNOWN, AWAY = "UnrecognizedClientException", "ServiceUnavailable"
@@ -92,7 +92,7 @@ def test_a_key_stops_on_all_gateways_and_nothing_else_does(tmp_path, stack) -> N
     bob, administrator = (kept(boto3_client(late.url, *key)) for key in (other, ("key", "secret")))
     assert [outcome(each) for each in (*bobs, *anns)] == ["served"] * 2 + [UNKNOWN] * 2
     assert (outcome(bob), outcome(administrator)) == (AWAY, "served")
-    assert Figures(gateways[0].figures()).of("stator_account_age_seconds") > 1
+    assert MetricsPage(gateways[0].figures()).of("stator_account_age_seconds") > 1
 
     pods.start_supervisor()
     until("served", bob)

@@ -112,7 +112,9 @@ class Mortal(Archived):
                 return HANG_UP
             if death in self.deaths or (request.status and request.method == "GET"):
                 return None
-            if "claims" in death[0]:  # tests/node/archive/test_crashes.py has those.
+            if (
+                "claims" in death[0]
+            ):  # tests/node/features/backups/archive/test_crashes.py has those.
                 return None
             self.deaths.add(death)
             process.kill()

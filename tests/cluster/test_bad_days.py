@@ -18,7 +18,7 @@ import pytest
 from cluster.load import under_load, write_much
 from cluster.network import Network
 from cluster.zones import TABLE, ZONES, Zones
-from stator_node.commands.cluster import NotDone
+from stator_node.cli.cluster import NotDone
 
 DAYS = int(os.environ.get("CLUSTER_DAYS", "1"))
 FIRST_DAY = int(os.environ.get("CLUSTER_FIRST_DAY", "1"))

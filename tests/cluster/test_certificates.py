@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from cluster.zones import TABLE, ZONES, Zones
-from stator_node.commands import cluster_file
-from stator_node.transport.tls_files import TlsFiles
+from stator_node.engine.transport.tls_files import TlsFiles
+from stator_node.processes import cluster_file
 from support.blackbox import boto3_client, surely, wait_for
 from support.certificates import Authority, laid, refusal_of
 

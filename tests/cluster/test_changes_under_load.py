@@ -7,7 +7,7 @@ from pathlib import Path
 
 from cluster.load import under_load, write_much
 from cluster.zones import TABLE, ZONES, Zones
-from stator_node.commands.cluster import NotDone
+from stator_node.cli.cluster import NotDone
 from support.blackbox import boto3_client, wait_for
 
 ERRORS_MAX = 6  # of thousands: requests that were under way when leaders changed

@@ -8,9 +8,9 @@ from pathlib import Path
 from cluster.frames import FrameAnswer, FramePeer
 from cluster.load import under_load
 from cluster.zones import TABLE, Zones
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.commands import cluster_file
-from stator_node.transport.frame_format import Status
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.transport.frame_format import Status
+from stator_node.processes import cluster_file
 from support.history_load import item_of, request_of
 
 SLEEP_SECONDS = 3.0

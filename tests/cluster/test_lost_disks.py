@@ -12,7 +12,7 @@ import pytest
 
 from cluster.load import under_load, write_much
 from cluster.zones import TABLE, Zones
-from stator_node.storage.rocksdb import RocksItemStore
+from stator_node.engine.storage.rocksdb import RocksItemStore
 from support.blackbox import boto3_client, wait_for
 from support.damaged_files import flip
 from support.small_disks import mounted

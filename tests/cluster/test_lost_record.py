@@ -13,7 +13,7 @@ from cluster.load import under_load
 from cluster.separate import ZONES as PLACES
 from cluster.separate import Pods, client_of, create_music, has, put
 from cluster.zones import TABLE, Zones
-from stator_core.partitions.catalog_rebuilding import NUMBERS_MARGIN
+from stator_core.engine.partitions.catalog_rebuilding import NUMBERS_MARGIN
 from support.blackbox import boto3_client, boto3_streams, surely, wait_for, wait_until_active
 from support.stream_reader import StreamReader
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster.zones import TABLE, ZONES, Zones
 from support.blackbox import Connection, free_port, wait_for
-from support.figures import pushed, scraped
+from support.metrics_page import pushed, scraped
 from support.traces import SpanCollector
 
 

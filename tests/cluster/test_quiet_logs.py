@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from cluster.zones import TABLE, Zones
-from stator_node.commands.cluster_file import FILE_NAME
+from stator_node.processes.cluster_file import FILE_NAME
 from support.blackbox import boto3_client, wait_for
 
 

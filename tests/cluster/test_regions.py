@@ -20,8 +20,8 @@ from stator_node.client import Client
 from support import frame_peers
 from support.blackbox import ROOT, STATOR, Connection, ServerFailed, free_port, wait_for
 from support.certificates import Authority, region_folder
-from support.figures import Figures
 from support.linked_regions import regions_flag, signed_for, wait_for_replicas
+from support.metrics_page import MetricsPage
 from support.service_clients import client_of
 
 EU, US = "eu-west-1", "us-east-1"
@@ -168,7 +168,9 @@ def test_pods_serve_without_certificates_and_link_with_right_ones(start_stator, 
 
     eu.wait_for_items({"a": "", "b": ""})
     us.wait_for_items({"a": "", "b": ""})
-    pending = lambda node: Figures(node.figures()).values_of("table", "stator_replication_pending")
+    pending = lambda node: MetricsPage(node.figures()).values_of(
+        "table", "stator_replication_pending"
+    )
     wait_for(lambda: {"Notes"} in map(pending, nodes) or None, "the figures of a link")
     assert f'"{EU}"' in pods.supervisor.figures()
     for door in (eu, us):  # Each is asked for the metrics of both Regions.

@@ -8,7 +8,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from cluster.zones import Zones
-from stator_core.scaling.targets import Key
+from stator_core.features.capacity.scaling.targets import Key
 from support.blackbox import (
     STATOR,
     Connection,

@@ -14,11 +14,11 @@ from typing import Any
 import pytest
 
 from cluster.separate import ZONES, Pods, Process, client_of, create_music, has, put
-from stator_node.commands.archive.endpoint import Endpoint
+from stator_node.cli.backups.endpoint import Endpoint
 from support import service_clients
 from support.access_policies import deny, document
 from support.blackbox import Connection, surely, switch_insights_on, wait_for
-from support.figures import Figures
+from support.metrics_page import MetricsPage
 
 
 @pytest.fixture
@@ -85,12 +85,12 @@ def test_gateways_and_nodes_tell_their_metrics(pods: Pods) -> None:
         client.get_item(TableName="Nothing", Key={"pk": {"S": "k"}})
     client.close()
 
-    told, requests = Figures(gateway.figures()), "stator_gateway_requests_total"
+    told, requests = MetricsPage(gateway.figures()), "stator_gateway_requests_total"
     assert told.of(requests, operation="PutItem", error="") == 3
     assert told.of(requests, operation="GetItem", error="ResourceNotFoundException") == 1
     assert told.of("stator_gateway_request_seconds_count", operation="PutItem") == 3
     assert told.values_of("table") == {"Music"}
-    nodes = [Figures(pods.nodes[zone].figures()) for zone in ZONES]
+    nodes = [MetricsPage(pods.nodes[zone].figures()) for zone in ZONES]
     assert all(each.of("stator_storage_partitions") == 1 for each in nodes)
     assert sum(each.of("stator_storage_leads") for each in nodes) == 1
     with closing(service_clients.client_of("cloudwatch", gateway.url, "query")) as cloudwatch:

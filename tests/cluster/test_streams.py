@@ -14,7 +14,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster.copies import assert_copies_agree
 from cluster.zones import Zones
-from stator_node.commands.cluster import NotDone, status_tables
+from stator_node.cli.cluster import NotDone, status_tables
 from support.blackbox import boto3_client, boto3_streams, surely, wait_for, wait_until_active
 from support.stream_load import CREATE_TABLE, TABLE, CountingLoad
 from support.stream_reader import StreamReader

@@ -6,7 +6,7 @@ import pytest
 
 from guides.commands import table
 from support.blackbox import Connection, free_port, wait_for
-from support.history_doors import Boto3Door
+from support.history_clients import Boto3ApiClient
 from support.history_load import judged_load
 from support.linked_regions import regions_flag, signed_for, wait_for_replicas
 
@@ -35,7 +35,7 @@ def test_the_history_is_linearizable_while_each_region_is_killed_in_turn(start_s
         for at in REGIONS
     ]
     make_strong_table(servers[0])
-    doors = [Boto3Door(each.url, ("any", "any")) for each in servers]
+    doors = [Boto3ApiClient(each.url, ("any", "any")) for each in servers]
 
     with judged_load(doors, tmp_path, 1, table="Notes", pause_seconds=0.02) as load:
         load.wait_for_success(60, count=20)

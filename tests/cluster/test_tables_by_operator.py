@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from cluster.keeper import Keeper
+from cluster.fake_operator import FakeOperator
 from cluster.separate import ZONES, Pods, client_of, create_music, has, put
 from support.blackbox import surely, wait_for
 
@@ -25,7 +25,7 @@ def pods(tmp_path: Path) -> Iterator[Pods]:
 
 def test_tables_of_clients_are_objects_and_objects_are_tables_of_clients(pods: Pods) -> None:
     client = client_of(pods.start_gateway())
-    with Keeper(pods.operator_port) as operator:
+    with FakeOperator(pods.operator_port) as operator:
         create_music(client)
         put(client, "a")
         assert operator.objects["Music"]["table"]["TableName"] == "Music"
@@ -47,7 +47,7 @@ def test_tables_of_clients_are_objects_and_objects_are_tables_of_clients(pods: P
 
 def test_a_spec_outlives_the_supervisor_that_was_told_of_it(pods: Pods) -> None:
     client = client_of(pods.start_gateway())
-    with Keeper(pods.operator_port) as operator:
+    with FakeOperator(pods.operator_port) as operator:
         create_music(client)
         surely(put, client, "a")
         wanted = operator.objects["Music"]
@@ -79,7 +79,7 @@ def test_a_spec_outlives_the_supervisor_that_was_told_of_it(pods: Pods) -> None:
 
 def test_without_an_operator_a_client_hears_so_and_items_are_served(pods: Pods) -> None:
     client = client_of(pods.start_gateway())
-    with Keeper(pods.operator_port):
+    with FakeOperator(pods.operator_port):
         create_music(client)
 
     with pytest.raises(client.exceptions.ClientError, match="operator, which keeps them, is away"):

@@ -24,7 +24,7 @@ from cluster.zones import ZONES, Zones
 from simulation import bank
 from simulation.bank import ACCOUNTS, Action
 from simulation.workloads import FOLLOWED, SPREAD, TABLES
-from stator_node.commands import cluster_file
+from stator_node.processes import cluster_file
 from support.blackbox import boto3_client, free_port, wait_for, wait_until_active
 
 GATEWAY = "gateway"

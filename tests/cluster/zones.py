@@ -18,9 +18,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from stator_node.commands import cli, cluster_file
-from stator_node.commands import cluster as cluster_command
-from stator_node.commands.command_settings import ClusterSettings
+from stator_node.cli import cluster as cluster_command
+from stator_node.cli import commands
+from stator_node.cli.settings import ClusterSettings
+from stator_node.processes import cluster_file
 from support.blackbox import Stator, boto3_client, wait_for, wait_until_active
 
 TABLE = "History"
@@ -44,7 +45,7 @@ class Zones(Stator):
 
     def ask(self, *words: str) -> Any:
         """What `stator cluster …` is told. Raises cluster_command.NotDone, ClusterFileRefused."""
-        settings = cli.parse(["cluster", *words, "--folder", str(self.data)])
+        settings = commands.parse(["cluster", *words, "--folder", str(self.data)])
         assert isinstance(settings, ClusterSettings)
         return cluster_command.ask(settings)
 

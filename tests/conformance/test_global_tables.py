@@ -1,4 +1,7 @@
-"""What is answered about replicas where there is one Region. tests/node/regions has several."""
+"""What is answered about replicas where there is one Region.
+
+tests/node/features/global_tables/membership has several.
+"""
 
 import pytest
 

@@ -10,7 +10,7 @@ import urllib.request
 
 import pytest
 
-from stator_node.cost.price_file import SHIPPED
+from stator_node.features.capacity.cost.price_file import SHIPPED
 from support import blackbox
 from support.blackbox import switch_insights_on, wait_for
 from support.service_clients import PROTOCOLS, client_of

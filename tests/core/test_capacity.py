@@ -11,8 +11,8 @@ from stator_core.capacity import (
     read_units,
     write_units,
 )
-from stator_core.followers.indexes import IndexChange
-from stator_core.tables.table import Index
+from stator_core.model.feeds.indexes import IndexChange
+from stator_core.model.tables.table import Index
 from support.sample_values import global_index, local_index, schema
 
 GLOBAL = global_index(schema("S"))

@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.exposition import Family, Histogram, by, one
 from stator_core.sdk_metrics import page
-from support.figures import Figures
+from support.metrics_page import MetricsPage
 
 
 @pytest.mark.parametrize("is_disabled", ["false", "true"])
@@ -29,11 +29,11 @@ def test_a_page_has_a_head_and_a_line_for_each_set_of_labels(monkeypatch, is_dis
 
 
 def test_a_size_keeps_its_last_byte():
-    assert Figures([Family("f", "gauge", "h", one(12_345_678_901))]).of("f") == 12_345_678_901
+    assert MetricsPage([Family("f", "gauge", "h", one(12_345_678_901))]).of("f") == 12_345_678_901
 
 
 def test_what_a_label_says_cannot_end_it():
-    told = Figures([Family("f", "gauge", "h", by("name", {'a"b\\c\nd': 1}))])
+    told = MetricsPage([Family("f", "gauge", "h", by("name", {'a"b\\c\nd': 1}))])
 
     assert told.values_of("name") == {'a"b\\c\nd'}
 

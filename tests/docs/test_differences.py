@@ -97,7 +97,9 @@ def test_an_import_finds_the_header_and_logs_to_its_bucket() -> None:
 def test_an_export_that_names_a_kms_key_fails() -> None:
     @in_a_harbour
     async def _(harbour):
-        await harbour.node.keeper.set_recovery(table := await harbour.node.create(BOATS), 1)
+        await harbour.node.archive_manager.set_recovery(
+            table := await harbour.node.create(BOATS), 1
+        )
         target = {"S3Bucket": "harbour", "S3SseAlgorithm": "KMS", "S3SseKmsKeyId": "key"}
         begun = await harbour.described("ExportTableToPointInTime", TableArn=table.arn, **target)
 

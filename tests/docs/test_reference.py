@@ -12,11 +12,11 @@ import pytest
 from docs.pages import ROOT, table_rows
 from stator_core import errors, limits
 from stator_core.errors import DynamoDBError
-from stator_node.commands import cli
-from stator_node.commands.command_settings import ClusterSettings
-from stator_node.commands.settings import LocalSettings
-from stator_node.gateway.http.limits import HttpLimits
-from stator_node.plugin import command_line
+from stator_node.api.http.limits import HttpLimits
+from stator_node.cli import commands as cli
+from stator_node.cli.kubectl import command_line
+from stator_node.cli.settings import ClusterSettings
+from stator_node.roles.settings import LocalSettings
 
 REFERENCE = ROOT / "docs" / "reference"
 

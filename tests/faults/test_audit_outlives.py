@@ -12,7 +12,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from support.audits import client, create, id_of, records_in
 from support.blackbox import free_port, wait_for
-from support.figures import scraped
+from support.metrics_page import scraped
 from support.small_disks import mounted
 
 

@@ -12,9 +12,9 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from stator_core.clock import COUNTER_BITS
-from stator_core.formats import item_format
-from stator_node.commit.stamp_mark import MARK_KEY
-from stator_node.storage.rocksdb import RocksItemStore
+from stator_core.model.formats import item_format
+from stator_node.engine.commit.stamp_mark import MARK_KEY
+from stator_node.engine.storage.rocksdb import RocksItemStore
 from support.blackbox import Connection, Start, wait_for
 from support.faulty_load import CREATE_TABLE, TABLE, call
 

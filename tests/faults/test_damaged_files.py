@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from stator_node.commands.verify import run
+from stator_node.processes.verify import run
 from support.blackbox import STATOR, Connection, ServerFailed, Start, Stator
 from support.damaged_files import copy_of, flip, log_of, manifest_of
 from support.faulty_load import CREATE_TABLE, TABLE, call

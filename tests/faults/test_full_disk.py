@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from stator_node.commit.group_commit import REOPEN_SECONDS
+from stator_node.engine.commit.group_commit import REOPEN_SECONDS
 from support.blackbox import (
     STATOR,
     Answer,

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from stator_node.storage.memory_budget import MIB, limit_files
+from stator_node.engine.storage.memory_budget import MIB, limit_files
 from support.blackbox import Connection, Stator
 from support.faulty_load import call
 from support.plain_table import create_table

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import json
 
-from stator_core.policies.decisions import IN_DOUBT, Ask
-from stator_core.policies.documents import parse
-from stator_core.policies.explanations import explain, spans
-from stator_core.policies.plans import plan
-from stator_core.policies.policy import Kind, PolicyRefused
-from stator_core.policies.principal import Named, Principal, PrincipalType
+from stator_core.model.policies.decisions import IN_DOUBT, AccessRequest
+from stator_core.model.policies.documents import parse
+from stator_core.model.policies.explanations import explain, spans
+from stator_core.model.policies.plans import plan
+from stator_core.model.policies.policy import Kind, PolicyRefused
+from stator_core.model.policies.principal import Named, Principal, PrincipalType
 from support.policy_words import ACCOUNT, GET, OWN_ITEMS, ROLE, TABLE, USER, allow, deny, document
 
 KINDS = (Kind.IDENTITY, Kind.RESOURCE, Kind.TRUST)
-ASK = Ask(GET, TABLE, {"dynamodb:leadingkeys": ("ann",), "aws:sourceip": "10.0.0.1", "a:b": "1"})
+ASK = AccessRequest(
+    GET, TABLE, {"dynamodb:leadingkeys": ("ann",), "aws:sourceip": "10.0.0.1", "a:b": "1"}
+)
 CONDITIONS = {
     "NotIpAddress": {"aws:SourceIp": ["10.0.0.0/8", "fd00::/8"]},
     "DateLessThan": {"aws:CurrentTime": "2030-01-01T00:00:00Z"},

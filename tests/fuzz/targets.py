@@ -20,23 +20,23 @@ from fuzz import policies, seeds, statements
 from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, ITEMS, World, run
 from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
-from stator_core.expressions.evaluate import compile_condition
-from stator_core.expressions.key_condition import compile_key_condition
-from stator_core.expressions.projection import compile_projection
-from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.expressions.update import compile_update
-from stator_core.formats.item_format import Damaged, read
 from stator_core.limits import NESTING_LEVELS_MAX
-from stator_core.tables.table import KeyAttribute, KeySchema
-from stator_core.values.item import validate_item
-from stator_node.gateway.access_key_forms import parse_file
-from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
-from stator_node.gateway.grpc.contract import OPERATIONS, NotInContract, Operation
-from stator_node.gateway.grpc.convert import JSON, PYTHON
-from stator_node.gateway.http.limits import HttpLimits
-from stator_node.gateway.http.parser import Refused, RequestParser
-from stator_node.gateway.http.request import NotAnOperation, RequestReader
-from stator_node.gateway.sigv4 import SignatureVerifier
+from stator_core.model.expressions.evaluate import compile_condition
+from stator_core.model.expressions.key_condition import compile_key_condition
+from stator_core.model.expressions.projection import compile_projection
+from stator_core.model.expressions.substitutions import Layer, Substitutions
+from stator_core.model.expressions.update import compile_update
+from stator_core.model.formats.item_format import Damaged, read
+from stator_core.model.tables.table import KeyAttribute, KeySchema
+from stator_core.model.values.item import validate_item
+from stator_node.api.access_key_forms import parse_file
+from stator_node.api.access_keys import AccessKeys, AccessKeysRefused
+from stator_node.api.grpc.contract import OPERATIONS, NotInContract, Operation
+from stator_node.api.grpc.convert import JSON, PYTHON
+from stator_node.api.http.limits import HttpLimits
+from stator_node.api.http.parser import Refused, RequestParser
+from stator_node.api.http.request import NotAnOperation, RequestReader
+from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.memory import ManualClock
 
 Target = Callable[[bytes], None]

@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from fuzz import seeds, targets
 from fuzz.world import World, run
 from stator_core.errors import DynamoDBError
-from stator_core.keys import keys
+from stator_core.model.keys import keys
 
 
 @pytest.mark.parametrize(

@@ -19,25 +19,25 @@ import orjson
 
 from stator_core.clock import HybridClock
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_core.followers.indexes import index_change
-from stator_core.formats import item_format
-from stator_core.keys import keys
+from stator_core.model.feeds.indexes import index_change
+from stator_core.model.formats import item_format
+from stator_core.model.keys import keys
+from stator_core.model.tables.status import table_active
+from stator_core.model.tables.table import Index, Table
+from stator_core.model.values import item
 from stator_core.requests.tables import create_table
-from stator_core.tables.status import table_active
-from stator_core.tables.table import Index, Table
-from stator_core.values import item
-from stator_node.commit.group_commit import GroupCommit
-from stator_node.commit.replica import Replica
-from stator_node.doors import Caller, Family
+from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.local.router import Router
+from stator_node.engine.local.streams import LocalStreams
+from stator_node.engine.local.table_work import LocalTableWork
+from stator_node.engine.operations.streams import StreamOperations
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.tables.statistics import TableCounter
+from stator_node.interfaces import Caller, Family
 from stator_node.memory import ManualClock, MemoryItemStore
-from stator_node.operations.streams import StreamOperations
 from stator_node.pending import Pending, wait
-from stator_node.single.router import Router
-from stator_node.single.streams import LocalStreams
-from stator_node.single.table_work import LocalTableWork
-from stator_node.tables.catalog import Catalog
-from stator_node.tables.life import TableLife
-from stator_node.tables.statistics import TableCounter
 from support.access_policies import deny, document
 
 ACCOUNT = "000000000000"
@@ -123,7 +123,7 @@ class World:
         counter = TableCounter(self.store, clock)
         commit = GroupCommit(self.store, loop, clock, sync=False)
         self.replica = Replica(commit, loop, clock, HybridClock(), counter.writes)
-        self.tables = TableLife(
+        self.tables = TableLifecycle(
             self.catalog,
             LocalTableWork(self.catalog, self.replica, counter),
             clock,
@@ -233,7 +233,7 @@ async def _prepare() -> MemoryItemStore:
     router = Router(
         catalog,
         replica,
-        TableLife(
+        TableLifecycle(
             catalog,
             LocalTableWork(catalog, replica, TableCounter(store, ManualClock())),
             ManualClock(),

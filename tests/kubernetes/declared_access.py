@@ -19,7 +19,7 @@ from gateways import HTTP_PORT
 from pools import Pool, is_serving
 from resource_changes import an_object
 from service_account_pods import check_pods_without_keys
-from stator_core.manifests.manifest import KEY_ID, SECRET_KEY, entries_of
+from stator_core.features.access.manifests.manifest import KEY_ID, SECRET_KEY, entries_of
 from stator_operator import naming
 from support.blackbox import boto3_client, surely, wait_for
 from testbed.kubectl import Kubectl

@@ -16,9 +16,9 @@ from typing import Any
 
 import pytest
 
-from stator_node.gateway.access_key_forms import parse_file
+from stator_node.api.access_key_forms import parse_file
 from support.blackbox import boto3_client, surely, wait_for, wait_until_active
-from support.history_doors import Boto3Door, Door, GrpcDoor
+from support.history_clients import ApiClient, Boto3ApiClient, GrpcApiClient
 from support.history_load import Load, judged_load
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
@@ -59,10 +59,10 @@ class Gateway:
         with judged_load(doors, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
             yield load
 
-    def doors(self) -> list[Door]:
+    def doors(self) -> list[ApiClient]:
         return [
-            *(Boto3Door(f"http://{self.http}", self.key) for _ in range(BOTO3_CLIENTS)),
-            *(GrpcDoor(lambda: self.grpc, self.key) for _ in range(GRPC_CLIENTS)),
+            *(Boto3ApiClient(f"http://{self.http}", self.key) for _ in range(BOTO3_CLIENTS)),
+            *(GrpcApiClient(lambda: self.grpc, self.key) for _ in range(GRPC_CLIENTS)),
         ]
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 # Files, and single tests that leave their file's lane.
 LANES = {
-    "life": ("test_pool_life_in_a_cluster.py", "test_upgrade_in_a_cluster.py"),
+    "life": ("test_pool_lifecycle_in_a_cluster.py", "test_upgrade_in_a_cluster.py"),
     "chart": (
         "test_cert_manager.py",
         "test_chart_in_a_cluster.py",
@@ -19,7 +19,7 @@ LANES = {
     ),
     "bad-days": (
         "test_backups_in_a_cluster.py",
-        "test_bad_days_in_a_cluster.py",
+        "test_failures_in_a_cluster.py",
         "test_tables_in_a_cluster.py",
         "test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another",
     ),

@@ -33,7 +33,7 @@ from gateways import TABLE, Gateway, create_table
 from performance_page import Section
 from pools import Pool
 from support.blackbox import wait_for
-from support.history_doors import Boto3Door, Heard
+from support.history_clients import Boto3ApiClient, Response
 from testbed.chart import CHART, RELEASE, Helm
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.images import STATOR
@@ -52,7 +52,7 @@ READY_SECONDS = 600.0
 # Run in the supervisor's pod: `stator cluster split` of every table, again and again.
 SPLITS = """
 from concurrent.futures import ThreadPoolExecutor
-from stator_node.commands import cli, cluster as cluster_command
+from stator_node.cli import cli, cluster as cluster_command
 
 
 def split(name):
@@ -115,7 +115,7 @@ class Clients:
             thread.join()
 
     def _run(self, number: int) -> None:
-        door = Boto3Door(f"http://{self.gateway.http}", self.gateway.key)
+        door = Boto3ApiClient(f"http://{self.gateway.http}", self.gateway.key)
         key, written = {"pk": {"S": f"client-{number}"}}, 0
         for count in itertools.count(1):
             if self._ending.is_set():
@@ -131,7 +131,7 @@ class Clients:
                 self.stale += int(found.body["Item"]["n"]["N"]) < written
         door.close()
 
-    def _answered(self, heard: Heard) -> bool:
+    def _answered(self, heard: Response) -> bool:
         if heard.outcome != "ok":
             self.errors[heard.error] += 1
             return False

@@ -11,8 +11,8 @@ from gateways import MORE, PAUSE_SECONDS, TABLE, create_table
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, POOL, Pool
 from resource_changes import an_object
-from stator_node.plugin.__main__ import run
-from stator_node.plugin.command_line import parse
+from stator_node.cli.kubectl.__main__ import run
+from stator_node.cli.kubectl.command_line import parse
 from support.blackbox import surely, wait_for
 from support.history_load import Load, judged_with_copy
 from support.s3_server import BUCKET, CREDENTIALS, REGION, S3Server

@@ -16,7 +16,7 @@ from gateways import MORE, AnyCluster, create_table
 from operators import OperatorProcess, define_resources
 from pods import secrets_hurried, shown_certificate
 from pools import ZONES, Pool
-from stator_node.transport.tls_files import TlsFiles
+from stator_node.engine.transport.tls_files import TlsFiles
 from stator_operator import naming
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from stator_operator.pools.actions import Reason

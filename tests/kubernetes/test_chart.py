@@ -16,9 +16,9 @@ from sample_pool import a_pool
 from service_account_pods import page_values
 from stator_core.sdk_metrics import page as page_of
 from stator_node.clock import SystemClock
-from stator_node.doors import Caller
-from stator_node.operations.request_figures import CountedExecutor
-from stator_node.storage_node.figures import storage_families
+from stator_node.engine.operations.request_metrics import CountedExecutor
+from stator_node.engine.storage_node.metrics import storage_families
+from stator_node.interfaces import Caller
 from stator_operator.install.access_rules import own_rules, served_rules
 from stator_operator.metrics import Metrics
 from stator_operator.objects.gateway_deployment import gateway_deployment

@@ -113,7 +113,7 @@ class Release:
 
     def plugin(self, *words: str) -> str:
         """What `kubectl stator` prints."""
-        command = [sys.executable, "-m", "stator_node.plugin", *words, self.own]
+        command = [sys.executable, "-m", "stator_node.cli.kubectl", *words, self.own]
         environment = os.environ | {
             "KUBECTL": str(self.kubectl.program),
             "KUBECONFIG": str(self.kubectl.kubeconfig),

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from gateways import flood_a_small_table
-from stator_core.throttling.allowance import Limit
+from stator_core.engine.throttling.allowance import Limit
 from support.blackbox import REGION, free_port, wait_for
 from support.strict_server import serving
 from testbed.chart import CHART, Helm, of_kind, values
@@ -24,10 +24,10 @@ VARIABLES = {"$namespace": "a", "$pool": "one", "$table": "Small", "$__rate_inte
 NAME = re.compile(r"\bstator_(?!dev_|operator_|storage_)\w+")
 UNSCRAPED = (
     "core/stator_core/exposition.py",
-    "node/stator_node/accounts/directory.py",
-    "node/stator_node/regions/service.py",
-    "node/stator_node/replication/senders.py",
-    "node/stator_node/strong/seats.py",
+    "node/stator_node/features/access/accounts/account_cache.py",
+    "node/stator_node/features/global_tables/membership/service.py",
+    "node/stator_node/features/global_tables/replication/senders.py",
+    "node/stator_node/features/global_tables/strong/hosted_members.py",
 )
 LATE = ('kind="accessed"', 'kind="throttled"', 'mode="on_demand"')  # hot keys and cost
 

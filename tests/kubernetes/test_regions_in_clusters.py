@@ -16,7 +16,7 @@ from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, Pool
 from resource_changes import an_object
 from sample_regions import AP, EU, REGION, US, certificates_of_the_page
-from stator_operator.backups.outcome import said
+from stator_operator.backups.outcome import condition_of
 from support.blackbox import boto3_client, surely, wait_for
 from testbed.between_clusters import BetweenClusters
 from testbed.cluster import Cluster
@@ -55,7 +55,7 @@ class Region:
     def until(self, reason):
         def is_said():
             body = self.pool.kubectl.get("globaltables", "one", self.pool.own)
-            found = said(body, "Replicating")
+            found = condition_of(body, "Replicating")
             is_new = found.get("observedGeneration") == body["metadata"]["generation"]
             return (is_new and found["reason"] == reason) or None
 

@@ -15,10 +15,10 @@ from hypothesis import strategies as st
 
 from stator_core import errors
 from stator_core.errors import DynamoDBError
+from stator_node.api.access_keys import AccessKey, AccessKeys
+from stator_node.api.grpc.contract import OPERATIONS
+from stator_node.api.grpc.server import GrpcLimits
 from stator_node.client import Client, NotInContract, RetryPolicy
-from stator_node.gateway.access_keys import AccessKey, AccessKeys
-from stator_node.gateway.grpc.contract import OPERATIONS
-from stator_node.gateway.grpc.door import GrpcLimits
 from stator_node.pending import Pending
 from support.blackbox import free_port
 from support.small_table import TABLE, SmallTable, running_door

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 import pytest
 
 from stator_core.exposition import Family, one
-from stator_node.health import REQUEST_BYTES_MAX, Health, HealthDoor, Phase, _is_own
+from stator_node.health import REQUEST_BYTES_MAX, Health, HealthServer, Phase, _is_own
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 
@@ -33,7 +33,7 @@ async def get(port: int, *paths: str) -> list[int]:
 def with_door(body: Callable[[Health, int], Awaitable[None]]) -> None:
     async def run() -> None:
         health = Health()
-        door = HealthDoor(health)
+        door = HealthServer(health)
         await door.start(0)
         try:
             await body(health, door.port)

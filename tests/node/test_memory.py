@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stator_node.doors import StorageFailed
+from stator_node.interfaces import StorageFailed
 from stator_node.memory import ManualClock, MemoryItemStore
 
 

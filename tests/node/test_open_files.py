@@ -13,10 +13,10 @@ import pytest
 import uvloop
 
 from stator_node import open_files
-from stator_node.gateway.http.door import HttpDoor
+from stator_node.api.http.server import HttpServer
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.server import FrameServer
 from stator_node.memory import ManualClock
-from stator_node.transport.frame_format import Hello
-from stator_node.transport.server import FrameServer
 
 
 @contextmanager
@@ -34,9 +34,9 @@ def nearly_used_up():
 
 def test_raising_the_limit_makes_room():
     with nearly_used_up():
-        assert not open_files.has_room()
+        assert not open_files.has_capacity()
         open_files.raise_limit()
-        assert open_files.has_room()
+        assert open_files.has_capacity()
 
 
 @pytest.mark.parametrize("secure", [False, True])
@@ -46,7 +46,7 @@ def test_a_silent_newcomer_is_hung_up_on_silently(secure, caplog):
 
     async def story():
         unasked = SimpleNamespace(operations=frozenset(), verify=None, account="")
-        http = HttpDoor(unasked, unasked, ManualClock())
+        http = HttpServer(unasked, unasked, ManualClock())
         frames = FrameServer(Hello("cluster", "n1", "node", "z1"), unasked, tls=tls())
         await http.start("127.0.0.1", 0, tls=tls())
         await frames.start("127.0.0.1", 0)

@@ -7,8 +7,8 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from stator_node.commands.node_processes import READY
 from stator_node.printing import host_and_port
+from stator_node.processes.node_processes import READY
 
 
 @pytest.mark.parametrize("host", ["::1", "127.0.0.1", "localhost"])

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from pretended_api import Object, PretendedApi
-from pretended_cluster import Operators, pool_body
+from fake_api import FakeApi, Object
+from fake_cluster import Operators, pool_body
 from support import virtual_hosts
 
-Scene = Callable[[Operators, PretendedApi], Awaitable[None]]
+Scene = Callable[[Operators, FakeApi], Awaitable[None]]
 
 
 def play(scene: Scene) -> None:
     """A pool that has just been made, and an operator that has just begun."""
 
     async def played() -> None:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             server.put(pool_body())
             operators = Operators(server)
             operators.begin()
@@ -28,19 +28,19 @@ def play(scene: Scene) -> None:
     virtual_hosts.run(played())
 
 
-def pool_of(server: PretendedApi) -> Object:
+def pool_of(server: FakeApi) -> Object:
     return server.objects["storagepools", "music", "default"]
 
 
-def change(server: PretendedApi, **spec: Any) -> None:
+def change(server: FakeApi, **spec: Any) -> None:
     found = pool_of(server)
     server.put({**found, "spec": {**found["spec"], **spec}})
 
 
-def condition(server: PretendedApi, type_: str) -> tuple[str, str, str]:
+def condition(server: FakeApi, type_: str) -> tuple[str, str, str]:
     (found,) = [each for each in pool_of(server)["status"]["conditions"] if each["type"] == type_]
     return found["status"], found["reason"], found["message"]
 
 
-def events(server: PretendedApi) -> list[tuple[str, str]]:
+def events(server: FakeApi) -> list[tuple[str, str]]:
     return [(each["type"], each["reason"]) for each in server.of("Event")]

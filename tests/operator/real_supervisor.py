@@ -14,20 +14,20 @@ from typing import Any
 
 import orjson
 
-from pretended_api import Object, PretendedApi
-from pretended_cluster import pool_body
+from fake_api import FakeApi, Object
+from fake_cluster import pool_body
 from sample_backups import ARCHIVE
 from sample_table import table_body
-from stator_node.backups.service import BackupService
+from stator_node.engine.supervisor.table_work import ClusterTableWork
+from stator_node.features.backups.jobs.service import BackupService
+from stator_node.features.capacity.scaling.objects import ObjectScaling
+from stator_node.features.operator_api.backups import OperatorBackups
+from stator_node.features.operator_api.change_requests import ChangeRequests
+from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
+from stator_node.features.operator_api.requests import OperatorRequests
+from stator_node.features.operator_api.table_specs import TableSpecs
+from stator_node.features.operator_api.tables import OperatorTables
 from stator_node.pending import Pending, wait
-from stator_node.scaling.objects import ObjectScaling
-from stator_node.supervisor.operator_backups import OperatorBackups
-from stator_node.supervisor.operator_http import OperatorRequest, Refused
-from stator_node.supervisor.operator_requests import OperatorRequests
-from stator_node.supervisor.operator_tables import OperatorTables
-from stator_node.supervisor.table_asks import TableAsks
-from stator_node.supervisor.table_work import ClusterTableWork
-from stator_node.supervisor.wanted_tables import WantedTables
 from stator_operator import naming
 from stator_operator.backups.outcome import succeeded
 from stator_operator.backups.reconcile import BackupReconcile
@@ -45,8 +45,8 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAway,
     SupervisorRefused,
 )
-from stator_operator.tables.ask_listening import AskListener
-from stator_operator.tables.ask_taking import AskTaker
+from stator_operator.tables.change_handler import ChangeHandler
+from stator_operator.tables.change_listener import ChangeListener
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.reconcile import TableReconcile
 from stator_operator.tables.writing import TableWriter
@@ -65,15 +65,15 @@ class RealSupervisor:
 
     def __init__(self, cluster: SmallCluster, archive: bool, want_replicas=None) -> None:
         clock = cluster.clock
-        self.asks = TableAsks(cluster.tables, cluster.store)
-        backups, keeper = cluster.backups.operations(), cluster.keeper
+        self.asks = ChangeRequests(cluster.tables, cluster.store)
+        backups, archive_manager = cluster.backups.operations(), cluster.archive_manager
         if not archive:
             parts = cluster.store, cluster.catalog, cluster.tables
-            backups, keeper = (
+            backups, archive_manager = (
                 BackupService(*parts, None, None, None, clock, None).operations(),
                 None,
             )
-        self.wanted = WantedTables(
+        self.wanted = TableSpecs(
             cluster.store,
             cluster.catalog,
             cluster.tables,
@@ -100,7 +100,7 @@ class RealSupervisor:
             cluster.supervisor,
             clock,
             tables,
-            backups=OperatorBackups(backups, keeper, CALLER),
+            backups=OperatorBackups(backups, archive_manager, CALLER),
             want_replicas=want_replicas,
         )
         self.is_away = False
@@ -136,7 +136,7 @@ class Kept:
     """Everything. `begin` makes a new operator, which knows nothing."""
 
     def __init__(
-        self, server: PretendedApi, cluster: SmallCluster, archive: bool = False, want_replicas=None
+        self, server: FakeApi, cluster: SmallCluster, archive: bool = False, want_replicas=None
     ) -> None:
         self.server = server
         self.cluster = cluster
@@ -157,8 +157,8 @@ class Kept:
         self.reconcile = TableReconcile(observer, writer, status_writer, lambda: NOON)
         self.backups = BackupReconcile(observer, status_writer, lambda: self.now)
         self.global_tables = GlobalTableReconcile(observer, status_writer, lambda: self.now)
-        self.taker = AskTaker(self.api, self.supervisor, observer, metrics, self.woken.append)
-        self.listener = AskListener(self.taker)
+        self.taker = ChangeHandler(self.api, self.supervisor, observer, metrics, self.woken.append)
+        self.listener = ChangeListener(self.taker)
 
     async def close(self) -> None:
         await self.api.close()
@@ -252,7 +252,7 @@ def play(scene: Callable[[Kept], Awaitable[None]], *, archive: bool = False) -> 
     """A pool that serves, and an operator that has just begun."""
 
     async def played() -> None:
-        async with SmallCluster() as cluster, PretendedApi() as server:
+        async with SmallCluster() as cluster, FakeApi() as server:
             await cluster.until(lambda: len(cluster.view.fresh()) == 3)
             kept = Kept(server, cluster, archive)
             kept.put_pool()

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from pretended_api import PretendedApi
-from pretended_cluster import pool_body
+from fake_api import FakeApi
+from fake_cluster import pool_body
 from stator_operator.each_pool import FAILED_SECONDS, POOLS_SECONDS, EachPool
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.pools.supervisor_client import SupervisorAway
@@ -38,9 +38,9 @@ def pool(name: str, namespace: str = "shop") -> dict[str, object]:
     return {**pool_body(), "metadata": {"name": name, "namespace": namespace}}
 
 
-def play(scene: Callable[[PretendedApi, KubernetesApi], Awaitable[None]]) -> None:
+def play(scene: Callable[[FakeApi, KubernetesApi], Awaitable[None]]) -> None:
     async def played() -> None:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             api = server.client()
             try:
                 await asyncio.wait_for(scene(server, api), 30)
@@ -51,7 +51,7 @@ def play(scene: Callable[[PretendedApi, KubernetesApi], Awaitable[None]]) -> Non
 
 
 def test_each_pool_is_cared_for_though_another_fails() -> None:
-    async def scene(server: PretendedApi, api: KubernetesApi) -> None:
+    async def scene(server: FakeApi, api: KubernetesApi) -> None:
         server.put(pool("good"))
         server.put(pool("bad"))
         counted = Counted("bad")
@@ -66,7 +66,7 @@ def test_each_pool_is_cared_for_though_another_fails() -> None:
 
 
 def test_new_pools_are_seen_and_gone_ones_left_alone() -> None:
-    async def scene(server: PretendedApi, api: KubernetesApi) -> None:
+    async def scene(server: FakeApi, api: KubernetesApi) -> None:
         server.put(pool("first"))
         counted = Counted()
         each = EachPool(api, None, (counted,))
@@ -85,7 +85,7 @@ def test_new_pools_are_seen_and_gone_ones_left_alone() -> None:
 
 
 def test_only_the_namespaces_that_are_served_are_looked_at() -> None:
-    async def scene(server: PretendedApi, api: KubernetesApi) -> None:
+    async def scene(server: FakeApi, api: KubernetesApi) -> None:
         server.put(pool("ours", "shop"))
         server.put(pool("theirs", "office"))
         assert await EachPool(api, ("shop",), ())._pools() == {("shop", "ours")}

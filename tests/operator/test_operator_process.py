@@ -15,8 +15,8 @@ from pathlib import Path
 import pytest
 from aiohttp import web
 
-from pretended_api import Asked, PretendedApi, refusal
-from pretended_cluster import pool_body, settle
+from fake_api import Asked, FakeApi, refusal
+from fake_cluster import pool_body, settle
 from stator_operator import operator_process
 
 WORDS = (
@@ -107,7 +107,7 @@ class Running:
         return await self.child.wait()
 
 
-def address(server: PretendedApi) -> str:
+def address(server: FakeApi) -> str:
     return f"http://127.0.0.1:{server.port}"
 
 
@@ -119,7 +119,7 @@ def test_it_makes_a_pool_and_ends_when_it_is_told_to(tmp_path: Path) -> None:
             ready.set()
 
     async def scene() -> None:
-        async with PretendedApi(happens=happens) as server:
+        async with FakeApi(happens=happens) as server:
             server.put(pool_body())
             async with process(tmp_path, address(server)) as running:
                 await running.until_it_says("holds the Lease ours/stator-operator as one")
@@ -139,7 +139,7 @@ def test_it_makes_a_pool_and_ends_when_it_is_told_to(tmp_path: Path) -> None:
 @pytest.mark.long
 def test_it_ends_at_once_when_another_has_its_lease(tmp_path: Path) -> None:
     async def scene() -> None:
-        async with PretendedApi() as server, process(tmp_path, address(server)) as running:
+        async with FakeApi() as server, process(tmp_path, address(server)) as running:
             await running.until_it_says("holds the Lease")
             (lease,) = server.of("Lease")
             server.put({**lease, "spec": {**lease["spec"], "holderIdentity": "two"}})
@@ -156,7 +156,7 @@ def test_it_waits_for_the_definitions_and_ends_in_the_middle_of_it(tmp_path: Pat
 
     async def scene() -> None:
         async with (
-            PretendedApi(answers, known=("Pod", "Lease")) as server,
+            FakeApi(answers, known=("Pod", "Lease")) as server,
             process(tmp_path, address(server)) as running,
         ):
             await running.until_it_says("no definition of")
@@ -171,7 +171,7 @@ def test_it_waits_for_the_definitions_and_ends_in_the_middle_of_it(tmp_path: Pat
 @pytest.mark.long
 def test_it_ends_and_says_so_when_the_definitions_go(tmp_path: Path) -> None:
     async def scene() -> None:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             server.put(pool_body())
             async with process(tmp_path, address(server)) as running:
                 await running.until_it_says("StoragePool music/default")
@@ -197,7 +197,7 @@ def test_what_it_may_not_do_it_says(tmp_path: Path) -> None:
 
     async def scene() -> None:
         async with (
-            PretendedApi(answers) as server,
+            FakeApi(answers) as server,
             process(tmp_path, address(server)) as running,
         ):
             await running.until_it_says("cannot be taken: 403 Forbidden: cannot get resource")
@@ -215,7 +215,7 @@ def test_a_role_that_lacks_a_rule_is_said(tmp_path: Path) -> None:
 
     async def scene() -> None:
         async with (
-            PretendedApi(answers) as server,
+            FakeApi(answers) as server,
             process(tmp_path, address(server)) as running,
         ):
             await running.until_it_says("pods is forbidden: operator cannot list pods")
@@ -234,7 +234,7 @@ def test_without_a_cluster_it_ends_and_says_what_it_looked_for(tmp_path: Path) -
 
 def test_a_port_that_is_taken_is_said(tmp_path: Path) -> None:
     async def scene() -> None:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             port = f"--port={server.port}"
             async with process(tmp_path, address(server), port) as running:
                 assert await running.ended() == 1
@@ -265,7 +265,7 @@ def test_pools_are_served_under_older_definitions_and_roles(tmp_path: Path) -> N
         return refusal(404, "NotFound") if is_new else None
 
     async def scene() -> None:
-        async with PretendedApi(answers) as server:
+        async with FakeApi(answers) as server:
             server.put(pool_body())
             async with process(tmp_path, address(server)) as running:
                 await running.until_it_says("StoragePool music/default")

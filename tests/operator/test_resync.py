@@ -6,8 +6,8 @@ import asyncio
 
 from aiohttp import web
 
-from pretended_api import Asked, PretendedApi, refusal
-from pretended_cluster import pool_body
+from fake_api import Asked, FakeApi, refusal
+from fake_cluster import pool_body
 from stator_operator.kubernetes.watch_freshness import WatchFreshness
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
@@ -25,7 +25,7 @@ def in_namespace(namespace: str) -> dict[str, object]:
 
 def looked_at(namespaces: tuple[str, ...] | None) -> list[Key]:
     async def looked() -> list[Key]:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             for namespace in ("one", "two", "three"):
                 server.put(in_namespace(namespace))
             api, found = server.client(), list[Key]()
@@ -53,7 +53,7 @@ def test_a_list_that_fails_is_tried_again_and_other_kinds_are_looked_at() -> Non
         return refusal(503, "ServiceUnavailable") if asked.plural == "storagepools" else None
 
     async def scene() -> None:
-        async with PretendedApi(answers) as server:
+        async with FakeApi(answers) as server:
             api = server.client()
             freshness = WatchFreshness(KINDS, lambda: 0.0, Metrics())
             resync = Resync(api, KINDS, None, lambda _: None, freshness, 0.001)

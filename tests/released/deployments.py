@@ -16,11 +16,11 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster.keeper import Keeper
+from cluster.fake_operator import FakeOperator
 from cluster.separate import Pods
 from cluster.zones import HEAL_SECONDS, ZONES, Zones
 from released import releases, stores
-from stator_node.commands.cluster import NotDone
+from stator_node.cli.cluster import NotDone
 from support.blackbox import STATOR, Stator, wait_for
 
 QUICK_SWEEP = "--ttl-round-seconds=0.1"
@@ -237,14 +237,14 @@ class Pool(Replicated):
         return self.data / zone
 
     def keeping_tables(self):
-        operator = Keeper(self.pods.operator_port)
+        operator = FakeOperator(self.pods.operator_port)
         for each in self.wishes():
             operator.objects[each["name"]] = {"generation": each["object"]["generation"]}
         return operator
 
     def wishes(self):
         """The tables that objects have asked for, as the operator is told of them."""
-        tables = Keeper(self.pods.operator_port).ask("GET", "tables")["tables"]
+        tables = FakeOperator(self.pods.operator_port).ask("GET", "tables")["tables"]
         return [
             {member: each[member] for member in ("name", "object", "table")}
             for each in tables

@@ -25,7 +25,7 @@ from cluster.frames import FramePeer, OperationCode, Status
 from cluster.zones import ZONES
 from released import answers, features, releases, stores, story, surface
 from released.deployments import DEPLOYMENTS, Pool, Replicated
-from stator_node.commands import cluster_file
+from stator_node.processes import cluster_file
 
 # Its ports lie below those that tests and kernels give out.
 APART = """hostname released && ip link set lo up &&

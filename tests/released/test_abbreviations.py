@@ -8,9 +8,9 @@ from collections import defaultdict
 import pytest
 
 from released.releases import HERE, RELEASES
-from stator_node.commands import cli
-from stator_node.commands.abbreviations import RELEASED, Parser, written_out
-from stator_node.plugin import command_line
+from stator_node.cli import commands
+from stator_node.cli.abbreviations import RELEASED, Parser, written_out
+from stator_node.cli.kubectl import command_line
 
 # A key file that is given there is refused with the flag to use.
 TAKEN_BY_THE_SECOND_RELEASE = {"stator local --access"}
@@ -19,7 +19,7 @@ TAKEN_BY_THE_SECOND_RELEASE = {"stator local --access"}
 def parsers():
     """Today's, by command."""
     found = []
-    for parse in (cli.parse, command_line.parse):
+    for parse in (commands.parse, command_line.parse):
         with pytest.raises(SystemExit) as helped:
             parse(["--help"])
         found.append(inspect.getinnerframes(helped.tb, 0)[-1].frame.f_locals["self"])

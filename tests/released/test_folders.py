@@ -12,9 +12,9 @@ import pytest
 from released import answers, stores, story
 from released.deployments import DEPLOYMENTS, Pool, Replicated, nobody_at
 from released.releases import FIRST, RELEASES, unpack
-from stator_node.buckets.keyring import make_keys
+from stator_node.engine.object_store.keyring import make_keys
 from support.blackbox import ServerFailed
-from support.sealed_stores import files_showing, wait_until_sealed
+from support.encrypted_stores import files_showing, wait_until_encrypted
 
 pytestmark = pytest.mark.parametrize("release", RELEASES)
 NAMES = [
@@ -62,7 +62,7 @@ def test_the_folders_are_encrypted_and_then_refused_by_the_first_release(release
     with nobody_at(expected["ports"]), DEPLOYMENTS[name](tmp_path, expected["now"]) as deployment:
         assert files_showing(deployment.data, '{"S":"')
         deployment.start(None, key)
-        wait_until_sealed(deployment.data)
+        wait_until_encrypted(deployment.data)
         everything_is_there(deployment, expected)
         deployment.stop()
 

@@ -18,7 +18,7 @@ from released import answers, stores, story
 from released.deployments import Pool
 from released.releases import FIRST, RELEASES
 from support.blackbox import Connection
-from support.history_doors import HttpDoor
+from support.history_clients import HttpApiClient
 from support.history_load import judged_load
 from support.traces import SpanCollector
 
@@ -42,7 +42,7 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
         traced = f"--otlp-endpoint={collector.url}", "--trace-sample-ratio=1"
         new = pool.pods.start_gateway("", "--deduplicate-retries", *traced)
         gateways = old, _ = pool.server, new
-        doors = [HttpDoor(lambda each=each: f"127.0.0.1:{each.port}") for each in gateways]
+        doors = [HttpApiClient(lambda each=each: f"127.0.0.1:{each.port}") for each in gateways]
 
         with judged_load(doors, tmp_path, 1, table=TABLE, pause_seconds=0.05) as load:
             pool.server = new

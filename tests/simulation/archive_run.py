@@ -25,17 +25,22 @@ from simulation.faults import EVERYTHING, Faults, Rhythm
 from simulation.promise import PromiseBroken
 from simulation.restore_run import RestoreRun
 from simulation.workloads import TABLES
-from stator_core.archive.lines import Moment, NotRestorable
 from stator_core.errors import ServiceUnavailable
-from stator_core.formats import change_format, item_format
-from stator_core.formats.entry_format import decode_writes, read_header
-from stator_core.keys.key_format import identifier_of
-from stator_node.archive import archiver, copying, keeper, line_work
-from stator_node.archive.reader import Reader
-from stator_node.archive.wiring import cluster_keeper
-from stator_node.backups import filling
-from stator_node.buckets.bucket import StoreFailed
-from stator_node.doors import StorageFailed
+from stator_core.features.backups.archive.timelines import Moment, NotRestorable
+from stator_core.model.formats import change_format, item_format
+from stator_core.model.formats.entry_format import decode_writes, read_header
+from stator_core.model.keys.key_format import identifier_of
+from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive import (
+    archive_manager,
+    archiver,
+    copying,
+    timeline_maintenance,
+)
+from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.archive.wiring import cluster_archive_manager
+from stator_node.features.backups.jobs import table_loader
+from stator_node.interfaces import StorageFailed
 from support import virtual_time
 from support.memory_store import MemoryBucket, at_once
 
@@ -47,11 +52,11 @@ COMMANDS = {"split": 4, "merge": 6, "transfer": 2, "learner": 1, "change": 1}
 SMALLER = (
     (copying, "OBJECT_BYTES", 400),
     (archiver, "SEGMENT_SECONDS", 0.2),
-    (keeper, "ROUND_SECONDS", 0.2),
-    (line_work, "RETRY_SECONDS", 0.3),
-    (line_work, "BASE_WEIGHT_MIN", 8 * line_work.SEGMENT_WEIGHT),
-    (filling, "WRITER_ITEMS", 2),
-    (filling, "PARTITIONS_MAX", 2),
+    (archive_manager, "ROUND_SECONDS", 0.2),
+    (timeline_maintenance, "RETRY_SECONDS", 0.3),
+    (timeline_maintenance, "BASE_WEIGHT_MIN", 8 * timeline_maintenance.SEGMENT_WEIGHT),
+    (table_loader, "WRITER_ITEMS", 2),
+    (table_loader, "PARTITIONS_MAX", 2),
 )
 
 
@@ -79,13 +84,13 @@ class ArchiveRun:
     def _keep(self, node, catalog, view, supervisor):
         self.tables = catalog.tables
         describe = supervisor.descriptions.describe
-        self.keeper = cluster_keeper(
+        self.archive_manager = cluster_archive_manager(
             node.disk, catalog, view, describe, self.store, node.clock, probes=False
         )
-        node.loop.create_task(self.keeper.run())
+        node.loop.create_task(self.archive_manager.run())
         self.restore.serve(node, catalog, view, supervisor)
         for table in TABLES:
-            self.bank.start("s", self._administer(self.keeper, table))
+            self.bank.start("s", self._administer(self.archive_manager, table))
 
     async def _administer(self, keeping, table):
         chance = self.world.random
@@ -93,10 +98,10 @@ class ArchiveRun:
             await asyncio.sleep(chance.uniform(0.05, 0.3))
             with contextlib.suppress(ServiceUnavailable, StorageFailed):
                 if self.is_stormy and chance.random() < 0.2:
-                    pin = await keeping.pin_now(uuid.uuid4().hex, table, {})
+                    pin = await keeping.retain_now(uuid.uuid4().hex, table, {})
                     self.backups[pin.name] = pin
                 if self.is_stormy and self.backups and chance.random() < 0.1:
-                    keeping.unpin(self.backups.pop(next(iter(self.backups))).name)
+                    keeping.release(self.backups.pop(next(iter(self.backups))).name)
                 if self.is_wanted:
                     await keeping.set_recovery(table, 35)
 
@@ -130,18 +135,20 @@ class ArchiveRun:
         faults.end()
         self.is_stormy = False
         self.store.before = self.store.after = at_once
-        self.bank.need(lambda: "" if all(map(self.keeper.window, TABLES)) else "recovery is off")
+        self.bank.need(
+            lambda: "" if all(map(self.archive_manager.window, TABLES)) else "recovery is off"
+        )
         self.bank.close()
         for table in TABLES:
-            self.bank.start("s", self.keeper.pin_now(table.name, table, {}))
+            self.bank.start("s", self.archive_manager.retain_now(table.name, table, {}))
         self.bank.need(self._why_not_whole, 15)
         return faults.happened
 
     def _why_not_whole(self):
-        pins = self.keeper.pins
+        retained_points = self.archive_manager.retained_points
         for name in (*self.backups, *(table.name for table in TABLES)):
-            if name not in pins or not pins[name].whole_at:
-                return f"backup {name} is not whole: {self.keeper.failure_of(name)}"
+            if name not in retained_points or not retained_points[name].whole_at:
+                return f"backup {name} is not whole: {self.archive_manager.failure_of(name)}"
         return ""
 
     def history(self):
@@ -174,7 +181,7 @@ class ArchiveRun:
                 raise PromiseBroken(f"at {moment} it was {then}, and is restored as {found}")
             return [orjson.loads(item) for item in found.values()]
 
-        stored = {pin.name: pin for pin in (await reader.pins())[0]}
+        stored = {pin.name: pin for pin in (await reader.retained_points())[0]}
         for name in (*self.backups, *(table.name for table in TABLES)):
             await restored(stored[name].table, stored[name].moment)
         lines = [line for line in (await reader.lines())[0] if line.days]

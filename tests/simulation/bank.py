@@ -19,9 +19,9 @@ from typing import Any, NamedTuple
 
 from simulation import serializability
 from simulation.promise import PromiseBroken
-from simulation.serializability import ABSENT, Deed, Item, Step
+from simulation.serializability import ABSENT, Item, Step, Transaction
 from simulation.workloads import TABLES, Key
-from stator_core.tables.table import Table
+from stator_core.model.tables.table import Table
 
 Body = dict[str, Any]
 BALANCE = 10  # of each account at first
@@ -171,7 +171,7 @@ class Ledger:
         self.writes: list[Call] = []
         self.outcomes: Counter[str] = Counter()
         self._clock = clock
-        self._reads: list[Deed] = []
+        self._reads: list[Transaction] = []
         self._names = (f"w{number}" for number in itertools.count())
         self._seen = {key.name: "" for key in KEYS}  # so that conditions have a chance
 
@@ -295,7 +295,7 @@ class Ledger:
 
     def _saw(self, call: Call, began: int, items: Mapping[str, Item]) -> None:
         steps = tuple(Step("is", name, *item) for name, item in items.items())
-        self._reads.append(Deed(call.name, steps, began, self._clock()))
+        self._reads.append(Transaction(call.name, steps, began, self._clock()))
         self._seen |= {name: value for name, (value, _) in items.items()}
         if all(key.name in items for key in ACCOUNTS):
             if sum(items[key.name][1] for key in ACCOUNTS) != BALANCE * len(ACCOUNTS):
@@ -303,14 +303,14 @@ class Ledger:
 
     # Judging.
 
-    def history(self) -> list[Deed]:
+    def history(self) -> list[Transaction]:
         deeds = list(self._reads)
         for call in self.writes:
             steps = [step for action in call.actions for step in action.steps]
             if call.answer and "Attributes" in call.answer:
                 steps.append(Step("is", steps[0].key, *item_of(call.answer["Attributes"])))
             if call.returned is not None or call.doubts:
-                deeds.append(Deed(call.name, tuple(steps), call.invoked, call.returned))
+                deeds.append(Transaction(call.name, tuple(steps), call.invoked, call.returned))
         return deeds
 
     def check(self) -> None:

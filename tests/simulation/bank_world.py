@@ -21,9 +21,9 @@ from simulation.promise import PromiseBroken
 from simulation.workloads import CALLER, execute
 from simulation.world import Node
 from stator_core.errors import DynamoDBError
-from stator_core.formats.change_format import Change
-from stator_core.formats.transaction_format import DECISION, LOCK
-from stator_core.keys import keys
+from stator_core.model.formats.change_format import Change
+from stator_core.model.formats.transaction_format import DECISION, LOCK
+from stator_core.model.keys import keys
 
 SECONDS_MAX = 60.0
 LEFT_SECONDS_MAX = 6.0  # a link that was cut may take five to be made again

@@ -1,8 +1,8 @@
 """A node's two clocks: wrong by an offset, too fast or too slow, and made to jump.
 
-`NodeClock` is a `doors.Clock` over the world's true time. `world.py` gives one to each node; it
-outlives crashes, as a machine's clock does. The node's timers run on `monotonic`, so on a node that
-drifts a timeout takes more or less than its time.
+`NodeClock` is an `interfaces.Clock` over the world's true time. `world.py` gives one to each node;
+it outlives crashes, as a machine's clock does. The node's timers run on `monotonic`, so on a node
+that drifts a timeout takes more or less than its time.
 """
 
 from __future__ import annotations

@@ -20,12 +20,12 @@ from simulation.promise import PromiseBroken
 from simulation.stream_checker import PartitionFeed, check_stream
 from simulation.workloads import TABLES, Key, Workload, item_of
 from simulation.world import Node
-from stator_core.followers.indexes import index_changes
-from stator_core.formats import change_format, item_format
-from stator_core.keys import key_format, keys
-from stator_core.partitions.state import EXPIRIES
-from stator_core.tables.table import Table
-from stator_node.partitions.hosted import HostedPartition
+from stator_core.engine.partitions.state import EXPIRIES
+from stator_core.model.feeds.indexes import index_changes
+from stator_core.model.formats import change_format, item_format
+from stator_core.model.keys import key_format, keys
+from stator_core.model.tables.table import Table
+from stator_node.engine.replicas.hosted import HostedPartition
 
 VOTERS = 3
 Replicas = dict[int, list[tuple[Node, HostedPartition]]]

@@ -19,18 +19,18 @@ from simulation.log_agreement_checker import LogAgreementChecker
 from simulation.one_leader_per_term_checker import OneLeaderPerTermChecker
 from simulation.promise import PromiseBroken
 from simulation.stamp_order_checker import StampOrderChecker
-from stator_core.formats import change_format, item_format, log_format
-from stator_core.formats.entry_format import EntryKind as ChangeKind
-from stator_core.formats.entry_format import change_body, decode_writes, read_header
-from stator_core.formats.log_format import entry_key
-from stator_core.keys.key_format import hash_of, identifier_of
-from stator_core.partitions import state as partition_state
-from stator_core.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.partitions import state as partition_state
+from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.model.formats import change_format, item_format, log_format
+from stator_core.model.formats.entry_format import EntryKind as ChangeKind
+from stator_core.model.formats.entry_format import change_body, decode_writes, read_header
+from stator_core.model.formats.log_format import entry_key
+from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_core.raft.log import BOOTSTRAP_INDEX
 from stator_core.raft.messages import EntryKind
-from stator_node.doors import Cursor, Family, Operation, StorageFailed
-from stator_node.partitions.hosted import HostedPartition
-from stator_node.storage.log_store import read_replica, stored_partitions
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage.log_store import read_replica, stored_partitions
+from stator_node.interfaces import Cursor, Family, Operation, StorageFailed
 
 CUTS = (ChangeKind.DESCRIBE, ChangeKind.ROLL, ChangeKind.SPLIT)
 LETTER = slice(8, 9)  # of a key in the family "log": which record it is
@@ -101,7 +101,7 @@ class ClusterObserver:
 
 
 class ObservedDisk:
-    """A `doors.ItemStore`: hands everything on to a disk, and tells the observer of it."""
+    """An `interfaces.ItemStore`: hands everything on to a disk, and tells the observer of it."""
 
     def __init__(self, disk: SimulatedDisk, observer: ClusterObserver) -> None:
         self._disk = disk

@@ -19,13 +19,13 @@ import orjson
 from simulation import cluster_checks
 from simulation.cluster_world import CONSOLE, ClusterWorld, Gateway, Shape
 from simulation.commands import Commands
-from simulation.endings import (
+from simulation.expiring_items import (
     AGAIN,
     DISABLED,
     ENDING,
     SETTING,
     WITHOUT,
-    Endings,
+    ExpiringItems,
     has_endings,
     is_enabled_late,
 )
@@ -42,8 +42,8 @@ from simulation.workloads import (
     keys_of,
 )
 from simulation.world import SimulationFailed, World
+from stator_core.model.tables.table import Table, TimeToLive
 from stator_core.raft.settings import Settings
-from stator_core.tables.table import Table, TimeToLive
 
 WARM_UP_SECONDS = 30.0  # at most; it ends when every table is served
 STORM_SECONDS = (2.0, 6.0)
@@ -196,7 +196,7 @@ class Run:
             clients=scenario.clients,
             pause_seconds=scenario.client_pause_seconds,
         )
-        self.endings = Endings(cluster)
+        self.endings = ExpiringItems(cluster)
         self.consumers = StreamConsumers(self.world, STREAMED)
         cluster.on_gateway = self._arrive
         self.commands = Commands(cluster, sorted({key.place for key in keys}))

@@ -1,9 +1,10 @@
 """A cluster in the simulated world: storage nodes, gateways and a supervisor, all of the product.
 
-Each storage node is `stator_node.storage_node.node.build` over a `SimulatedDisk`; a gateway is the
-product's `ClusterView`, `Errands` and `ClusterRouter`; the supervisor, where a `Shape` asks for
-one, is the product's over a simulated control store. They talk through the product's transport over
-`streams.py`. Beside them stands a person's console (`commands.py`), which meets no faults.
+Each storage node is `stator_node.engine.storage_node.node.build` over a `SimulatedDisk`; a gateway
+is the product's `ClusterView`, `PartitionCalls` and `ClusterRouter`; the supervisor, where a
+`Shape` asks for one, is the product's over a simulated control store. They talk through the
+product's transport over `streams.py`. Beside them stands a person's console (`commands.py`), which
+meets no faults.
 
 What a node logs with a traceback ends the run, as does an exception in a callback: the product
 survives such bugs, the simulator does not.
@@ -18,29 +19,30 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from simulation.cluster_observer import ClusterObserver, ObservedDisk
+from simulation.encrypted_disk import EncryptedDisk, is_sealed
 from simulation.network import LinkSettings
-from simulation.sealed_disk import SealedDisk, is_sealed
 from simulation.world import Node, World
-from stator_core.keys.key_format import HASH_SPACE
-from stator_core.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
-from stator_core.placement.types import Configuration
+from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
+from stator_core.engine.placement.types import Configuration
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.table import Table
 from stator_core.raft.settings import Settings
-from stator_core.tables.table import Table
-from stator_node.cluster.errand import Errands
-from stator_node.cluster.reports import identifiers_of
-from stator_node.cluster.view import POLL_SECONDS, ClusterView
-from stator_node.commands.node_process import storage_role
-from stator_node.doors import StorageFailed
-from stator_node.operations.streams import StreamOperations
-from stator_node.partitions.hosted import HostedPartition
-from stator_node.routing.router import ClusterRouter
-from stator_node.routing.streams import ClusterStreams
-from stator_node.storage_node import node as storage_node
-from stator_node.supervisor.supervisor import Supervisor
-from stator_node.tables.catalog import Catalog
-from stator_node.transport.frame_format import Hello
-from stator_node.transport.links import Address, Links
-from support.sealed_stores import Sealing
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.reports import identifiers_of
+from stator_node.engine.cluster.view import POLL_SECONDS, ClusterView
+from stator_node.engine.operations.streams import StreamOperations
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.routing.streams import ClusterStreams
+from stator_node.engine.storage_node import node as storage_node
+from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Address, Links
+from stator_node.interfaces import StorageFailed
+from stator_node.processes.features import Features
+from stator_node.processes.storage import storage_role
+from support.encrypted_stores import Encryption
 
 CLUSTER_ID = "simulated"
 PORT = 7000
@@ -110,7 +112,7 @@ class ClusterWorld:
             self.identities[name] = f"{name}.1"
             node = self.world.add_node(name, self._boot_storage, zone=f"z{number % 3 + 1}")
             if is_sealed(seed, number):
-                node.disk = SealedDisk(node.disk, Sealing(f"{seed} {name}"))
+                node.disk = EncryptedDisk(node.disk, Encryption(f"{seed} {name}"))
         for number in range(1, shape.gateways + 1):
             self.world.add_node(f"{x}g{number}", self._boot_gateway, zone=f"z{number}")
         if not beside:
@@ -185,7 +187,7 @@ class ClusterWorld:
             self._chance(),
             ttl_round_seconds=TTL_ROUND_SECONDS,
         )
-        storage_role(product, self.archive)
+        storage_role(Features(), product, self.archive)
         product.host.on_changed = self.observer.changed
         self.on_storage(node, product)
         node.loop.create_task(self._serve(node, product))
@@ -234,9 +236,9 @@ class ClusterWorld:
         links = Links(self._hello(node, node.name, "gateway"), node.clock, chance.random)
         view = ClusterView(links, node.clock, node.zone)
         self._introduce(view)
-        errands = Errands(view, node.clock, chance.random)
-        streams = StreamOperations(ClusterStreams(view, errands, view), node.clock)
-        router = ClusterRouter(view, errands, streams.operations())
+        partition_calls = PartitionCalls(view, node.clock, chance.random)
+        streams = StreamOperations(ClusterStreams(view, partition_calls, view), node.clock)
+        router = ClusterRouter(view, partition_calls, streams.operations())
         polls = self.shape.poll_seconds
         number = list(self.world.nodes).index(node.name) - self.shape.nodes
         node.loop.create_task(_poll(view, polls[number % len(polls)]))
@@ -270,7 +272,7 @@ class ClusterWorld:
             asyncio.get_running_loop().call_later(0.5, self._give_up, supervisor, lost)
 
     async def _activate(self, catalog: Catalog, supervisor: Supervisor) -> None:
-        """What `tables/life.py` does with a table that is ready."""
+        """What `tables/lifecycle.py` does with a table that is ready."""
         for table in self.tables:
             if catalog.tables[table.name].status != "CREATING":
                 continue

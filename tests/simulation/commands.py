@@ -17,22 +17,28 @@ from typing import Any
 import orjson
 
 from simulation.cluster_world import CONSOLE, ClusterWorld
-from stator_core.formats.entry_format import EntryKind
-from stator_core.keys.key_format import HASH_SPACE
-from stator_core.partitions import descriptor as partition_descriptor
-from stator_core.partitions import state as partition_state
-from stator_core.partitions.changes import begun
-from stator_core.partitions.descriptor import PartitionDescriptor
-from stator_core.partitions.merge_steps import Refuse, Step, TakeOver, frozen_partitions, next_steps
-from stator_core.partitions.state import PartitionState
+from stator_core.engine.partitions import descriptor as partition_descriptor
+from stator_core.engine.partitions import state as partition_state
+from stator_core.engine.partitions.changes import begun
+from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.partitions.merge_steps import (
+    Refuse,
+    Step,
+    TakeOver,
+    frozen_partitions,
+    next_steps,
+)
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables import table
+from stator_core.model.tables.table import TimeToLive
 from stator_core.raft.refusals import Refusal
-from stator_core.tables import table
-from stator_core.tables.table import TimeToLive
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.partitions.hosted import HostedPartition
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.supervisor.actions import ClusterActions
+from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
-from stator_node.supervisor.actions import ClusterActions
-from stator_node.transport.frame_format import Status
 
 FIRST_CHILD_ID = 100_000  # beyond what a supervisor gives away
 PARTITIONS_MAX = 6

@@ -1,6 +1,6 @@
 """A node's disk: it forgets what was not synced, refuses, grows slow, and rots.
 
-`SimulatedDisk` is a `doors.ItemStore`: the product's `MemoryItemStore` with the faults of the
+`SimulatedDisk` is an `interfaces.ItemStore`: the product's `MemoryItemStore` with the faults of the
 world. A power cut keeps the synced batches and a prefix, perhaps empty, of the later ones, each
 whole or not at all, as RocksDB's write-ahead log does; a killed process loses nothing that it has
 written. After either the old object is dead and `successor` is what the restarted node opens, so
@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any, NoReturn
 from zlib import crc32
 
-from stator_node.doors import FAMILIES, Family, Operation, StorageFailed
+from stator_node.interfaces import FAMILIES, Family, Operation, StorageFailed
 from stator_node.memory import MemoryItemStore
 
 FULL = "IO error: No space left on device"

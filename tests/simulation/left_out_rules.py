@@ -8,19 +8,25 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from stator_core.formats.transaction_format import DECISION, MEMO, NO_DIGEST, Effect, read_lock
-from stator_core.transactions import steps
-from stator_core.transactions.messages import ABORTED, UNDECIDED
-from stator_node.commit.raft_commit import RaftCommit
-from stator_node.partitions import snapshots
-from stator_node.partitions.applying import Applying
+from stator_core.engine.transactions import steps
+from stator_core.engine.transactions.messages import ABORTED, UNDECIDED
+from stator_core.model.formats.transaction_format import (
+    DECISION,
+    MEMO,
+    NO_DIGEST,
+    Effect,
+    read_lock,
+)
+from stator_node.engine.commit.raft_commit import RaftCommit
+from stator_node.engine.replicas import snapshots
+from stator_node.engine.replicas.applying import Applying
+from stator_node.engine.storage_node.partition_requests import PartitionRequests
+from stator_node.engine.transactions import reading
+from stator_node.engine.transactions.coordinator import AttemptRun
+from stator_node.engine.transactions.lock_resolver import LockResolver
+from stator_node.engine.transactions.participant import Participant
+from stator_node.engine.transactions.recovery import Recovery
 from stator_node.pending import as_pending
-from stator_node.storage_node.partition_requests import PartitionRequests
-from stator_node.transactions import reading
-from stator_node.transactions.coordinator import AttemptRun
-from stator_node.transactions.homes import Homes
-from stator_node.transactions.participant import Participant
-from stator_node.transactions.recovery import Recovery
 
 WRONG = "not serializable|money is made or lost|a repeat is answered"
 LEFT = "a lock or a decision is left"
@@ -112,10 +118,10 @@ def no_attempt_is_late(*_):
     return False
 
 
-@replaces(Homes, "_resolution", "crowd")
+@replaces(LockResolver, "_resolution", "crowd")
 async def undecided_counts_as_aborted(honest, *arguments):
-    fate = await honest(*arguments)
-    return ABORTED if fate == UNDECIDED else fate
+    resolution = await honest(*arguments)
+    return ABORTED if resolution == UNDECIDED else resolution
 
 
 @replaces(AttemptRun, "to_verdict", "doubt")
@@ -127,7 +133,7 @@ async def an_unknown_decision_counts_as_aborted(honest, self):
         raise
 
 
-@replaces(Homes, "finish", "orphan")
+@replaces(LockResolver, "finish", "orphan")
 async def a_decision_is_forgotten_unconfirmed(honest, *arguments):
     await honest(*arguments)
     return []
@@ -192,5 +198,5 @@ def the_commit_time_ignores_the_votes(honest, self, numbers):
 
 
 @replaces(steps, "finish", "orphan", "not the one commit time")
-def each_item_has_its_own_commit_time(honest, table, lock, fate, write_view):
-    return honest(table, lock, fate and write_view.stamp(), write_view)
+def each_item_has_its_own_commit_time(honest, table, lock, resolution, write_view):
+    return honest(table, lock, resolution and write_view.stamp(), write_view)

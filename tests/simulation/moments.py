@@ -12,11 +12,11 @@ from typing import Any, NamedTuple
 
 from simulation.cluster_world import ClusterWorld
 from simulation.world import Node
-from stator_core.formats import log_format
-from stator_core.formats.transaction_format import KINDS
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.doors import Operation
-from stator_node.transport.server import OwnRequest, Request
+from stator_core.model.formats import log_format
+from stator_core.model.formats.transaction_format import KINDS
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.transport.server import OwnRequest, Request
+from stator_node.interfaces import Operation
 
 NAMES = ("PREPARE", "DECIDE", "FINISH", "ABORT", "FATE", "READ_TOGETHER", "WRITE_ONCE")
 REQUESTS = {OperationCode[name]: name for name in NAMES}

@@ -1,4 +1,4 @@
-"""One seed of a global table in two or three Regions: a plot of `region_plots.py`, then calm.
+"""One seed of a global table in two or three Regions: a plot of `region_scenarios.py`, then calm.
 
 In the end all disks must hold the same items and tombstones, with the same versions. Indexes must
 show those items, and items and streams must satisfy `last_writer_checker.py`.
@@ -22,10 +22,10 @@ from simulation.commands import Commands
 from simulation.last_writer_checker import check_item
 from simulation.promise import PromiseBroken
 from simulation.region_clients import TABLE, UNKNOWN, RegionClients, value_of
-from simulation.region_plots import PLOTS
+from simulation.region_scenarios import PLOTS
 from simulation.region_world import OneProcess, ThreeZones
 from stator_core.errors import ResourceInUseException, ResourceNotFoundException
-from stator_node.replication import reading
+from stator_node.features.global_tables.replication import reading
 from support.table_bodies import create_body
 
 NAMES = ("eu-west-1", "us-east-1", "ap-south-1")

@@ -11,34 +11,34 @@ from simulation import cluster_checks
 from simulation.bank_world import holds
 from simulation.cluster_world import TTL_ROUND_SECONDS
 from simulation.region_clients import TABLE
-from stator_core.formats import item_format
-from stator_core.formats.transaction_format import LOCK, TOMBSTONE
-from stator_core.keys.key_format import IDENTIFIER_BYTES
-from stator_node.borders.calls import RegionCalls
-from stator_node.borders.port import RegionPort
-from stator_node.cluster.errand import Errands
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.commit.group_commit import GroupCommit
-from stator_node.commit.replica import Replica
-from stator_node.commit.sync_thread import SyncThread
-from stator_node.doors import Caller
-from stator_node.operations.streams import StreamOperations
+from stator_core.model.formats import item_format
+from stator_core.model.formats.transaction_format import LOCK, TOMBSTONE
+from stator_core.model.keys.key_format import IDENTIFIER_BYTES
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.sync_thread import SyncThread
+from stator_node.engine.local.expiries import LocalExpiries
+from stator_node.engine.local.router import Router
+from stator_node.engine.local.streams import LocalStreams
+from stator_node.engine.local.table_work import LocalTableWork
+from stator_node.engine.operations.streams import StreamOperations
+from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.routing.streams import ClusterStreams
+from stator_node.engine.supervisor.table_work import ClusterTableWork
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.tables.statistics import TableCounter
+from stator_node.engine.transport.frame_format import Status
+from stator_node.features.global_tables.links.calls import RegionCalls
+from stator_node.features.global_tables.links.server import RegionServer
+from stator_node.features.global_tables.membership.service import GlobalTables
+from stator_node.features.global_tables.node_requests import replicate
+from stator_node.features.global_tables.replication.local import LocalReplication
+from stator_node.features.global_tables.replication.remote import ClusterReplication
+from stator_node.interfaces import Caller
 from stator_node.pending import as_pending, wait
-from stator_node.regions.service import GlobalTables
-from stator_node.replication.remote import ClusterReplication
-from stator_node.routing.router import ClusterRouter
-from stator_node.routing.streams import ClusterStreams
-from stator_node.single.expiries import LocalExpiries
-from stator_node.single.replication import LocalReplication
-from stator_node.single.router import Router
-from stator_node.single.streams import LocalStreams
-from stator_node.single.table_work import LocalTableWork
-from stator_node.storage_node.replication_requests import replicate
-from stator_node.supervisor.table_work import ClusterTableWork
-from stator_node.tables.catalog import Catalog
-from stator_node.tables.life import TableLife
-from stator_node.tables.statistics import TableCounter
-from stator_node.transport.frame_format import Status
 
 ACCOUNT = "000000000000"
 PORT = 8002
@@ -94,10 +94,10 @@ class Region:
         return RegionCalls(self.name, node.clock, node.world.random.random, is_private=bool)
 
     def _control(self, catalog, work, items, calls):
-        self.catalog, self.journals, clock = catalog, items.journals, self.front.clock
-        life = TableLife(catalog, work, clock, delay_seconds=0.0, account=ACCOUNT)
+        self.catalog, self.region_logs, clock = catalog, items.region_logs, self.front.clock
+        life = TableLifecycle(catalog, work, clock, delay_seconds=0.0, account=ACCOUNT)
         tables = GlobalTables(self.name, self._endpoints, catalog, life, items, calls.ask, clock)
-        self.start(RegionPort(self.name, items.arrivals.take, tables.hear).start("", PORT))
+        self.start(RegionServer(self.name, items.arrivals.take, tables.receive).start("", PORT))
         life.resume()
         self.start(tables.run())
         self.on_start(self)
@@ -165,8 +165,12 @@ class ThreeZones(Region):
         product.items.handle = handle_or_refuse
 
     def _boot(self, node, catalog, view, supervisor):
-        errands = Errands(view, node.clock, node.world.random.random)
+        partition_calls = PartitionCalls(view, node.clock, node.world.random.random)
         work = ClusterTableWork(catalog, view, supervisor)
-        life, own = self._control(catalog, work, ClusterReplication(errands), self._calls(node))
-        streams = StreamOperations(ClusterStreams(view, errands, view), node.clock)
-        self.router = ClusterRouter(view, errands, life.operations() | streams.operations() | own)
+        life, own = self._control(
+            catalog, work, ClusterReplication(partition_calls), self._calls(node)
+        )
+        streams = StreamOperations(ClusterStreams(view, partition_calls, view), node.clock)
+        self.router = ClusterRouter(
+            view, partition_calls, life.operations() | streams.operations() | own
+        )

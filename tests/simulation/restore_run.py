@@ -12,15 +12,15 @@ from simulation.cluster_world import CONSOLE
 from simulation.faults import EVERYTHING, Faults, Rhythm
 from simulation.promise import PromiseBroken
 from simulation.workloads import CALLER, FOLLOWED, execute
-from stator_core.archive.lines import Moment
 from stator_core.errors import InternalServerError, ServiceUnavailable
-from stator_core.requests.backups import recovery
-from stator_node.backups.item_sinks import ClusterSink
-from stator_node.backups.service import BackupService
-from stator_node.cluster.errand import Errands
+from stator_core.features.backups.archive.timelines import Moment
+from stator_core.features.backups.requests import recovery
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.supervisor.table_work import ClusterTableWork
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.backups.jobs.item_sinks import ClusterSink
+from stator_node.features.backups.jobs.service import BackupService
 from stator_node.pending import wait
-from stator_node.supervisor.table_work import ClusterTableWork
-from stator_node.tables.life import TableLife
 from support.memory_store import MemoryStore, at_once
 
 COPY = "copy"
@@ -39,9 +39,14 @@ class RestoreRun:
         # The bank's tables have not got their identifiers from the catalog.
         next(each for each in catalog.identifiers() if each > FOLLOWED.indexes[-1].identifier)
         work = ClusterTableWork(catalog, view, supervisor)
-        life = TableLife(catalog, work, clock, delay_seconds=0.0, account=CALLER.account)
-        sink, keeper = ClusterSink(Errands(view, clock, lambda: 0.5)), self.archived.keeper
-        self.service = BackupService(node.disk, catalog, life, sink, keeper, store, clock, None)
+        life = TableLifecycle(catalog, work, clock, delay_seconds=0.0, account=CALLER.account)
+        sink, archive_manager = (
+            ClusterSink(PartitionCalls(view, clock, lambda: 0.5)),
+            self.archived.archive_manager,
+        )
+        self.service = BackupService(
+            node.disk, catalog, life, sink, archive_manager, store, clock, None
+        )
         if COPY in catalog.tables:
             node.loop.call_soon(life.resume)
         node.loop.create_task(self.service.run())
@@ -68,7 +73,7 @@ class RestoreRun:
     async def _begin(self):
         # The console's splits were not on record, and some have been merged away since.
         self.cluster.supervisor._take_id(self.bank.commands._child_id)
-        times = recovery.times_of(self.archived.keeper.window(FOLLOWED))
+        times = recovery.times_of(self.archived.archive_manager.window(FOLLOWED))
         body = {"SourceTableName": FOLLOWED.name, "TargetTableName": COPY, "ClientToken": COPY}
         body["RestoreDateTime"] = round(self.world.random.uniform(*times), 3)
         await wait(self.service.operations()["StatorRestore"](body, CALLER))

@@ -34,7 +34,7 @@ class Step(NamedTuple):
     count: int = 0
 
 
-class Deed(NamedTuple):
+class Transaction(NamedTuple):
     name: str
     steps: tuple[Step, ...]
     invoked: int
@@ -69,7 +69,7 @@ class Position(NamedTuple):
     used: int = 0
 
 
-def check(history: Sequence[Deed], *, moves_max: int = MOVES_MAX) -> Verdict:
+def check(history: Sequence[Transaction], *, moves_max: int = MOVES_MAX) -> Verdict:
     """Unknown deeds of which nobody has seen a value seldom happened: it first tries with few."""
     ordered = sorted(history, key=lambda deed: deed.invoked)
     known = [deed for deed in ordered if deed.returned is not None]
@@ -88,7 +88,11 @@ def check(history: Sequence[Deed], *, moves_max: int = MOVES_MAX) -> Verdict:
 
 
 def _search(
-    known: Sequence[Deed], unknown: Sequence[Deed], unseen: int, most: int, moves_max: int
+    known: Sequence[Transaction],
+    unknown: Sequence[Transaction],
+    unseen: int,
+    most: int,
+    moves_max: int,
 ) -> Verdict:
     """Depth first, from no items at all, with at `most` so many of the `unseen`."""
     furthest = Position({step.key: ABSENT for deed in (*known, *unknown) for step in deed.steps})
@@ -120,7 +124,9 @@ def _search(
     return Verdict("violated", f"not serializable: {_stuck(known, furthest)}", moves=moves)
 
 
-def _readers(known: Sequence[Deed], unknown: Sequence[Deed]) -> dict[tuple[str, str], int]:
+def _readers(
+    known: Sequence[Transaction], unknown: Sequence[Transaction]
+) -> dict[tuple[str, str], int]:
     """For each key and value that is written once, and so never comes back: who needs it."""
     steps = [step for deed in (*known, *unknown) for step in deed.steps]
     written = Counter((step.key, step.value) for step in steps if step.verb in WRITING)
@@ -132,7 +138,7 @@ def _readers(known: Sequence[Deed], unknown: Sequence[Deed]) -> dict[tuple[str, 
     return readers
 
 
-def _ready(known: Sequence[Deed], done: int) -> list[tuple[int, Deed]]:
+def _ready(known: Sequence[Transaction], done: int) -> list[tuple[int, Transaction]]:
     """The deeds that nothing else has to precede, with their bits, the first to return first."""
     ready, horizon = [], float("inf")
     for number in range((~done & (done + 1)).bit_length() - 1, len(known)):
@@ -145,7 +151,9 @@ def _ready(known: Sequence[Deed], done: int) -> list[tuple[int, Deed]]:
     return sorted(ready, key=lambda each: each[1].returned)
 
 
-def _following(known: Sequence[Deed], unknown: Sequence[Deed], at: Position) -> Iterator[Position]:
+def _following(
+    known: Sequence[Transaction], unknown: Sequence[Transaction], at: Position
+) -> Iterator[Position]:
     ready = _ready(known, at.done)
     for bit, deed in ready:
         only_reads = all(step.verb not in WRITING for step in deed.steps)
@@ -161,12 +169,12 @@ def _following(known: Sequence[Deed], unknown: Sequence[Deed], at: Position) -> 
                 yield Position(items, at.done, at.used | 1 << number)
 
 
-def _stuck(known: Sequence[Deed], at: Position) -> str:
+def _stuck(known: Sequence[Transaction], at: Position) -> str:
     lines = [f"{at.done.bit_count()} of {len(known)} deeds leave {at.items}, and then comes"]
     return "\n  ".join(lines + [str(deed) for _, deed in _ready(known, at.done)])
 
 
-def write_deeds(path: Path, history: Iterable[Deed]) -> None:
+def write_deeds(path: Path, history: Iterable[Transaction]) -> None:
     """As porcupine reads them."""
     told = [deed._asdict() | {"steps": [each._asdict() for each in deed.steps]} for deed in history]
     path.write_text(json.dumps(told), encoding="utf-8")

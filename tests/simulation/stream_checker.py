@@ -13,8 +13,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from simulation.promise import PromiseBroken
-from stator_core.followers.stream_shards import Shard, Shards
-from stator_core.formats.change_format import Change
+from stator_core.model.feeds.stream_shards import Shard, Shards
+from stator_core.model.formats.change_format import Change
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,10 +29,10 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ServiceUnavailable,
 )
-from stator_core.followers.stream import sequence_number, stamp_of_sequence_number
-from stator_core.keys import keys
-from stator_core.tables.arn import stream_arn
-from stator_core.tables.table import Table
+from stator_core.model.feeds.stream import sequence_number, stamp_of_sequence_number
+from stator_core.model.keys import keys
+from stator_core.model.tables.arn import stream_arn
+from stator_core.model.tables.table import Table
 
 TURN_SECONDS = 0.1
 DESCRIBE_LIMITS = (1, 2, 100)

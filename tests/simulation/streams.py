@@ -321,7 +321,7 @@ class Streams:
     def _tell_reset(self, end: StreamEnd, peer: StreamEnd) -> None:
         world = self.network.world
 
-        def hear() -> None:
+        def receive() -> None:
             if not self.network.reaches(end.name, peer.name) or peer.loop.dead:
                 return
             if peer.loop.node.has_power:
@@ -329,7 +329,7 @@ class Streams:
                 error = ConnectionResetError(104, "reset by the peer")
                 peer.loop.call_soon(peer.lose, error)
 
-        world.at(world.now + self.network.delay(end.name, peer.name, 0), hear)
+        world.at(world.now + self.network.delay(end.name, peer.name, 0), receive)
 
     def forget(self, end: StreamEnd) -> None:
         """An end is over; the connection is when both are."""

@@ -1,4 +1,4 @@
-"""One seed of a strong table in three Regions: a plot of `strong_plots.py`, then calm.
+"""One seed of a strong table in three Regions: a plot of `strong_scenarios.py`, then calm.
 
 The history of all Regions together must be linearizable. In the end every replica serves, all have
 the same bytes and the same stream, and a witness has no items.
@@ -14,7 +14,7 @@ from simulation.promise import PromiseBroken
 from simulation.region_clients import TABLE
 from simulation.region_run import LOOK_SECONDS, STREAM, RegionRun, play
 from simulation.strong_clients import StrongClients, check_stream
-from simulation.strong_plots import PLOTS
+from simulation.strong_scenarios import PLOTS
 from support.history_load import item_of
 from support.table_bodies import create_body
 

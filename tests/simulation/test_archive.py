@@ -6,16 +6,21 @@ import pytest
 
 from simulation import archive_run
 from simulation.world import SimulationFailed
-from stator_core.archive import spans
-from stator_node.archive import reader
-from stator_node.backups import item_sinks
+from stator_core.engine.partitions import archive_spans
+from stator_node.features.backups.archive import reader
+from stator_node.features.backups.jobs import item_sinks
 
 pytestmark = pytest.mark.long
 
 # What is replaced and by what, and the harm that it does.
 MISTAKES = {
     "no commit time": (reader, "_time", lambda change: change.stamp, "is restored"),
-    "a merge covers nothing": (spans, "inherited", lambda *_: (), "is not whole|lacks the segment"),
+    "a merge covers nothing": (
+        archive_spans,
+        "inherited",
+        lambda *_: (),
+        "is not whole|lacks the segment",
+    ),
     "a batch is lost": (item_sinks, "_listed", lambda _: b"[]", "is filled with"),
 }
 

@@ -16,11 +16,11 @@ import pytest
 
 from simulation import cluster_run, commands
 from simulation.world import SimulationFailed
-from stator_core.followers import expiry
-from stator_node.commit.raft_commit import RaftCommit
-from stator_node.followers import cluster_expiries
-from stator_node.partitions import proposing
-from stator_node.routing.streams import ClusterStreams
+from stator_core.model.feeds import expiry
+from stator_node.engine.commit.raft_commit import RaftCommit
+from stator_node.engine.feeds import cluster_expiries
+from stator_node.engine.replicas import proposing
+from stator_node.engine.routing.streams import ClusterStreams
 
 FIRST_SEED = 0
 STREAMED_SEEDS = [seed for seed in range(40) if cluster_run.has_stream(seed)]

@@ -16,8 +16,8 @@ from simulation.bank_world import LOOK_SECONDS, BankWorld, holds
 from simulation.cluster_world import ClusterWorld, Shape
 from simulation.moments import Moment
 from simulation.workloads import FOLLOWED, SPREAD
-from stator_core.formats.transaction_format import DECISION, LOCK
-from stator_node.partitions.host import TICK_SECONDS
+from stator_core.model.formats.transaction_format import DECISION, LOCK
+from stator_node.engine.replicas.host import TICK_SECONDS
 
 TABLES = (SPREAD, FOLLOWED.changed(global_indexes=()))
 ROLES = {"gateway": "g1", "home": "n1", "participant": "n2"}

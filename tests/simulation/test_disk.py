@@ -8,8 +8,8 @@ import pytest
 
 from simulation.disk import DiskSettings, SimulatedDisk
 from stator_core.errors import DynamoDBError
-from stator_core.formats import item_format
-from stator_node.doors import StorageFailed
+from stator_core.model.formats import item_format
+from stator_node.interfaces import StorageFailed
 
 
 def disk(seed: int = 1, settings: DiskSettings | None = None) -> SimulatedDisk:

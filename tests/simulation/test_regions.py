@@ -6,16 +6,16 @@ import asyncio
 
 import pytest
 
-from simulation import region_plots as plots
 from simulation import region_run
+from simulation import region_scenarios as plots
 from simulation.world import SimulationFailed
-from stator_core.partitions import partition
-from stator_core.regions.versions import following
-from stator_node.regions.controller import Controller
-from stator_node.replication import reading
-from stator_node.replication.reading import changes_after
-from stator_node.replication.sender import Sender
-from stator_node.storage_node import replication_requests
+from stator_core.engine.partitions import partition
+from stator_core.model.replicas.versions import following
+from stator_node.features.global_tables import node_requests
+from stator_node.features.global_tables.membership.controller import Controller
+from stator_node.features.global_tables.replication import reading
+from stator_node.features.global_tables.replication.reading import changes_after
+from stator_node.features.global_tables.replication.sender import Sender
 
 
 def one_ahead(*asked):
@@ -55,7 +55,7 @@ MISTAKES = {
     "no round for an older copy": (NO_ROUND, (plots.put_back, (1, 1), "differ by")),
     "no round after giving up": (NO_ROUND, (plots.given_up, (1, 1, 1), "differ by")),
     "writes pass older locks": (
-        (replication_requests, "_check_older_locks", lambda *_: None),
+        (node_requests, "_check_older_locks", lambda *_: None),
         (plots.outage, (3, 1), WRONG_ITEM),
     ),
     "the last round passes locks": (

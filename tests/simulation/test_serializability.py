@@ -6,8 +6,8 @@ import itertools
 
 import pytest
 
-from simulation.example_deeds import RIGHT, WRONG, drawn
-from simulation.serializability import ABSENT, Deed, after, check
+from simulation.example_transactions import RIGHT, WRONG, drawn
+from simulation.serializability import ABSENT, Transaction, after, check
 
 
 @pytest.mark.parametrize("name", RIGHT | WRONG)
@@ -27,7 +27,7 @@ def test_it_agrees_with_trying_every_order() -> None:
     assert 20 < sum(expected) < 130
 
 
-def explains(order: tuple[Deed, ...]) -> bool:
+def explains(order: tuple[Transaction, ...]) -> bool:
     items = dict.fromkeys("xyz", ABSENT)
     for number, deed in enumerate(order):
         returns = [each.returned for each in order[number:] if each.returned is not None]

@@ -8,8 +8,8 @@ import pytest
 
 from simulation.promise import PromiseBroken
 from simulation.stream_checker import PartitionFeed, check_stream
-from stator_core.followers import stream_shards
-from stator_core.formats.change_format import Change, ChangeFlag
+from stator_core.model.feeds import stream_shards
+from stator_core.model.formats.change_format import Change, ChangeFlag
 
 LEFT, RIGHT = b"left", b"right"
 WHOLE = stream_shards.opened((), 1, "label", "KEYS_ONLY", 0)

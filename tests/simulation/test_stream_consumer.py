@@ -14,14 +14,14 @@ from simulation.stream_checker import PartitionFeed
 from simulation.stream_consumer import StreamConsumer
 from simulation.workloads import STREAMED
 from stator_core.clock import stamp_at
-from stator_core.followers import stream_shards
-from stator_core.followers.stream import Stream, streams_of
-from stator_core.followers.stream_shards import Shard
-from stator_core.formats.change_format import Change, ChangeFlag
-from stator_core.keys import keys
+from stator_core.model.feeds import stream_shards
+from stator_core.model.feeds.stream import Stream, streams_of
+from stator_core.model.feeds.stream_shards import Shard
+from stator_core.model.formats.change_format import Change, ChangeFlag
+from stator_core.model.keys import keys
 from stator_core.requests.streams.get_records import FeedPage, RecordsAnswer
+from stator_node.engine.operations.streams import StreamOperations
 from stator_node.memory import ManualClock
-from stator_node.operations.streams import StreamOperations
 from support.virtual_time import run
 
 NOW = 1_800_000_000.0

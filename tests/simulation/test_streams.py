@@ -9,9 +9,9 @@ import pytest
 
 from simulation.network import LinkSettings
 from simulation.world import Node, World
-from stator_node.transport.frame_format import Hello, Status
-from stator_node.transport.links import Address, Links
-from stator_node.transport.server import FrameServer, Request
+from stator_node.engine.transport.frame_format import Hello, Status
+from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.server import FrameServer, Request
 
 PORT = 7000
 

@@ -6,14 +6,14 @@ import asyncio
 
 import pytest
 
-from simulation import strong_plots as plots
 from simulation import strong_run
+from simulation import strong_scenarios as plots
 from simulation.world import SimulationFailed
-from stator_core.journal.member import Member
-from stator_core.journal.ordering import Ordering
+from stator_core.features.global_tables.strong.member import Member
+from stator_core.features.global_tables.strong.ordering import Ordering
+from stator_node.features.global_tables.node_requests import HostedSource
+from stator_node.features.global_tables.strong.items import StrongItems
 from stator_node.pending import as_pending
-from stator_node.storage_node.replication_requests import HostedSource
-from stator_node.strong.items import StrongItems
 
 pytestmark = pytest.mark.long
 SMALL = (1, 1, 1)

@@ -18,8 +18,8 @@ from simulation.linearizability import check
 from simulation.network import LinkSettings
 from simulation.no_lost_write_checker import NoLostWriteChecker
 from simulation.world import Node, SimulationFailed, World
-from stator_node.doors import StorageFailed
-from stator_node.partitions.sync_loop import SyncLoop
+from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.interfaces import StorageFailed
 
 NAMES = ("n1", "n2", "n3")
 HOSTILE = LinkSettings(loss=0.05, duplicate=0.05, reorder=0.1)
@@ -32,10 +32,10 @@ class Gossip:
         self.node = node
         self.known = dict(node.disk.content("items"))
         self.sync = SyncLoop(node.disk, node.loop, lambda _: node.kill())
-        node.world.network.listen(node.name, self.hear)
+        node.world.network.listen(node.name, self.receive)
         node.loop.call_later(0.01, self.tell)
 
-    def hear(self, source: str, payload: bytes) -> None:
+    def receive(self, source: str, payload: bytes) -> None:
         self.known[payload] = source.encode()
         self.sync.append([("items", payload, source.encode())], lambda: None)
 

@@ -11,15 +11,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from simulation import cluster_run
-from simulation.ambushes import ANY, Ambushes
 from simulation.bank import READS, WRITES
 from simulation.bank_world import BankWorld, Client
 from simulation.cluster_run import Report
 from simulation.cluster_world import CONSOLE, ClusterWorld, Shape
 from simulation.commands import WEIGHTS
 from simulation.faults import EVERYTHING, Faults, Rhythm
+from simulation.targeted_faults import ANY, TargetedFaults
 from simulation.workloads import SPREAD, STREAMED
-from stator_core.tables.table import StreamSpecification
+from stator_core.model.tables.table import StreamSpecification
 
 ALL = WRITES | READS
 TRANSFERS = {"transfer": 1}
@@ -168,7 +168,7 @@ def run(seed: int) -> Report:
         if plot.commands:
             bank.commands.weights, bank.commands.haste = plot.commands, 3
             bank.commands.partitions_max = plot.partitions_max
-        ambushes = Ambushes(bank, plot.ambushes)
+        ambushes = TargetedFaults(bank, plot.ambushes)
         bank.repeats = plot.repeats
         bank.admit({"g1": plot.first, "g2": plot.second})
         cluster.run(plot.seconds)

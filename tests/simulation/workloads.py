@@ -27,8 +27,8 @@ from stator_core.errors import (
     ServiceUnavailable,
     ThrottlingException,
 )
-from stator_core.keys import keys
-from stator_core.tables.table import (
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import (
     Index,
     IndexProjection,
     KeyAttribute,
@@ -36,7 +36,7 @@ from stator_core.tables.table import (
     StreamSpecification,
     Table,
 )
-from stator_node.doors import Caller
+from stator_node.interfaces import Caller
 from stator_node.pending import Pending, wait
 
 CALLER = Caller("AKIASIMULATED", "000000000000", "eu-central-1")

@@ -6,8 +6,8 @@ import json
 from contextlib import closing
 from typing import Any
 
-from stator_core.policies.documents import parse
-from stator_core.policies.principal import Named, Principal, PrincipalType
+from stator_core.model.policies.documents import parse
+from stator_core.model.policies.principal import Named, Principal, PrincipalType
 
 
 def statement(

@@ -12,9 +12,9 @@ import pytest
 from botocore.validate import ParamValidator
 
 from stator_core.errors import DynamoDBError
-from stator_core.policies.decisions import Ask, decide
-from stator_node.accounts.book import Book
-from stator_node.doors import Caller
+from stator_core.model.policies.decisions import AccessRequest, decide
+from stator_node.features.access.accounts.account_store import AccountStore
+from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock, MemoryItemStore
 
 NUMBER = "111122223333"
@@ -53,7 +53,7 @@ class Iam:
     def __init__(self, store=None, seed=0):
         self.store, self.clock, self.failures = store or MemoryItemStore(), ManualClock(NOW), []
         noise = random.Random(seed).randbytes
-        self.book = Book(self.store, self.failures.append, self.clock, NUMBER, noise)
+        self.book = AccountStore(self.store, self.failures.append, self.clock, NUMBER, noise)
         self.directory = self.book.directory
         self.access_key = "ADMINISTRATOR"
 
@@ -82,4 +82,4 @@ class Iam:
 
     def may(self, key, action="dynamodb:GetItem"):
         principal = self.directory.find(key, "").principal
-        return decide(principal, Ask(action, TABLE)).allowed
+        return decide(principal, AccessRequest(action, TABLE)).allowed

@@ -2,11 +2,11 @@
 
 import asyncio
 
-from stator_node.doors import FAMILIES
+from stator_node.interfaces import FAMILIES
 from support.archived_table import ArchivedTable
 from support.one_node import Node, table_body
+from support.scripted_links import LoopClock
 from support.slow_disk import SlowDisk
-from support.told_links import LoopClock
 
 
 class SetClock(LoopClock):
@@ -21,7 +21,7 @@ async def music(days=35, **members):
     await node.create(table_body() | members)
     it = ArchivedTable(node)
     await it.put("abc", "first")
-    await it.keeper.set_recovery(it.table, days)
+    await it.archive_manager.set_recovery(it.table, days)
     return it
 
 

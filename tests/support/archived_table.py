@@ -6,10 +6,10 @@ import asyncio
 
 import orjson
 
-from stator_core.archive.lines import Moment
 from stator_core.clock import stamp_at
-from stator_node.archive.reader import Reader
-from stator_node.buckets.bucket import StoreFailed
+from stator_core.features.backups.archive.timelines import Moment
+from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.reader import Reader
 from support.memory_store import at_once
 
 
@@ -26,8 +26,8 @@ class ArchivedTable:
         self.history = []
 
     @property
-    def keeper(self):
-        return self.process.keeper
+    def archive_manager(self):
+        return self.process.archive_manager
 
     @property
     def table(self):
@@ -35,7 +35,7 @@ class ArchivedTable:
 
     @property
     def window(self):
-        return self.keeper.window(self.table)
+        return self.archive_manager.window(self.table)
 
     def now(self):
         return stamp_at(int(self.process.clock.now() * 1000))
@@ -58,9 +58,9 @@ class ArchivedTable:
         await asyncio.sleep(0.01)
 
     async def backup(self, name):
-        await self.keeper.pin_now(name, self.table, {"of": name})
+        await self.archive_manager.retain_now(name, self.table, {"of": name})
         async with asyncio.timeout(20):
-            return await self.keeper.until_whole(name)
+            return await self.archive_manager.until_whole(name)
 
     async def restored(self, moment):
         async with self.reader.state(moment) as state:
@@ -73,4 +73,4 @@ class ArchivedTable:
         assert self.history
         for moment, items in self.history:
             assert await self.restored(moment) == items
-        assert self.keeper.status()["trouble"] is None
+        assert self.archive_manager.status()["trouble"] is None

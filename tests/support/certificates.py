@@ -14,8 +14,8 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-from stator_node.transport.frame_format import FRAME_HEADER, Kind, decode_refusal
-from stator_node.transport.tls_files import TlsFiles
+from stator_node.engine.transport.frame_format import FRAME_HEADER, Kind, decode_refusal
+from stator_node.engine.transport.tls_files import TlsFiles
 
 ANSWER_SECONDS = 5.0
 

@@ -14,7 +14,7 @@ from pathlib import Path
 MAKE_AND_DIE = """
 import os, sys
 from pathlib import Path
-from stator_node.storage.rocksdb import RocksItemStore
+from stator_node.engine.storage.rocksdb import RocksItemStore
 store = RocksItemStore(Path(sys.argv[1]))
 for number in range(int(sys.argv[2])):
     store.write([("items", b"key%05d" % number, b"value %05d " % number * 20)], sync=False)

@@ -14,17 +14,17 @@ from types import SimpleNamespace
 import botocore.session
 
 from fuzz import seeds
-from stator_core.permissions.operations import OF_THE_ACCOUNT, READERS
-from stator_node.access.definitions import QUESTIONS
+from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT, READERS
+from stator_node.engine.routing.remote_tables import RemoteTables
+from stator_node.features.access.authorization.definitions import EXPLAIN_OPERATIONS
 from stator_node.processes.features import Features
-from stator_node.routing.remote_tables import RemoteTables
 from support.access_policies import allow, document
 from support.table_bodies import create_body
 
 _NOTHING = SimpleNamespace(operations=dict)
 _OF_CONTROL = RemoteTables(_NOTHING, _NOTHING, _NOTHING).operations(Features().names())
 _SERVED = {*_OF_CONTROL, *seeds.BODIES}
-OPERATIONS = sorted({*_SERVED, *READERS, *OF_THE_ACCOUNT, *QUESTIONS})
+OPERATIONS = sorted({*_SERVED, *READERS, *OF_THE_ACCOUNT, *EXPLAIN_OPERATIONS})
 ID = "01700000000000-0123abcd"
 # A member with such a name is sent wherever an operation has it.
 NAMING = re.compile(r"(Table|Backup|Export|Import|Stream|Resource)(Name|Arn|ARN|Id)$|^AlarmNames?$")

@@ -9,9 +9,9 @@ from typing import Any
 
 import orjson
 
-from stator_core.followers import expiry
-from stator_core.formats import item_format
-from stator_core.keys import keys
+from stator_core.model.feeds import expiry
+from stator_core.model.formats import item_format
+from stator_core.model.keys import keys
 from support.one_node import Node, item, table_body
 
 NAME = "Music"

@@ -14,9 +14,9 @@ import pytest
 from hypothesis import strategies as st
 
 from stator_core.errors import ValidationException
-from stator_core.expressions.evaluate import Condition, compile_condition
-from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.values.item import Item
+from stator_core.model.expressions.evaluate import Condition, compile_condition
+from stator_core.model.expressions.substitutions import Layer, Substitutions
+from stator_core.model.values.item import Item
 
 NAMES = {"#a": "alpha", "#b": "beta", "#same": "alpha"}
 VALUES: dict[str, Any] = {

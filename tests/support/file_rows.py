@@ -4,7 +4,7 @@ import asyncio
 import itertools
 
 from stator_core.requests.tables import create_table
-from stator_node.files.reading import rows_of
+from stator_node.features.backups.files.reading import rows_of
 
 BOATS = {
     "TableName": "boats",

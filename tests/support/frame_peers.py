@@ -16,10 +16,10 @@ from typing import Any, Literal, TypeVar
 import uvloop
 
 from stator_node.clock import SystemClock
+from stator_node.engine.transport.frame_format import Hello, Kind, Status, encode_hello
+from stator_node.engine.transport.links import Address, Answer, Links
+from stator_node.engine.transport.server import FrameServer, Request
 from stator_node.pending import Pending, wait
-from stator_node.transport.frame_format import Hello, Kind, Status, encode_hello
-from stator_node.transport.links import Address, Answer, Links
-from stator_node.transport.server import FrameServer, Request
 
 T = TypeVar("T")
 HOST = "127.0.0.1"

@@ -1,6 +1,6 @@
 """Clients that write down what they do, and what becomes of it: the load of tests that hurt.
 
-Each client is a thread with an API client of its own (`history_doors.py`) and one request at a
+Each client is a thread with an API client of its own (`history_clients.py`) and one request at a
 time, on a few keys that all of them share. What it asks and hears goes into a history
 (`simulation/history.py`), which two checkers look at afterwards. An answer that says "not begun"
 (503) counts as that, so that a server which says so and does it after all is found out; anything
@@ -19,7 +19,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from cluster import judge
+from cluster import porcupine_checker
 from simulation.history import (
     HistoryWriter,
     Operation,
@@ -30,7 +30,7 @@ from simulation.history import (
 )
 from simulation.linearizability import check
 from support.blackbox import wait_for
-from support.history_doors import ANSWER_SECONDS, Door
+from support.history_clients import ANSWER_SECONDS, ApiClient
 
 REGISTERS = ("r0", "r1", "r2", "r3")
 COUNTERS = ("c0", "c1")
@@ -42,7 +42,7 @@ Body = dict[str, Any]
 class Client(threading.Thread):
     """One client. It ends when the load stops."""
 
-    def __init__(self, load: Load, number: int, door: Door, seed: int) -> None:
+    def __init__(self, load: Load, number: int, door: ApiClient, seed: int) -> None:
         super().__init__(name=f"client-{number}", daemon=True)
         self._load = load
         self._door = door
@@ -166,7 +166,13 @@ class Load:
     """Several clients at once, one for each API, their history, and what they went through."""
 
     def __init__(
-        self, doors: Sequence[Door], folder: Path, seed: int, *, table: str, pause_seconds: float
+        self,
+        doors: Sequence[ApiClient],
+        folder: Path,
+        seed: int,
+        *,
+        table: str,
+        pause_seconds: float,
     ) -> None:
         self.table = table
         self.pause_seconds = pause_seconds
@@ -259,7 +265,7 @@ class Load:
 
 @contextmanager
 def judged_load(
-    doors: Sequence[Door], folder: Path, seed: int, *, table: str, pause_seconds: float
+    doors: Sequence[ApiClient], folder: Path, seed: int, *, table: str, pause_seconds: float
 ) -> Iterator[Load]:
     """Clients at work, one for each API; at the end their history is checked."""
     load = Load(doors, folder, seed, table=table, pause_seconds=pause_seconds)
@@ -307,8 +313,8 @@ def assert_linearizable(operations: list[Operation], path: Path) -> None:
     ours = check(operations)
     assert ours.answer == "linearizable", ours.explanation
     try:
-        theirs = judge.verdict(path)
-    except judge.NoGo as error:
+        theirs = porcupine_checker.verdict(path)
+    except porcupine_checker.NoGo as error:
         print(f"judged by ourselves alone: {error}")
         return
     assert theirs.answer == "linearizable", theirs.lines

@@ -1,6 +1,6 @@
 """The HTTP door on loopback, an executor that does as the test says, and a client of raw bytes.
 
-Used by the tests of `stator_node.gateway`. Time stands still unless the test moves it: the door's
+Used by the tests of `stator_node.api`. Time stands still unless the test moves it: the door's
 sweep is called by the test, never by a timer.
 """
 
@@ -20,12 +20,12 @@ from botocore.auth import SigV4Auth, SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
-from stator_node.doors import Caller
-from stator_node.gateway.access_keys import AccessKeys
-from stator_node.gateway.http.door import HttpDoor
-from stator_node.gateway.http.limits import HttpLimits
-from stator_node.gateway.http.parser import RequestParser
-from stator_node.gateway.sigv4 import SignatureVerifier
+from stator_node.api.access_keys import AccessKeys
+from stator_node.api.http.limits import HttpLimits
+from stator_node.api.http.parser import RequestParser
+from stator_node.api.http.server import HttpServer
+from stator_node.api.sigv4 import SignatureVerifier
+from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 
@@ -139,7 +139,7 @@ class RawClient:
 class Served:
     """A door that is listening, and what surrounds it."""
 
-    door: HttpDoor
+    door: HttpServer
     clock: ManualClock
     clients: list[RawClient] = field(default_factory=list)
 
@@ -163,7 +163,7 @@ async def serving(
 ) -> AsyncIterator[Served]:
     clock = ManualClock()
     keys = access_keys or AccessKeys.any_key()
-    door = HttpDoor(
+    door = HttpServer(
         executor,
         SignatureVerifier(keys, clock),
         clock,

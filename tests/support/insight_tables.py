@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from stator_core.insights.history import History
-from stator_core.insights.tally import Subject, Tally, subjects_of
-from stator_core.keys import keys
-from stator_core.tables.table import ALL_KEYS, Insight, Table
+from stator_core.features.monitoring.insights.history import History
+from stator_core.features.monitoring.insights.key_counter import KeyCounter, Subject, subjects_of
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import ALL_KEYS, Insight, Table
 from support.table_bodies import active, index, ranged_body
 
 MINUTE = 1_700_000_040  # the beginning of one
@@ -26,7 +26,7 @@ def stored(pk: str, sk: str = "1") -> bytes:
 
 def count(history: History, at: float, *seen: tuple, subject: Subject = SONGS) -> History:
     """`seen`: a stored key, "read", "write" or "throttled", and units."""
-    tally = Tally(subject)
+    tally = KeyCounter(subject)
     for key, what, units in seen:
         tally.see(key, what == "write", units, what == "throttled")
     for told in tally.drain():

@@ -18,7 +18,7 @@ from pathlib import Path
 import grpc
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from stator_node.gateway.generated.stator.kms import plugin_pb2 as contract
+from stator_node.api.generated.stator.kms import plugin_pb2 as contract
 
 NONCE = "nonce.kms.example"
 

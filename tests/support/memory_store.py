@@ -10,7 +10,7 @@ import asyncio
 import contextlib
 import hashlib
 
-from stator_node.buckets.bucket import Listed, NoSuchBucket, NoSuchObject, Page
+from stator_node.engine.object_store.bucket import Listed, NoSuchBucket, NoSuchObject, Page
 
 
 async def at_once(_verb, _name):

@@ -11,9 +11,9 @@ import inspect
 
 import pytest
 
-from stator_node.throttling.meters import Meters
-from stator_node.usage.news import Sinks, Sources
-from stator_node.usage.sharing import ROUND_SECONDS, Sharing
+from stator_node.engine.usage.deltas import Sinks, Sources
+from stator_node.engine.usage.meters import Meters
+from stator_node.features.capacity.throttling.sharing import ROUND_SECONDS, Sharing
 from support import virtual_hosts
 from support.one_node import Node
 from support.table_bodies import create_body

@@ -10,23 +10,23 @@ from typing import Any
 
 import orjson
 
-from stator_core.tables.table import Table
-from stator_node.archive.wiring import local_keeper
-from stator_node.backups.item_sinks import LocalSink
-from stator_node.backups.service import BackupService
-from stator_node.commit.group_commit import GroupCommit
-from stator_node.commit.replica import Replica
-from stator_node.doors import Caller
+from stator_core.model.tables.table import Table
+from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.local.expiries import LocalExpiries
+from stator_node.engine.local.router import Router
+from stator_node.engine.local.streams import LocalStreams
+from stator_node.engine.local.table_work import LocalTableWork
+from stator_node.engine.operations.streams import StreamOperations
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.tables.statistics import TableCounter
+from stator_node.features.backups.archive.wiring import local_archive_manager
+from stator_node.features.backups.jobs.item_sinks import LocalSink
+from stator_node.features.backups.jobs.service import BackupService
+from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
-from stator_node.operations.streams import StreamOperations
 from stator_node.pending import Pending, wait
-from stator_node.single.expiries import LocalExpiries
-from stator_node.single.router import Router
-from stator_node.single.streams import LocalStreams
-from stator_node.single.table_work import LocalTableWork
-from stator_node.tables.catalog import Catalog
-from stator_node.tables.life import TableLife
-from stator_node.tables.statistics import TableCounter
 from support.memory_store import MemoryStore
 from support.slow_disk import LoopSyncs, SlowDisk
 from support.table_bodies import attributes, create_body, keys
@@ -51,7 +51,7 @@ class Node:
         self.replica = Replica(
             self.commit, loop, self.clock, self.commit.stamps, self.counter.writes
         )
-        self.life = TableLife(
+        self.life = TableLifecycle(
             self.catalog,
             LocalTableWork(self.catalog, self.replica, self.counter),
             self.clock,
@@ -62,10 +62,10 @@ class Node:
         self.object_store = object_store or MemoryStore()
         self.free_bytes = 1 << 40
         parts = self.catalog, self.commit, self.streams, self.object_store.archive, self.clock
-        self.keeper = local_keeper(*parts, lambda: self.free_bytes)
-        self.keeping = loop.create_task(self.keeper.run())
+        self.archive_manager = local_archive_manager(*parts, lambda: self.free_bytes)
+        self.keeping = loop.create_task(self.archive_manager.run())
         sink = LocalSink(self.replica, lambda: self.free_bytes)
-        parts = self.store, self.catalog, self.life, sink, self.keeper
+        parts = self.store, self.catalog, self.life, sink, self.archive_manager
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
         self.backups = BackupService(*parts, self.object_store, self.clock, scan)
         self.backing_up = loop.create_task(self.backups.run())

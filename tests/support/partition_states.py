@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from stator_core.formats.entry_format import EntryKind
-from stator_core.partitions.changes import (
+from stator_core.engine.partitions.changes import (
     Changed,
     apply_change,
     describe_body,
     follow_body,
     split_body,
 )
-from stator_core.partitions.descriptor import WHOLE_SPACE, new_partition
-from stator_core.partitions.state import Follower, PartitionState
+from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
+from stator_core.engine.partitions.state import FeedConsumer, PartitionState
+from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.tables.table import StreamSpecification, Table
 from stator_core.raft.messages import Configuration
 from stator_core.requests.tables import create_table
-from stator_core.tables.table import StreamSpecification, Table
 from support.table_bodies import attributes, create_body, index
 
 
@@ -44,7 +44,7 @@ def described(state: PartitionState, table: Table, stamp: int = STAMP) -> Partit
     return apply_change(state, EntryKind.DESCRIBE, stamp, body).state
 
 
-def followed(state: PartitionState, follower: Follower) -> PartitionState:
+def followed(state: PartitionState, follower: FeedConsumer) -> PartitionState:
     return apply_change(state, EntryKind.FOLLOW, STAMP, follow_body(follower)).state
 
 

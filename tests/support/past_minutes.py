@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from stator_core.errors import DynamoDBError
-from stator_core.monitoring import past_format
-from stator_core.monitoring.computing import Find, Read
-from stator_core.usage.samples import Point, of_table, value
+from stator_core.features.monitoring.cloudwatch import history_format
+from stator_core.features.monitoring.cloudwatch.computing import Find, Read
+from stator_core.model.samples import Point, of_table, value
 
 BEGIN = 1_800_000_000  # 2027-01-15 08:00
 NAMESPACE = "AWS/DynamoDB"
@@ -37,7 +37,7 @@ def finish(work, past):
             points = past.get(asked.series, {}).items()
             answer = [each for each in points if asked.start <= each[0] < asked.end]
         elif isinstance(asked, Find):
-            named = sorted((past_format.name_of(each).decode(), each) for each in past)
+            named = sorted((history_format.name_of(each).decode(), each) for each in past)
             answer = [it for name, it in named if name > asked.after and asked.search.finds(it)]
             answer = answer[: asked.most]
 

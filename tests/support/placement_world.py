@@ -12,16 +12,15 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from stator_core.keys.key_format import HASH_SPACE
-from stator_core.partitions import descriptor as descriptors
-from stator_core.partitions.descriptor import (
+from stator_core.engine.partitions import descriptor as descriptors
+from stator_core.engine.partitions.descriptor import (
     ChangeRefused,
     HashRange,
     PartitionDescriptor,
     Replica,
     Role,
 )
-from stator_core.placement.types import (
+from stator_core.engine.placement.types import (
     Action,
     AddLearner,
     Configuration,
@@ -44,6 +43,7 @@ from stator_core.placement.types import (
     TableSpecification,
     TransferLeader,
 )
+from stator_core.model.keys.key_format import HASH_SPACE
 
 GIB = 1_073_741_824
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from stator_core.policies.documents import parse
-from stator_core.policies.principal import Named, Principal, PrincipalType
+from stator_core.model.policies.documents import parse
+from stator_core.model.policies.principal import Named, Principal, PrincipalType
 
 ACCOUNT = "111122223333"
 ROOT = f"arn:aws:iam::{ACCOUNT}:root"

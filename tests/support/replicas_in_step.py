@@ -11,8 +11,8 @@ import time
 from pathlib import Path
 
 from cluster.frames import FramePeer
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.commands import cluster_file
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.processes import cluster_file
 from support.blackbox import Connection, wait_for
 
 READS = ("GetItem", "BatchGetItem", "Query", "Scan", "ExecuteStatement", "BatchExecuteStatement")

@@ -9,8 +9,8 @@ import pytest
 from stator_core.errors import DynamoDBError
 from support import virtual_hosts
 from support.one_node import Node, item, table_body
+from support.scripted_links import LoopClock
 from support.table_bodies import index
-from support.told_links import LoopClock
 
 MUSIC = table_body(
     LocalSecondaryIndexes=[index("local", "pk", "b")], GlobalSecondaryIndexes=[index("global", "b")]
@@ -51,7 +51,11 @@ class Restoring:
         await self.set_recovery(True)
         made = await self.call("CreateBackup", TableName="Music", BackupName="winter")
         self.arn = made["BackupDetails"]["BackupArn"]
-        await self.until(lambda: all(pin.whole_at for pin in self.process.keeper.pins.values()))
+        await self.until(
+            lambda: all(
+                pin.whole_at for pin in self.process.archive_manager.retained_points.values()
+            )
+        )
         return self
 
     async def set_recovery(self, is_on):

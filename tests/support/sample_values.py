@@ -11,7 +11,14 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from stator_core.tables.table import Index, IndexProjection, KeyAttribute, KeySchema, KeyType, Table
+from stator_core.model.tables.table import (
+    Index,
+    IndexProjection,
+    KeyAttribute,
+    KeySchema,
+    KeyType,
+    Table,
+)
 
 TABLE_IDENTIFIER = 7
 

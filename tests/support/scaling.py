@@ -6,17 +6,17 @@ from itertools import count
 
 import orjson
 
-from stator_core.scaling.targets import Given, Key
-from stator_core.usage import samples
-from stator_node.doors import Caller
-from stator_node.scaling.book import Book
-from stator_node.scaling.operations import operations
-from stator_node.scaling.scaler import Scaler
-from stator_node.scaling.zones import zone
-from stator_node.usage.history import History
+from stator_core.features.capacity.scaling.targets import Given, Key
+from stator_core.model import samples
+from stator_node.features.capacity.scaling.operations import operations
+from stator_node.features.capacity.scaling.scaler import Scaler
+from stator_node.features.capacity.scaling.target_store import TargetStore
+from stator_node.features.capacity.scaling.time_zones import zone
+from stator_node.features.monitoring.usage.history import History
+from stator_node.interfaces import Caller
 from support.one_node import Node
+from support.scripted_links import LoopClock
 from support.table_bodies import UNITS, attributes, index, provisioned_body
-from support.told_links import LoopClock
 
 READS, WRITES = Key("Music", "", "read"), Key("Music", "", "write")
 INDEX_WRITES = Key("Music", "by-a", "write")
@@ -51,7 +51,7 @@ class Scaling:
 
     def __init__(self, store, catalog, life, clock, tables):
         self.demand, self.catalog, self.tables = {}, catalog, tables
-        self.book = Book(store, catalog, life, clock)
+        self.book = TargetStore(store, catalog, life, clock)
         self.past = History(store, clock, life.storage_failed)
         self.scaler = Scaler(self.book, self.past, lambda: self.tables)
         self.operations = operations(self.book)

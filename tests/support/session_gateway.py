@@ -6,15 +6,15 @@ import itertools
 import json
 from hashlib import sha256
 
-from stator_core.policies.decisions import Ask, decide
-from stator_node.accounts.directory import Directory
-from stator_node.doors import Caller
-from stator_node.gateway.access_keys import AccessKey, AccessKeys
-from stator_node.gateway.sigv4 import SignatureVerifier, canonical_request, derive
-from stator_node.gateway.sigv4_claim import ALGORITHM, Credential, basic_format
+from stator_core.model.policies.decisions import AccessRequest, decide
+from stator_node.api.access_keys import AccessKey, AccessKeys
+from stator_node.api.sigv4 import SignatureVerifier, canonical_request, derive
+from stator_node.api.sigv4_claim import ALGORITHM, Credential, basic_format
+from stator_node.features.access.accounts.account_cache import AccountCache
+from stator_node.features.access.sessions.keys import SessionKeys
+from stator_node.features.access.sessions.service import TokenService
+from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
-from stator_node.sessions.keys import SessionKeys
-from stator_node.sessions.service import TokenService
 from support.small_table import SmallTable
 from support.web_identity import NUMBER, account, role_arn
 
@@ -25,7 +25,7 @@ class Gateway:
     def __init__(self, access_keys=None, **declaration):
         self.clock, self._versions = ManualClock(), itertools.count()
         self.access_keys = access_keys or AccessKeys({ADMINISTRATOR.access_key_id: ADMINISTRATOR})
-        self.directory = Directory(self.clock, 100_000)
+        self.directory = AccountCache(self.clock, 100_000)
         self.access_keys.join(self.directory)
         self.sessions = SessionKeys(self.access_keys, self.clock)
         self.directory.sessions = self.sessions.find
@@ -63,7 +63,7 @@ class Gateway:
         return key_of(self.ask("AssumeRole", key, **members))
 
     def may(self, key, action):
-        return decide(self.caller(key).principal, Ask(action, "*")).allowed
+        return decide(self.caller(key).principal, AccessRequest(action, "*")).allowed
 
 
 def key_of(answer):

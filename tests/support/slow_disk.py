@@ -10,8 +10,8 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Sequence
 
-from stator_node.commit.sync_thread import SyncThread
-from stator_node.doors import Operation, StorageFailed
+from stator_node.engine.commit.sync_thread import SyncThread
+from stator_node.interfaces import Operation, StorageFailed
 from stator_node.memory import MemoryItemStore
 
 HELD_SECONDS_MAX = 10.0

@@ -16,35 +16,35 @@ from typing import Any
 
 import orjson
 
-from stator_core.placement.types import Configuration
+from stator_core.engine.placement.types import Configuration
 from stator_core.raft.settings import Settings
-from stator_node.archive.wiring import cluster_keeper
-from stator_node.backups.item_sinks import ClusterSink
-from stator_node.backups.service import BackupService
-from stator_node.buckets.bucket import Objects
-from stator_node.cluster.errand import Errands
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.cluster.view import ClusterView
-from stator_node.commands.node_process import storage_role
-from stator_node.doors import Caller
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.operations.streams import StreamOperations
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.routing.streams import ClusterStreams
+from stator_node.engine.storage_node.node import Node, build
+from stator_node.engine.supervisor.record_recovery import RecordRecovery
+from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.supervisor.table_work import ClusterTableWork
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Address, Answer, Links
+from stator_node.features.backups.archive.wiring import cluster_archive_manager
+from stator_node.features.backups.jobs.item_sinks import ClusterSink
+from stator_node.features.backups.jobs.service import BackupService
+from stator_node.features.global_tables.node_requests import replicate
+from stator_node.interfaces import Caller
 from stator_node.memory import MemoryItemStore
-from stator_node.operations.streams import StreamOperations
-from stator_node.partitions.hosted import HostedPartition
 from stator_node.pending import Pending, wait
 from stator_node.processes.features import Features
-from stator_node.routing.router import ClusterRouter
-from stator_node.routing.streams import ClusterStreams
-from stator_node.storage_node.node import Node, build
-from stator_node.storage_node.replication_requests import replicate
-from stator_node.supervisor.found_cluster import FoundCluster
-from stator_node.supervisor.supervisor import Supervisor
-from stator_node.supervisor.table_work import ClusterTableWork
-from stator_node.tables.catalog import Catalog
-from stator_node.tables.life import TableLife
-from stator_node.transport.frame_format import Hello
-from stator_node.transport.links import Address, Answer, Links
+from stator_node.processes.storage import storage_role
 from support.memory_store import MemoryStore
-from support.told_links import LoopClock
+from support.scripted_links import LoopClock
 
 FAST = Settings(election_timeout=200, heartbeat_interval=40, clock_drift_max=20, quiesce_after=0)
 CONFIGURATION = Configuration(dead_node_seconds=1.0, settled_seconds=0.1, merges=False)
@@ -82,7 +82,7 @@ class Pod:
             ttl_round_seconds=TTL_ROUND_SECONDS,
             enforce_capacity=self.enforces,
         )
-        self.role = storage_role(self.node, self.archive)
+        self.role = storage_role(Features(), self.node, self.archive)
         if self.keys is not None:
             self.node.host.keys, self.keys.on_changed = self.keys, self.node.host.keys_changed
         if self.carrier is not None:
@@ -140,7 +140,7 @@ class SmallCluster:
         self.view = ClusterView(self.links, clock, "z0")
         for pod in self.pods:
             self.view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
-        self.errands = Errands(self.view, clock, random.Random(2).random)
+        self.partition_calls = PartitionCalls(self.view, clock, random.Random(2).random)
         self._put_together(clock)
         await self.until(lambda: all(self.links.is_up(pod.node_id) for pod in self.pods))
         self.supervising = asyncio.get_running_loop().create_task(self.supervisor.run())
@@ -150,9 +150,11 @@ class SmallCluster:
         """The supervisor, and what a gateway has of it."""
         self.supervisor = Supervisor(self.store, self.catalog, self.view, clock, CONFIGURATION)
         describe, archive = self.supervisor.descriptions.describe, self.object_store.archive
-        self.keeper = cluster_keeper(self.store, self.catalog, self.view, describe, archive, clock)
-        self.keeping = asyncio.get_running_loop().create_task(self.keeper.run())
-        self.tables = TableLife(
+        self.archive_manager = cluster_archive_manager(
+            self.store, self.catalog, self.view, describe, archive, clock
+        )
+        self.keeping = asyncio.get_running_loop().create_task(self.archive_manager.run())
+        self.tables = TableLifecycle(
             self.catalog,
             ClusterTableWork(
                 self.catalog, self.view, self.supervisor, other_gateways=self._other_gateways
@@ -162,15 +164,21 @@ class SmallCluster:
             account="111122223333",
         )
         self.streams = StreamOperations(
-            ClusterStreams(self.view, self.errands, self.catalog), clock
+            ClusterStreams(self.view, self.partition_calls, self.catalog), clock
         )
         operations = {**self.tables.operations(), **self.streams.operations()}
-        parts = self.store, self.catalog, self.tables, ClusterSink(self.errands), self.keeper
+        parts = (
+            self.store,
+            self.catalog,
+            self.tables,
+            ClusterSink(self.partition_calls),
+            self.archive_manager,
+        )
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
         self.backups = BackupService(*parts, self.object_store, clock, scan)
         self.backing_up = asyncio.get_running_loop().create_task(self.backups.run())
         operations |= self.backups.operations()
-        self.router = ClusterRouter(self.view, self.errands, operations)
+        self.router = ClusterRouter(self.view, self.partition_calls, operations)
 
     async def begin_supervisor_anew(self) -> None:
         """Another supervisor, on the record of the one before."""
@@ -198,13 +206,13 @@ class SmallCluster:
             if pod.node is not None:
                 self.view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
         lost_seconds = CONFIGURATION.dead_node_seconds
-        found = FoundCluster(
+        found = RecordRecovery(
             self.store, self.view, clock, lost_seconds, lambda: 0, Features().outdated
         )
         async with asyncio.timeout(PATIENCE_SECONDS):
             assert await found.take_up(lambda: True)
         self.catalog = Catalog(self.store)
-        self.errands = Errands(self.view, clock, random.Random(2).random)
+        self.partition_calls = PartitionCalls(self.view, clock, random.Random(2).random)
         self._put_together(clock)
         self.tables.resume()
         self.supervising = asyncio.get_running_loop().create_task(self.supervisor.run())

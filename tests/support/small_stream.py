@@ -7,12 +7,12 @@ from typing import Any
 import orjson
 
 from stator_core.clock import stamp_at
-from stator_core.followers import stream_shards
-from stator_core.followers.stream import Stream, horizon_at, streams_of
-from stator_core.formats import change_format
-from stator_core.formats.change_format import Change, ChangeFlag
-from stator_core.keys import keys
-from stator_core.tables.table import KeyAttribute, KeySchema, StreamSpecification, Table
+from stator_core.model.feeds import stream_shards
+from stator_core.model.feeds.stream import Stream, horizon_at, streams_of
+from stator_core.model.formats import change_format
+from stator_core.model.formats.change_format import Change, ChangeFlag
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import KeyAttribute, KeySchema, StreamSpecification, Table
 
 LABEL = "2027-01-15T08:00:00.125"
 ARN = "arn:aws:dynamodb:eu-west-2:123456789012:table/Music"

@@ -14,11 +14,11 @@ from typing import Any
 import orjson
 
 from stator_core.errors import DynamoDBError, ResourceNotFoundException
+from stator_node.api.access_keys import AccessKeys
+from stator_node.api.grpc.contract import OPERATIONS
+from stator_node.api.grpc.server import GrpcLimits, GrpcServer
 from stator_node.clock import SystemClock
-from stator_node.doors import Caller
-from stator_node.gateway.access_keys import AccessKeys
-from stator_node.gateway.grpc.contract import OPERATIONS
-from stator_node.gateway.grpc.door import GrpcDoor, GrpcLimits
+from stator_node.interfaces import Caller
 from stator_node.pending import Pending
 
 TABLE = "Music"
@@ -98,9 +98,9 @@ async def running_door(
     limits: GrpcLimits | None = None,
     port: int = 0,
     **options: Any,
-) -> AsyncIterator[tuple[GrpcDoor, str]]:
+) -> AsyncIterator[tuple[GrpcServer, str]]:
     """A server on this port of this machine, or on a free one, and its address."""
-    door = GrpcDoor(
+    door = GrpcServer(
         table,
         access_keys or AccessKeys.any_key(),
         SystemClock(),

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from stator_core.errors import ResourceNotFoundException, ValidationException
-from stator_core.partiql import single
-from stator_core.partiql.plans import Plans
+from stator_core.requests.partiql import single
+from stator_core.requests.partiql.plans import Plans
 from support.table_bodies import active, create_body, index, ranged_body
 from support.transaction_bodies import item
 

@@ -12,13 +12,13 @@ from typing import Any
 
 import orjson
 
-from stator_core.followers.indexes import index_changes
-from stator_core.keys import keys
+from stator_core.model.feeds.indexes import index_changes
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import Item, validate_item
 from stator_core.requests.ranges import query, scan
 from stator_core.requests.ranges.page import PageReader
 from stator_core.requests.ranges.read import RangeRead
-from stator_core.tables.table import Table
-from stator_core.values.item import Item, validate_item
 
 
 class StoredTable:

@@ -8,9 +8,9 @@ from __future__ import annotations
 from itertools import count
 from typing import Any
 
+from stator_core.model.tables.status import table_active
+from stator_core.model.tables.table import Table
 from stator_core.requests.tables import create_table, update_table
-from stator_core.tables.status import table_active
-from stator_core.tables.table import Table
 
 NOW = 1_700_000_000.25  # 2023-11-14T22:13:20.250 UTC
 HOUR = 3_600.0

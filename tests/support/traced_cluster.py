@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
-from stator_node.cluster.traced_errand import errand_of
-from stator_node.storage_node.traced_requests import put_before
+from stator_node.engine.cluster.traced_call import call_of
+from stator_node.engine.storage_node.traced_requests import put_before
 from support.traces import MemoryTracer
 
 SYNC_SECONDS = 0.01  # A leader's own sync may end after the answer.
@@ -17,7 +17,7 @@ class Traced(MemoryTracer):
     def __init__(self, cluster, pods=None):
         super().__init__()
         self._cluster = cluster
-        cluster.errands.make = errand_of
+        cluster.partition_calls.make = call_of
         for pod in cluster.pods if pods is None else pods:
             put_before(pod.node, self)
 

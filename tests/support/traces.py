@@ -14,7 +14,7 @@ from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
-from stator_node.doors import Caller, TraceParent
+from stator_node.interfaces import Caller, TraceParent
 from stator_node.memory import ManualClock
 from stator_node.pending import as_pending, wait
 from stator_node.telemetry.sampling import Sampler

@@ -11,9 +11,9 @@ import inspect
 
 import pytest
 
+from stator_core.engine.placement.types import SplitPartition
 from stator_core.errors import TransactionCanceledException
-from stator_core.formats import transaction_format
-from stator_core.placement.types import SplitPartition
+from stator_core.model.formats import transaction_format
 from stator_node.pending import Pending
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
@@ -61,21 +61,21 @@ class TwoTables(SmallCluster):
 
     async def stop_before(self, code, call, *, skip=0):
         """Hold back one request of this code that `call` makes, until `go_on`."""
-        send, reached, passed = self.errands.send, asyncio.Event(), []
+        send, reached, passed = self.partition_calls.send, asyncio.Event(), []
 
         def hold(identifier, places, operation, *rest, **options):
             now = functools.partial(send, identifier, places, operation, *rest, **options)
             passed.append(operation)
             if passed.count(code) <= skip:
                 return now()
-            self.errands.send, held = send, Pending()
+            self.partition_calls.send, held = send, Pending()
             self.go_on = lambda: now().listen(
                 lambda done: held.fail(done.error) if done.error else held.resolve(done.value)
             )
             reached.set()
             return held
 
-        self.errands.send = hold
+        self.partition_calls.send = hold
         await asyncio.wait_for(reached.wait(), 10)
         return call
 

@@ -9,13 +9,13 @@ import orjson
 import pytest
 
 from stator_core.errors import DynamoDBError
-from stator_node.borders.calls import RegionUnreachable
-from stator_node.doors import Caller
+from stator_node.features.global_tables.links.calls import RegionUnreachable
+from stator_node.features.global_tables.membership.service import GlobalTables
+from stator_node.features.global_tables.replication.local import LocalReplication
+from stator_node.interfaces import Caller
 from stator_node.pending import as_pending, wait
-from stator_node.regions.service import GlobalTables
-from stator_node.single.replication import LocalReplication
 from support.one_node import ACCOUNT, Node, item, key, table_body
-from support.told_links import LoopClock
+from support.scripted_links import LoopClock
 from support.virtual_hosts import run
 
 NAMES = ("west", "east", "south")
@@ -80,7 +80,7 @@ class Region(LoopClock):
 
     async def _ask(self, region, _, members):
         sent, other = orjson.dumps(members), await self._reach(region)
-        receive = other.answers or other.tables.hear
+        receive = other.answers or other.tables.receive
         try:
             answer = orjson.dumps(await receive(self.name, orjson.loads(sent)))
         except DynamoDBError:
@@ -124,7 +124,7 @@ class Region(LoopClock):
         found = await self.call("Scan", ConsistentRead=True)
         return "".join(sorted(each["pk"]["S"] for each in found["Items"]))
 
-    async def troubles(self):
+    async def problems(self):
         (table,) = (await self.call("StatorDescribeReplication"))["Tables"]
         troubled = (each for each in (table, *table["Regions"]) if "Trouble" in each)
         return {each.get("Name", self.name): each["Trouble"]["Reason"] for each in troubled}

@@ -8,8 +8,8 @@ import time
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from stator_core.accounts import declared
-from stator_core.accounts.account import Account
+from stator_core.features.access.accounts import declared
+from stator_core.features.access.accounts.account import Account
 
 NUMBER = "111122223333"
 ISSUER = "kubernetes.example"

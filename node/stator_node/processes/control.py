@@ -6,25 +6,25 @@ from collections import ChainMap
 from dataclasses import dataclass
 from random import Random
 
-from stator_core.placement.types import Configuration
-from stator_core.strict.rules import EASY, STRICT
+from stator_core.engine.placement.types import Configuration
+from stator_core.features.capacity.strict.rules import EASY, STRICT
 from stator_node.clock import SystemClock
-from stator_node.cluster.errand import Errands
-from stator_node.cluster.operation_codes import OperationCode
-from stator_node.cluster.view import ClusterView
-from stator_node.commands.settings import LocalSettings, SupervisorSettings
-from stator_node.commands.tracing import follow_errands
-from stator_node.doors import Clock, ItemStore
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.supervisor.requests import SupervisorRequests
+from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.supervisor.table_work import ClusterTableWork
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle, TableWork
+from stator_node.engine.transport.server import FrameServer
+from stator_node.engine.transport.tls_files import for_listening
+from stator_node.engine.transport.tls_renewal import Renewal
+from stator_node.interfaces import Clock, ItemStore
 from stator_node.processes.features import Features
+from stator_node.processes.tracing import trace_partition_calls
 from stator_node.roles.control import ClusterData, ControlRole, LocalData
-from stator_node.supervisor.requests import SupervisorRequests
-from stator_node.supervisor.supervisor import Supervisor
-from stator_node.supervisor.table_work import ClusterTableWork
-from stator_node.tables.catalog import Catalog
-from stator_node.tables.life import TableLife, TableWork
-from stator_node.transport.server import FrameServer
-from stator_node.transport.tls_files import for_listening
-from stator_node.transport.tls_renewal import Renewal
+from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ def control_role(
     """Raises CannotStart, and what reading the store raises."""
     rules = STRICT if isinstance(settings, LocalSettings) and settings.strict else EASY
     delay = settings.table_delay_seconds
-    life = TableLife(
+    life = TableLifecycle(
         catalog, work, clock, delay_seconds=delay, account=settings.account, rules=rules
     )
     role = ControlRole(settings, store, catalog, life, data, clock)
@@ -72,10 +72,10 @@ def cluster_control(
         isinstance(settings, SupervisorSettings),
     )
     supervisor = Supervisor(store, catalog, view, SystemClock(), configuration)
-    errands = Errands(view, SystemClock(), Random().random)
+    partition_calls = PartitionCalls(view, SystemClock(), Random().random)
     if not is_pod:
-        follow_errands(settings.telemetry, errands)  # Its gateway uses them too.
-    data = ClusterData(view, errands, supervisor, lambda: server.senders())
+        trace_partition_calls(settings.telemetry, partition_calls)  # Its gateway uses them too.
+    data = ClusterData(view, partition_calls, supervisor, lambda: server.senders())
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=is_pod)
     role = control_role(settings, features, store, catalog, work, data, clock)
     # Only gateways of other processes are told the account, with its secrets.

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from stator_node.commands.settings import ServerSettings
-from stator_node.doors import ItemStore
 from stator_node.features.access.feature import Access
 from stator_node.features.backups.feature import Backups
 from stator_node.features.capacity.feature import Capacity
@@ -11,23 +9,28 @@ from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.features.operator_api.feature import OperatorApi
+from stator_node.interfaces import ItemStore
 from stator_node.roles.feature import Feature
+from stator_node.roles.settings import ServerSettings
 
 
 class Features:
-    """`all` has each after those that it builds on. The servers get their keys from `access`."""
+    """`all` has each after those that it builds on.
+
+    A process opens its folder through `encryption`, and its servers get their keys from `access`.
+    """
 
     def __init__(self, settings: ServerSettings | None = None) -> None:
         """With `settings` they read their files. Raises CannotStart."""
         global_tables, backups, monitoring = GlobalTables(), Backups(), Monitoring()
-        capacity, encryption, self.access = Capacity(monitoring), EncryptionAtRest(), Access()
-        operator_api = OperatorApi(global_tables, backups, capacity, encryption, self.access)
+        capacity, self.encryption, self.access = Capacity(monitoring), EncryptionAtRest(), Access()
+        operator_api = OperatorApi(global_tables, backups, capacity, self.encryption, self.access)
         self.all: list[Feature] = [
             global_tables,
             backups,
             monitoring,
             capacity,
-            encryption,
+            self.encryption,
             self.access,
             operator_api,
         ]

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from stator_node.buckets.keyring import make_keys
-from stator_node.buckets.settings import StoreSettings
-from stator_node.commands.encryption import key_flags
-from stator_node.commands.settings import LocalSettings, RegionSettings
+from stator_node.engine.object_store.keyring import make_keys
+from stator_node.engine.object_store.settings import StoreSettings
+from stator_node.engine.storage.memory_budget import allowance
+from stator_node.features.encryption.opening import key_flags
 from stator_node.roles.role import CannotStart
-from stator_node.storage.memory_budget import allowance
+from stator_node.roles.settings import LocalSettings, RegionSettings
 from stator_node.telemetry.settings import TelemetrySettings
 
 

@@ -8,21 +8,21 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 
+from stator_node.api.http.clock_endpoint import extra_endpoints
+from stator_node.api.http.request import ExtraEndpoint
 from stator_node.clock import SystemClock
-from stator_node.cluster import figures
-from stator_node.commands import process
-from stator_node.commands.front_doors import FrontDoors
-from stator_node.commands.settings import LocalSettings
-from stator_node.doors import Executor
-from stator_node.gateway.http.clock_door import side_doors
-from stator_node.gateway.http.request import SideDoor
-from stator_node.health import Health, HealthDoor
-from stator_node.operations.streams import StreamOperation
+from stator_node.engine.cluster import metrics
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.health import Health, HealthServer
+from stator_node.interfaces import Executor
 from stator_node.printing import host_and_port
+from stator_node.processes import process
+from stator_node.processes.client_servers import ClientServers
 from stator_node.processes.features import Features
 from stator_node.roles.control import ClusterData, ControlRole
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import LocalSettings
 from stator_node.telemetry.metrics import Metrics
 
 logger = logging.getLogger(__name__)
@@ -35,8 +35,8 @@ async def serving(
     role: GatewayRole,
     features: Features,
     router: MakeRouter,
-    more: Mapping[bytes, SideDoor] | None = None,
-) -> AsyncIterator[FrontDoors]:
+    more: Mapping[bytes, ExtraEndpoint] | None = None,
+) -> AsyncIterator[ClientServers]:
     """Clients are served within. `more` are further HTTP paths. Raises CannotStart."""
     async with AsyncExitStack() as stack:
         stack.push_async_callback(role.stop)
@@ -45,7 +45,7 @@ async def serving(
         role.assemble(router(role.operations))
         await role.start()
         keys, directory = features.access.keys, features.access.directory
-        servers = await FrontDoors.open(
+        servers = await ClientServers.open(
             role.settings, role.front, keys, role.clock, more, directory, role.turned_away
         )
         stack.push_async_callback(servers.close)
@@ -61,30 +61,38 @@ async def serve_locally(
     stopped: asyncio.Event,
 ) -> None:
     """`stator local`: a gateway beside the control role. Raises CannotStart."""
-    errands = control.data.errands if isinstance(control.data, ClusterData) else None
+    partition_calls = (
+        control.data.partition_calls if isinstance(control.data, ClusterData) else None
+    )
     link = ControlLink(control.internal.__getitem__)
     gateway = GatewayRole(
-        settings, control.catalog, link, control.operations, errands, control.sources, SystemClock()
+        settings,
+        control.catalog,
+        link,
+        control.operations,
+        partition_calls,
+        control.sources,
+        SystemClock(),
     )
     health = Health(Metrics(settings.telemetry))
     if control.view is not None:
-        health.metrics.of_others = partial(figures.fetch, control.view)
+        health.metrics.of_others = partial(metrics.fetch, control.view)
     async with AsyncExitStack() as stack:
         stack.push_async_callback(control.stop)
         await control.start()
         stack.push_async_callback((await _metrics_server(settings, health)).stop)
         health.serves(None, lambda: (*gateway.families(), *control.families()))
         stack.callback(health.ends)
-        async with serving(gateway, features, router, side_doors(control.clock)) as servers:
+        async with serving(gateway, features, router, extra_endpoints(control.clock)) as servers:
             process.stop_on_signals(stopped)
             process.settle()
             servers.say_ready(f"data in {settings.folder}")
             await stopped.wait()
 
 
-async def _metrics_server(settings: LocalSettings, health: Health) -> HealthDoor:
+async def _metrics_server(settings: LocalSettings, health: Health) -> HealthServer:
     """It listens only with `--metrics-port`. Raises CannotStart."""
-    server, host, port = HealthDoor(health), settings.host, settings.metrics_port
+    server, host, port = HealthServer(health), settings.host, settings.metrics_port
     if port is not None:
         try:
             await server.start(port, host)

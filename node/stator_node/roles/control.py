@@ -8,21 +8,21 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from stator_core.permissions.lookups import Resource
-from stator_node.cluster.errand import Errands
-from stator_node.cluster.view import ClusterView
-from stator_node.commands.settings import LocalSettings, SupervisorSettings
-from stator_node.commit.group_commit import GroupCommit
-from stator_node.commit.replica import Replica
-from stator_node.doors import AskRegion, Caller, Clock, ItemStore, Listener
-from stator_node.operations.streams import StreamOperation
+from stator_core.features.access.authorization.lookups import Resource
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.local.streams import LocalStreams
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.usage.deltas import Sinks, Sources
+from stator_node.engine.usage.meters import Meters
+from stator_node.interfaces import AskRegion, Caller, Clock, ItemStore, RegionListener
 from stator_node.roles.role import Role
-from stator_node.single.streams import LocalStreams
-from stator_node.supervisor.supervisor import Supervisor
-from stator_node.tables.catalog import Catalog
-from stator_node.tables.life import TableLife
-from stator_node.throttling.meters import Meters
-from stator_node.usage.news import Sinks, Sources
+from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +44,7 @@ class ClusterData:
     """The items are on storage nodes. `connected` gives the processes that have a link to us."""
 
     view: ClusterView
-    errands: Errands
+    partition_calls: PartitionCalls
     supervisor: Supervisor
     connected: Callable[[], set[str]]
 
@@ -57,7 +57,7 @@ class ControlRole(Role):
         settings: LocalSettings | SupervisorSettings,
         store: ItemStore,
         catalog: Catalog,
-        life: TableLife,
+        life: TableLifecycle,
         data: LocalData | ClusterData,
         clock: Clock,
     ) -> None:
@@ -79,7 +79,9 @@ class ControlRole(Role):
         self.finders: dict[str, Callable[[str], Iterable[Resource]]] = {}
         self.sources, self.sinks = Sources(), Sinks()  # what this process counts; who keeps counts
         self.ask_region: AskRegion | None = None  # where there are Regions
-        self.listeners: dict[str, Listener] = {}  # of other Regions' messages, by their member
+        self.listeners: dict[
+            str, RegionListener
+        ] = {}  # of other Regions' messages, by their member
 
     async def start(self) -> None:
         self.at_stop(self.life.stop)

@@ -9,10 +9,10 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from stator_node.commands.settings import ServerSettings
-    from stator_node.doors import ItemStore
+    from stator_node.interfaces import ItemStore
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
+    from stator_node.roles.settings import ServerSettings
     from stator_node.roles.storage import StorageRole
 
 

@@ -6,15 +6,15 @@ from collections.abc import Awaitable, Callable, Mapping, Set
 from dataclasses import dataclass
 from typing import Final, Protocol
 
-from stator_core.tables.table import Table
-from stator_node.cluster.errand import Errands
-from stator_node.commands.settings import GatewaySettings, LocalSettings
-from stator_node.doors import Clock, Executor, TurnedAway, untold
-from stator_node.operations.request_figures import CountedExecutor
-from stator_node.operations.streams import StreamOperation
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.operations.request_metrics import CountedExecutor
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.routing.remote_tables import RemoteTables
+from stator_node.engine.usage.deltas import Sources
+from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
 from stator_node.roles.role import Role
-from stator_node.routing.remote_tables import RemoteTables
-from stator_node.usage.news import Sources
+from stator_node.roles.settings import GatewaySettings, LocalSettings
 
 # In the order in which a request passes them. A stage that no feature adds costs nothing.
 STAGES: Final = (
@@ -51,7 +51,7 @@ class ControlLink:
 
 
 class GatewayRole(Role):
-    """`errands` is None where the items are in this process."""
+    """`partition_calls` is None where the items are in this process."""
 
     front: Executor  # what the servers ask, once it has started
 
@@ -61,7 +61,7 @@ class GatewayRole(Role):
         known: KnownTables,
         control: ControlLink,
         operations: Mapping[str, StreamOperation],
-        errands: Errands | None,
+        partition_calls: PartitionCalls | None,
         sources: Sources,
         clock: Clock,
     ) -> None:
@@ -71,10 +71,10 @@ class GatewayRole(Role):
         self.known = known
         self.control = control
         self.operations = dict(operations)
-        self.errands = errands
+        self.partition_calls = partition_calls
         self.sources = sources
         self.clock = clock
-        self.turned_away: TurnedAway = untold
+        self.turned_away: RefusalCallback = ignore_refusal
         self.ready: list[Callable[[], Awaitable[object]]] = []  # awaited before it says so
         self.stages: dict[str, Executor] = {}  # by name: each with all behind it, once it is made
         self._stages: dict[str, Stage] = {"counting": self._counting}

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from stator_node.buckets.bucket import Objects
-from stator_node.commands.settings import RegionSettings
+from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.storage_node.node import Node
 from stator_node.roles.role import Role
-from stator_node.storage_node.node import Node
+from stator_node.roles.settings import RegionSettings
 
 
 class StorageRole(Role):

@@ -20,7 +20,7 @@ from opentelemetry.sdk.resources import Resource
 
 from stator_core.exposition import Family
 from stator_core.sdk_metrics import Producer
-from stator_node.telemetry.outages import Outages
+from stator_node.telemetry.collector_outages import Outages
 from stator_node.telemetry.settings import Collector
 
 POINTS_MAX: Final = 4_000  # of one request: well within the 4 MiB that collectors take by gRPC

@@ -21,7 +21,7 @@ logger = logging.getLogger(__name__)
 
 LAST_PUSH_SECONDS: Final = 1.0
 
-Figures = Callable[[], Iterable[Family]]
+Collect = Callable[[], Iterable[Family]]
 Fetch = Callable[[], Coroutine[Any, Any, Iterable[Family]]]
 
 
@@ -29,7 +29,7 @@ class Metrics:
     """`figures` is None while there are none. `of_others` are on the page too, and not pushed."""
 
     def __init__(self, settings: TelemetrySettings | None = None) -> None:
-        self.figures: Figures | None = None
+        self.figures: Collect | None = None
         self.of_others: Fetch | None = None
         self._settings = settings or TelemetrySettings()
         self._writing: asyncio.Task[str] | None = None
@@ -37,7 +37,7 @@ class Metrics:
         self._ended = asyncio.Event()
         self._last: list[Family] = []
 
-    def tell(self, figures: Figures | None) -> None:
+    def tell(self, figures: Collect | None) -> None:
         """From now on these are the metrics."""
         self.figures = figures
         collector = self._settings.metrics
@@ -97,7 +97,7 @@ def _page(families: list[Family]) -> str:
     return page(families)
 
 
-def _pushing(settings: TelemetrySettings, collector: Collector, figures: Figures) -> MeterProvider:
+def _pushing(settings: TelemetrySettings, collector: Collector, figures: Collect) -> MeterProvider:
     from stator_node.telemetry.metric_export import pushing
 
     return pushing(collector, settings.resource(), settings.push_seconds, figures)

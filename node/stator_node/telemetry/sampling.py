@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from stator_node.doors import Clock, TraceParent
+from stator_node.interfaces import Clock, TraceParent
 
 # Each traced request and each of its tries at a partition takes one. A second's worth is saved up.
 SPANS_PER_SECOND: Final = 200.0

@@ -17,7 +17,7 @@ from opentelemetry.sdk.trace import ReadableSpan, TracerProvider
 from opentelemetry.sdk.trace.export import BatchSpanProcessor, SpanExporter, SpanExportResult
 from opentelemetry.sdk.trace.sampling import ALWAYS_ON
 
-from stator_node.telemetry.outages import Outages
+from stator_node.telemetry.collector_outages import Outages
 from stator_node.telemetry.settings import Collector
 
 CLOSE_SECONDS: Final = 1.0

@@ -19,7 +19,7 @@ from opentelemetry.trace import NonRecordingSpan, Span, SpanContext, SpanKind, S
 from opentelemetry.util.types import AttributeValue
 
 from stator_core.errors import DynamoDBError
-from stator_node.doors import TraceParent
+from stator_node.interfaces import TraceParent
 from stator_node.pending import Pending
 from stator_node.telemetry.sampling import NEW_TRACE, Sampler
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any, Final
 
-from stator_node.doors import Caller, Executor
+from stator_node.interfaces import Caller, Executor
 from stator_node.pending import Pending
 from stator_node.telemetry.spans import Tracer, of_database
 
@@ -20,7 +20,7 @@ _LOOKED_AT_MAX: Final = 100  # A batch or transaction with more is refused.
 
 
 class TracedExecutor:
-    """A `doors.Executor`."""
+    """An `interfaces.Executor`."""
 
     def __init__(self, executor: Executor, tracer: Tracer) -> None:
         self.operations = executor.operations

@@ -12,7 +12,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
-from stator_core.manifests.manifest import KEY_ID, SECRET_KEY, Flaw, entries_of, secret_name
+from stator_core.features.access.manifests.manifest import (
+    KEY_ID,
+    SECRET_KEY,
+    Flaw,
+    entries_of,
+    secret_name,
+)
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict, Refused, WebhookFails
 from stator_operator.kubernetes.kinds import Object

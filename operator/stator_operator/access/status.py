@@ -9,10 +9,10 @@ import re
 from datetime import datetime
 from typing import Final
 
-from stator_core.accounts.entities import KINDS as ENTITIES
-from stator_core.manifests.manifest import KEY, KINDS, Flaw, Manifest
-from stator_core.manifests.specs import warning_of
-from stator_operator.backups.outcome import Held, Outcome, said
+from stator_core.features.access.accounts.entities import KINDS as ENTITIES
+from stator_core.features.access.manifests.manifest import KEY, KINDS, Flaw, Manifest
+from stator_core.features.access.manifests.specs import warning_of
+from stator_operator.backups.outcome import Blocked, Outcome, condition_of
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 
@@ -24,7 +24,7 @@ def flawed(flaw: Flaw) -> Outcome:
     return Outcome(tuple(both), {"accessKeyId": None})
 
 
-def sound(body: Object, manifest: Manifest, held: Held | None, now: datetime) -> Outcome | None:
+def sound(body: Object, manifest: Manifest, held: Blocked | None, now: datetime) -> Outcome | None:
     """`held`: why the supervisor has not taken it. None: what the object says is still true."""
     if manifest.kind == KEY:
         fields = {"accessKeyId": manifest.declared_name}
@@ -33,7 +33,7 @@ def sound(body: Object, manifest: Manifest, held: Held | None, now: datetime) ->
         fields = {"arn": f"arn:aws:iam::{ACCOUNT}:{word}/{manifest.name}"}
     if held is None:
         return Outcome((_accepted(manifest), _ready(manifest, now)), fields)
-    accepted = said(body, "Accepted")
+    accepted = condition_of(body, "Accepted")
     is_same = accepted.get("observedGeneration") == body["metadata"]["generation"]
     if is_same and accepted["status"] == "True" and fields.items() <= body["status"].items():
         return None

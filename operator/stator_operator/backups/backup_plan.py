@@ -7,9 +7,9 @@ from typing import Final
 from stator_operator.backups.outcome import (
     HELD_SECONDS,
     UNDER_WAY_SECONDS,
-    Held,
+    Blocked,
     Outcome,
-    said,
+    condition_of,
     succeeded,
     time_text,
 )
@@ -29,7 +29,7 @@ def arn_of(body: Object) -> str | None:
 
 def is_gone(body: Object) -> bool:
     """It may come back: a supervisor that has lost its record finds its backups again."""
-    return said(body, "Succeeded").get("reason") == GONE
+    return condition_of(body, "Succeeded").get("reason") == GONE
 
 
 def takes_backup_along(body: Object) -> bool:
@@ -53,7 +53,7 @@ def request(body: Object) -> Object:
     }
 
 
-def hindered(body: Object, held: Held) -> Outcome:
+def blocked(body: Object, held: Blocked) -> Outcome:
     """What it means that the pool says nothing of the backup. One that has ended needs no pool."""
     if held.error == "BackupNotFoundException":
         text = "its pool has it no more: `kubectl stator backups` lists what the store has"

@@ -12,7 +12,7 @@ UNDER_WAY_SECONDS = 1.0
 HELD_SECONDS = 3.0
 
 
-class Held(Exception):
+class Blocked(Exception):
     """Nothing more can be done now. `passes`: by itself. `error`: DynamoDB's, where it is one."""
 
     def __init__(self, reason: str, message: str, *, passes: bool = False, error: str = "") -> None:
@@ -48,7 +48,7 @@ def status_of(body: Object, outcome: Outcome, now: datetime, *, ends: bool = Tru
     return fields | {"observedGeneration": generation, "conditions": list(conditions.values())}
 
 
-def said(body: Object, type_: str) -> Object:
+def condition_of(body: Object, type_: str) -> Object:
     """An object's condition of this type; empty where it has none."""
     conditions = body.get("status", {}).get("conditions", ())
     return next((each for each in conditions if each["type"] == type_), {})
@@ -56,7 +56,7 @@ def said(body: Object, type_: str) -> Object:
 
 def succeeded(body: Object) -> bool | None:
     """None: it has not ended."""
-    return {"True": True, "False": False}.get(said(body, "Succeeded").get("status", ""))
+    return {"True": True, "False": False}.get(condition_of(body, "Succeeded").get("status", ""))
 
 
 def time_text(time: datetime | float) -> str:

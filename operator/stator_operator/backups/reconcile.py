@@ -11,9 +11,9 @@ from dataclasses import replace
 from datetime import datetime
 
 from stator_operator.backups import backup_plan, rehearsal_plan, restore_plan, scheduled_plan
-from stator_operator.backups.looking import Looking
-from stator_operator.backups.outcome import HELD_SECONDS, Held, Outcome, succeeded
-from stator_operator.backups.surroundings import Surroundings
+from stator_operator.backups.context import ReconcileContext
+from stator_operator.backups.object_reconcile import ObjectReconcile
+from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, succeeded
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
 
@@ -26,27 +26,27 @@ def concerned(body: Object) -> Iterable[Key]:
         yield Key("ScheduledBackup", metadata["namespace"], schedule)
 
 
-class BackupReconcile(Looking):
+class BackupReconcile(ObjectReconcile):
     """For all of `BACKUP_KINDS`."""
 
     ends = True
 
-    async def step(self, context: Surroundings, body: Object) -> Outcome | None:
+    async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
         if "deletionTimestamp" in body["metadata"]:
             await _let_go(context, body)
             return None
         return await _STEPS[body["kind"]](context, body, self.wall())
 
-    def hindered(self, held: Held) -> Outcome:
+    def blocked(self, held: Blocked) -> Outcome:
         return _waiting(held, Outcome())
 
 
-def _waiting(held: Held, outcome: Outcome) -> Outcome:
+def _waiting(held: Blocked, outcome: Outcome) -> Outcome:
     conditions = (*outcome.conditions, held.condition("Accepted"))
     return replace(outcome, conditions=conditions, again=HELD_SECONDS)
 
 
-async def _backup(context: Surroundings, body: Object, _: datetime) -> Outcome:
+async def _backup(context: ReconcileContext, body: Object, _: datetime) -> Outcome:
     await context.set_finalizers(body, backup_plan.finalizers(body))
     arn = backup_plan.arn_of(body)
     if arn is None and succeeded(body) is False:
@@ -60,31 +60,31 @@ async def _backup(context: Surroundings, body: Object, _: datetime) -> Outcome:
                 return backup_plan.outcome(pool, details)
         # Asked again, this also tells of a backup that will never end.
         made = await context.run(pool, "StatorCreateBackup", backup_plan.request(body))
-    except Held as held:
-        return backup_plan.hindered(body, held)
+    except Blocked as held:
+        return backup_plan.blocked(body, held)
     return backup_plan.outcome(pool, made["BackupDetails"])
 
 
-async def _let_go(context: Surroundings, body: Object) -> None:
+async def _let_go(context: ReconcileContext, body: Object) -> None:
     if body["kind"] == "Backup":
         if backup_plan.takes_backup_along(body):
             await _delete_from_store(context, body)
         await context.set_finalizers(body, backup_plan.finalizers(body))
 
 
-async def _delete_from_store(context: Surroundings, backup: Object) -> None:
+async def _delete_from_store(context: ReconcileContext, backup: Object) -> None:
     """Where no pool is left to delete it, as in a namespace that goes, it stays."""
     arn = backup_plan.arn_of(backup)
     try:
         if arn is not None:
             await context.run(backup["status"]["pool"], "DeleteBackup", {"BackupArn": arn})
-    except Held as held:
+    except Blocked as held:
         is_out_of_reach = held.reason in ("PoolUnknown", "NoArchive")
         if not is_out_of_reach and held.error != "BackupNotFoundException":
             raise
 
 
-async def _scheduled_backup(context: Surroundings, body: Object, now: datetime) -> Outcome:
+async def _scheduled_backup(context: ReconcileContext, body: Object, now: datetime) -> Outcome:
     labelled = await context.backups(f"{scheduled_plan.SCHEDULE_LABEL}={body['metadata']['name']}")
     plan = scheduled_plan.plan(body, labelled, now)
     # A mistake is told now, not at the first run.
@@ -94,13 +94,13 @@ async def _scheduled_backup(context: Surroundings, body: Object, now: datetime) 
     for backup in plan.delete:
         try:
             await _delete_from_store(context, backup)
-        except Held as held:
+        except Blocked as held:
             return _waiting(held, plan.outcome)
         await context.delete(backup)
     return plan.outcome
 
 
-async def _rehearsal(context: Surroundings, body: Object, now: datetime) -> Outcome:
+async def _rehearsal(context: ReconcileContext, body: Object, now: datetime) -> Outcome:
     pool = await context.pool_of(body["spec"]["tableName"])
     await context.pool(pool)
     request = rehearsal_plan.request(body)
@@ -108,7 +108,7 @@ async def _rehearsal(context: Surroundings, body: Object, now: datetime) -> Outc
     return rehearsal_plan.outcome(body, answer, now)
 
 
-async def _restore(context: Surroundings, body: Object, _: datetime) -> Outcome:
+async def _restore(context: ReconcileContext, body: Object, _: datetime) -> Outcome:
     if succeeded(body) is not None:
         return Outcome()
     pool, target = body["spec"]["pool"], body["spec"]["tableName"]
@@ -124,8 +124,8 @@ async def _restore(context: Surroundings, body: Object, _: datetime) -> Outcome:
                 body, await context.pool(pool), await context.tables(target), backup
             )
         restore = (await context.run(pool, "StatorRestore", request))["Restore"]
-    except Held as held:
-        return restore_plan.hindered(body, held)
+    except Blocked as held:
+        return restore_plan.blocked(body, held)
     if restore["Status"] == "IN_PROGRESS" and body["spec"].get("cancel"):
         await context.run(pool, "StatorCancelRestore", {"TableName": target})
     tables = await context.adopt(pool, target) if restore["Status"] == "COMPLETED" else []

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from stator_core.requests.backups.overrides import OVERRIDDEN
+from stator_core.features.backups.requests.overrides import OVERRIDDEN
 from stator_operator.backups.backup_plan import arn_of
 from stator_operator.backups.outcome import (
     HELD_SECONDS,
     UNDER_WAY_SECONDS,
-    Held,
+    Blocked,
     Outcome,
-    said,
+    condition_of,
     succeeded,
     time_text,
 )
@@ -28,7 +28,7 @@ CANCELLED = Outcome((Condition("Succeeded", False, "Failed", "spec.cancel is tru
 
 
 def is_feasible(body: Object) -> bool:
-    return said(body, "Feasible").get("status") == "True"
+    return condition_of(body, "Feasible").get("status") == "True"
 
 
 def dry_run(body: Object, pool: Object, tables: list[Object], backup: Object | None) -> Object:
@@ -36,18 +36,18 @@ def dry_run(body: Object, pool: Object, tables: list[Object], backup: Object | N
     spec = body["spec"]
     if owning_table(pool) is not None:
         text = f"StoragePool {spec['pool']} is a Table's own: restore into a pool that tables share"
-        raise Held("PoolIsOwn", text)
+        raise Blocked("PoolIsOwn", text)
     if tables:
         name = tables[0]["metadata"]["name"]
         text = f"Table {name} has the tableName {spec['tableName']}: restore under another name"
-        raise Held("NameInUse", text)
+        raise Blocked("NameInUse", text)
     arn = spec["source"].get("backupArn")
     if name := spec["source"].get("backup"):
         if backup is None:
             text = f"there is no Backup {name}: take a backupArn from `kubectl stator backups`"
-            raise Held("BackupUnknown", text)
+            raise Blocked("BackupUnknown", text)
         if succeeded(backup) is None:
-            raise Held("Postponed", f"Backup {name} has not ended yet", passes=True)
+            raise Blocked("Postponed", f"Backup {name} has not ended yet", passes=True)
         arn = arn_of(backup)
     return _request(spec, arn, spec["source"].get("tableId")) | {"DryRun": True}
 
@@ -72,7 +72,7 @@ def _request(spec: Object, arn: str | None, table_id: str | None) -> Object:
     return asked | {"RestoreDateTime": datetime.fromisoformat(source["time"].upper()).timestamp()}
 
 
-def hindered(body: Object, held: Held) -> Outcome:
+def blocked(body: Object, held: Blocked) -> Outcome:
     """A restore that may have begun stays feasible: a dry run would find its own table."""
     if is_feasible(body) and (held.reason != "Refused" or "percent" in body["status"]):
         return Outcome((held.condition("Accepted"),), again=HELD_SECONDS)

@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from cronsim import CronSim, CronSimError
 
-from stator_operator.backups.outcome import Held, time_text
+from stator_operator.backups.outcome import Blocked, time_text
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 
@@ -49,7 +49,7 @@ def _zone(name: str) -> ZoneInfo:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError):
         text = f"spec.timeZone: {name!r} is no time zone: name one such as Europe/Berlin or UTC"
-        raise Held("InvalidSchedule", text) from None
+        raise Blocked("InvalidSchedule", text) from None
 
 
 def _around(schedule: str, now: datetime) -> tuple[datetime, datetime]:
@@ -67,4 +67,4 @@ def _around(schedule: str, now: datetime) -> tuple[datetime, datetime]:
             f"spec.schedule: {schedule!r}: {str(error) or 'Never due'}: give minute, hour, day of"
             " month, month and day of week, such as '0 3 * * *'"
         )
-        raise Held("InvalidSchedule", text) from None
+        raise Blocked("InvalidSchedule", text) from None

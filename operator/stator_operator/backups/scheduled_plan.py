@@ -13,7 +13,7 @@ from datetime import datetime
 from typing import Final
 
 from stator_operator.backups.backup_plan import is_gone
-from stator_operator.backups.outcome import Outcome, said, succeeded
+from stator_operator.backups.outcome import Outcome, condition_of, succeeded
 from stator_operator.backups.schedule import OVERDUE, runs
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
@@ -60,7 +60,7 @@ def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
 
 
 def _as_it_ended(backup: Object) -> Condition:
-    end = said(backup, "Succeeded")
+    end = condition_of(backup, "Succeeded")
     text = f"Backup {_name(backup)}: {end['message']}".removesuffix(": ")
     return Condition("Succeeded", succeeded(backup), end["reason"], text)
 

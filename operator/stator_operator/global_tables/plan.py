@@ -1,7 +1,7 @@
 """Plans a GlobalTable: the request to the supervisor, and the status from its answer. Pure.
 
-Requests and answers are those of the node's `regions/own_operations.py`. Invariant: statistics that
-only waver change no status.
+Requests and answers are those of the node's `membership/stator_operations.py`. Invariant:
+statistics that only waver change no status.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from stator_operator.backups.outcome import HELD_SECONDS, Held, Outcome, said
+from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, condition_of
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.custom_resource import GROUP
@@ -98,7 +98,7 @@ def has_to_leave(table: Object) -> bool:
     return is_member(table) and table.get("Consistency") != "STRONG"
 
 
-def hindered(held: Held) -> Outcome:
+def blocked(held: Blocked) -> Outcome:
     """Nothing is known of the links, which go on by themselves."""
     unknown = (Condition(each, None, "NotSeen", held.message) for each in ("Ready", "Replicating"))
     fields = {"regions": None, "summary": None}
@@ -196,7 +196,7 @@ def _worst(found: list[Condition]) -> Condition:
 
 def _steadied(new: Condition, body: Object) -> Condition:
     """A message that differs in its numbers alone stays as it was."""
-    old = said(body, new.type)
+    old = condition_of(body, new.type)
     if old.get("observedGeneration") != body["metadata"]["generation"]:
         return new
     before, now = (re.sub(r" -?[\d.]+", "", each) for each in (old["message"], new.message))

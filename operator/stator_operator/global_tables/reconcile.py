@@ -6,9 +6,9 @@ Invariant: the finalizer is there before the Region joins, and stays while it ha
 
 from __future__ import annotations
 
-from stator_operator.backups.looking import Looking
-from stator_operator.backups.outcome import Held, Outcome
-from stator_operator.backups.surroundings import Surroundings
+from stator_operator.backups.context import ReconcileContext
+from stator_operator.backups.object_reconcile import ObjectReconcile
+from stator_operator.backups.outcome import Blocked, Outcome
 from stator_operator.global_tables import plan
 from stator_operator.kubernetes.kinds import Object
 
@@ -16,34 +16,34 @@ from stator_operator.kubernetes.kinds import Object
 _LETS_GO = ("NameInUse", "TableUnknown", "PoolUnknown", "NoRegion")
 
 
-class GlobalTableReconcile(Looking):
+class GlobalTableReconcile(ObjectReconcile):
     ends = False
 
-    async def step(self, context: Surroundings, body: Object) -> Outcome | None:
+    async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
         try:
             if outcome := await _want(context, body):
                 return outcome
-        except Held as held:
+        except Blocked as held:
             if not (plan.is_ending(body) and held.reason in _LETS_GO):
                 raise
         await context.set_finalizers(body, plan.finalizers(body, holds=False))
         return None
 
-    def hindered(self, held: Held) -> Outcome:
-        return plan.hindered(held)
+    def blocked(self, held: Blocked) -> Outcome:
+        return plan.blocked(held)
 
 
-async def _want(context: Surroundings, body: Object) -> Outcome | None:
+async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     """None: the object may go. Raises Held."""
     if plan.is_ending(body) and plan.FINALIZER not in body["metadata"].get("finalizers", ()):
         return None
     speaker = plan.speaker(body, await context.namesakes(body))
     if speaker != body["metadata"]["name"]:
-        raise Held("NameInUse", f"GlobalTable {speaker} has this tableName: delete one of them")
+        raise Blocked("NameInUse", f"GlobalTable {speaker} has this tableName: delete one of them")
     pool = await _pool_of(context, body)
     spec = (await context.any_pool(pool))["spec"]
     if "region" not in spec:
-        raise Held("NoRegion", f"StoragePool {pool} is no Region: set its spec.region")
+        raise Blocked("NoRegion", f"StoragePool {pool} is no Region: set its spec.region")
     own = spec["region"]["name"]
     await context.set_finalizers(body, plan.finalizers(body, holds=True))
     table = await context.ask(pool, "PUT", "/v1/replicas", plan.request(body, own))
@@ -52,7 +52,7 @@ async def _want(context: Surroundings, body: Object) -> Outcome | None:
     return plan.outcome(body, pool, own, table)
 
 
-async def _pool_of(context: Surroundings, body: Object) -> str:
+async def _pool_of(context: ReconcileContext, body: Object) -> str:
     """A witness has no Table object. A retained table outlives its own, and is still a replica."""
     if witness := body["spec"].get("witness"):
         pool = await context.get("StoragePool", witness["pool"])
@@ -60,7 +60,7 @@ async def _pool_of(context: Surroundings, body: Object) -> str:
             return str(witness["pool"])
     try:
         return await context.pool_of(body["spec"]["tableName"])
-    except Held as held:
+    except Blocked as held:
         if "pool" not in body.get("status", {}):
             if witness and not held.passes:
                 held.message += (

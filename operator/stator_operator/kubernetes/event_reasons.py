@@ -151,7 +151,7 @@ _NO_NEWS_AT_FIRST: Final = frozenset({"Ready", "FullyReplicated"})
 
 
 @dataclass(frozen=True, slots=True)
-class Said:
+class Announcement:
     """What an Event says. `since`: of the condition before, so that one change is said once."""
 
     type: EventType
@@ -160,7 +160,9 @@ class Said:
     since: str
 
 
-def changes(before: Iterable[dict[str, Any]], after: Iterable[dict[str, Any]]) -> Iterator[Said]:
+def changes(
+    before: Iterable[dict[str, Any]], after: Iterable[dict[str, Any]]
+) -> Iterator[Announcement]:
     """What is to be said where conditions change from `before` to `after`."""
     known = {each["type"]: each for each in before}
     for each in after:
@@ -171,4 +173,4 @@ def changes(before: Iterable[dict[str, Any]], after: Iterable[dict[str, Any]]) -
             continue
         if each["reason"] in EVENTS:
             since = "" if old is None else old["lastTransitionTime"] + old["reason"]
-            yield Said(EVENTS[each["reason"]], each["reason"], each["message"], since)
+            yield Announcement(EVENTS[each["reason"]], each["reason"], each["message"], since)

@@ -14,7 +14,7 @@ from datetime import datetime
 
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import ApiError, Conflict
-from stator_operator.kubernetes.event_reasons import Said
+from stator_operator.kubernetes.event_reasons import Announcement
 from stator_operator.kubernetes.kinds import Object
 
 logger = logging.getLogger(__name__)
@@ -31,7 +31,7 @@ class EventPoster:
         self._identity = identity
         self.wall = wall
 
-    async def post(self, about: Object, said: Iterable[Said]) -> None:
+    async def post(self, about: Object, said: Iterable[Announcement]) -> None:
         """Say all of it."""
         for each in said:
             log = logger.warning if each.type == "Warning" else logger.info
@@ -49,7 +49,7 @@ class EventPoster:
                 logger.warning("an Event was not posted: %s", error)
 
 
-def event(about: Object, said: Said, identity: str, now: datetime) -> Object:
+def event(about: Object, said: Announcement, identity: str, now: datetime) -> Object:
     """The Event's object."""
     metadata = about["metadata"]
     words = "\n".join((metadata["uid"], said.reason, said.message, said.since))

@@ -3,8 +3,8 @@
 In: what the watches told (`watches.py`), and now and then a list of the same objects, which is
 always true (`resync.py`). Out: how old each watch's last word is, and whether one is behind. A
 quiet watch is no dead one, so age alone says nothing: dead is a watch that has not told for
-BEHIND_SECONDS_MAX what a list shows. `health_door.py` answers by it, and the kubelet starts the pod
-again; until then the resync looks at every object all the same.
+BEHIND_SECONDS_MAX what a list shows. `health_server.py` answers by it, and the kubelet starts the
+pod again; until then the resync looks at every object all the same.
 """
 
 from __future__ import annotations

@@ -13,10 +13,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from stator_core.tables.status import DELETED_MARK
+from stator_core.model.tables.status import DELETED_MARK
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
-from stator_operator.partitions.figures import shown_figures
+from stator_operator.partitions.statistics import shown_statistics
 from stator_operator.resources.custom_resource import API_VERSION
 
 Object = dict[str, Any]
@@ -138,7 +138,7 @@ def partition_status(
     if line["leader"] is not None:
         status["leader"] = pool.pods.get(line["leader"], line["leader"])
     found = {"sizeBytes": line["size_bytes"], "itemCount": line["items"]}
-    status |= shown_figures(found, before)
+    status |= shown_statistics(found, before)
     if {name: value for name, value in before.items() if name not in _SAMPLED} == status:
         return before
     sample = (round(line["operations_per_second"]), now)

@@ -43,7 +43,7 @@ from stator_operator.pools.actions import (
     RestartPod,
     Waiting,
 )
-from stator_operator.pools.node_writing import ask_for
+from stator_operator.pools.node_writing import request_node_change
 from stator_operator.pools.observe import Children
 from stator_operator.pools.secrets import Create
 from stator_operator.pools.supervisor_client import SupervisorAddress, Supervisors
@@ -81,7 +81,7 @@ class Writer:
         outcome = Outcome()
         for action in actions:
             if isinstance(action, DrainNode | KeepNode | GiveUpNode):
-                refused = await ask_for(self.supervisors, supervisor, action)
+                refused = await request_node_change(self.supervisors, supervisor, action)
             else:
                 try:
                     refused = await self._carry_out(key, action, present, outcome.retemplated)

@@ -27,7 +27,7 @@ from stator_operator.pools.supervisor_client import (
 )
 
 
-async def ask_for(
+async def request_node_change(
     supervisors: Supervisors, address: SupervisorAddress | None, action: NodeAction
 ) -> Waiting | None:
     """Ask for it. The reason why it is not done, if it is not."""

@@ -30,7 +30,7 @@ from stator_operator.pools.pod_reading import is_started, lost_seconds, refusal_
 from stator_operator.resources.storage_pool import Pool
 
 # States of `placement_types.NodeState` in which a node answers.
-HEARD_STATES = frozenset({"ALIVE", "DRAINING"})
+REPORTING_STATES = frozenset({"ALIVE", "DRAINING"})
 REVISION_LABEL = "controller-revision-hash"  # Kubernetes' own, on a StatefulSet's pods
 
 
@@ -99,7 +99,7 @@ def _nodes(pool: Pool, facts: dict[str, Any] | None) -> tuple[ObservedNode, ...]
             node_id=each["node_id"],
             pod=each["pod"],
             zone=each["zone"],
-            is_heard=each["state"] in HEARD_STATES,
+            is_heard=each["state"] in REPORTING_STATES,
             is_draining=each["draining"],
             is_given_up=each["given_up"],
             replicas=max(each["replicas"], each["named"]),

@@ -11,7 +11,7 @@ ended here.
 
 from __future__ import annotations
 
-from stator_core.placement.types import Configuration
+from stator_core.engine.placement.types import Configuration
 from stator_operator.pools.actions import (
     DeleteClaim,
     Draft,

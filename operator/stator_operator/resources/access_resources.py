@@ -1,6 +1,7 @@
 """Who may do what in a pool: AccessPolicy, AccessUser, AccessGroup, AccessRole and AccessKey.
 
-The schemas give the shape alone. `stator_core.manifests` validates the rest, as it does for files.
+The schemas give the shape alone. `stator_core.features.access.manifests` validates the rest, as it
+does for files.
 """
 
 from __future__ import annotations
@@ -11,14 +12,14 @@ from stator_operator.resources.schema import (
     CONDITIONS,
     OBJECT_NAME,
     OBSERVED_GENERATION,
+    Boolean,
     Document,
     Field,
+    Integer,
     ListOf,
     Structure,
     Text,
     TextByName,
-    Truth,
-    Whole,
     object_name,
 )
 
@@ -114,7 +115,7 @@ ACCESS_ROLE = _resource(
             is_set=True,
         ),
         "trust": Document("Who else may assume it: a trust policy, as YAML or as JSON text."),
-        "maxSessionSeconds": Whole("The longest session; an hour if not set.", 3_600, 43_200),
+        "maxSessionSeconds": Integer("The longest session; an hour if not set.", 3_600, 43_200),
         "permissionsBoundary": _BOUNDARY,
         "tags": _TAGS,
         "description": Text("What it is for.", 1_000),
@@ -131,7 +132,7 @@ ACCESS_KEY = _resource(
             "The Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; the object's own name if"
             " not set. If there is none, one is made with a new key."
         ),
-        "disabled": Truth("Whether it is refused for now."),
+        "disabled": Boolean("Whether it is refused for now."),
         "expiresAt": Text("When it stops working.", format="date-time"),
     },
     (

@@ -10,12 +10,12 @@ from stator_operator.resources.custom_resource import Column, Resource, conditio
 from stator_operator.resources.schema import (
     CONDITIONS,
     OBSERVED_GENERATION,
+    Boolean,
     Field,
+    Integer,
     Rule,
     Structure,
     Text,
-    Truth,
-    Whole,
     object_name,
     stays_or_stays_away,
     unchangeable,
@@ -53,8 +53,8 @@ _SCHEDULE: dict[str, Field] = {
     "tableName": TABLE_NAME,
     "schedule": Text("When, in cron's five fields: `0 3 * * *` is every day at three.", 256, 1),
     "timeZone": Text("The schedule's time zone, such as Europe/Berlin.", 64, 1, default="UTC"),
-    "suspend": Truth("Whether no further run begins for now.", False),
-    "immediate": Truth("Whether the first run begins at once.", False),
+    "suspend": Boolean("Whether no further run begins for now.", False),
+    "immediate": Boolean("Whether the first run begins at once.", False),
 }
 _RUNS: dict[str, Field] = {
     "lastScheduleTime": _time("When the newest run was due."),
@@ -95,7 +95,7 @@ BACKUP = Resource(
             "pool": Text("The StoragePool that has made it.", POOL_NAME_CHARACTERS_MAX),
             "backupArn": Text("DynamoDB's BackupArn.", ARN_CHARACTERS_MAX),
             "time": _time("The moment that it holds."),
-            "sizeBytes": Whole("DynamoDB's BackupSizeBytes.", 0),
+            "sizeBytes": Integer("DynamoDB's BackupSizeBytes.", 0),
         }
     ),
     columns=(
@@ -118,7 +118,7 @@ SCHEDULED_BACKUP = Resource(
         "The backups that are wanted.",
         {
             **_SCHEDULE,
-            "history": Whole(
+            "history": Integer(
                 "How many good backups are kept. Older ones are deleted, from the store too.",
                 1,
                 HISTORY_MAX,
@@ -189,7 +189,7 @@ RESTORE = Resource(
                 POOL_NAME_PATTERN,
             ),
             "overrides": _OVERRIDES,
-            "cancel": Truth("Whether to give it up, and remove its unfinished table."),
+            "cancel": Boolean("Whether to give it up, and remove its unfinished table."),
         },
         required=("source", "tableName", "pool"),
         rules=(
@@ -206,8 +206,8 @@ RESTORE = Resource(
             "time": _time("The moment that is restored."),
             "sourceTableId": Text("The TableId of the table that it comes from.", 64),
             "backupArn": Text("The backup that it comes from.", ARN_CHARACTERS_MAX),
-            "percent": Whole("How much of it is done.", 0, 100),
-            "items": Whole("How many items are written.", 0),
+            "percent": Integer("How much of it is done.", 0, 100),
+            "items": Integer("How many items are written.", 0),
             "table": object_name("The Table that it has ended in."),
         }
     ),
@@ -231,9 +231,9 @@ REHEARSAL = Resource(
     status=_status(
         {
             **_RUNS,
-            "running": Truth("Whether the newest run is under way."),
-            "seconds": Whole("How long the last run took.", 0),
-            "items": Whole("How many items it restored.", 0),
+            "running": Boolean("Whether the newest run is under way."),
+            "seconds": Integer("How long the last run took.", 0),
+            "items": Integer("How many items it restored.", 0),
             "sourceDigest": Text("The digest of the table in that run.", 128),
             "restoredDigest": Text("The digest of what was restored.", 128),
         }

@@ -8,12 +8,12 @@ from stator_operator.resources.custom_resource import Column, Resource, conditio
 from stator_operator.resources.schema import (
     CONDITIONS,
     OBSERVED_GENERATION,
+    Boolean,
+    Integer,
     ListOf,
     Rule,
     Structure,
     Text,
-    Truth,
-    Whole,
     stays_or_stays_away,
     unchangeable,
 )
@@ -36,8 +36,8 @@ _WANTED = Structure(
                 ),
             ),
         ),
-        "paused": Truth("Whether nothing passes to or from it for now. Changes are kept for it."),
-        "givenUp": Truth("Whether it is lost for good. What it has not sent yet is lost too."),
+        "paused": Boolean("Whether nothing passes to or from it for now. Changes are kept for it."),
+        "givenUp": Boolean("Whether it is lost for good. What it has not sent yet is lost too."),
     },
     required=("name", "endpoint"),
 )
@@ -101,7 +101,7 @@ _SEEN = Structure(
     {
         "name": Text("Its name.", 63),
         "state": Text("Active, or in one word why it is not.", 64),
-        "lagSeconds": Whole("Roughly, the age of the oldest change that it lacks.", 0),
+        "lagSeconds": Integer("Roughly, the age of the oldest change that it lacks.", 0),
     },
     required=("name",),
 )

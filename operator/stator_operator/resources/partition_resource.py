@@ -11,11 +11,11 @@ from stator_operator.naming import POOL_NAME_CHARACTERS_MAX
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.schema import (
     CONDITIONS,
+    Integer,
     ListOf,
     Rule,
     Structure,
     Text,
-    Whole,
     unchangeable,
 )
 
@@ -25,21 +25,21 @@ NODE_ID_CHARACTERS_MAX = 64
 HASH_PATTERN = "^[0-9a-f]{16}$"
 
 
-def _epoch(what: str) -> Whole:
+def _epoch(what: str) -> Integer:
     rule = Rule("self >= oldSelf", "an epoch only grows")
-    return Whole(what, 0, rules=(rule,))
+    return Integer(what, 0, rules=(rule,))
 
 
 SPEC = Structure(
     "Which partition it is.",
     {
         "pool": Text("The StoragePool that it lies in.", POOL_NAME_CHARACTERS_MAX, 1),
-        "partitionId": Whole("Its number in the pool.", 1, PARTITION_ID_MAX),
+        "partitionId": Integer("Its number in the pool.", 1, PARTITION_ID_MAX),
         "tableName": Text("The table.", TABLE_NAME_CHARACTERS_MAX, 1),
         "indexName": Text(
             "The global secondary index whose entries it holds.", INDEX_NAME_CHARACTERS_MAX
         ),
-        "parentId": Whole("The partition that it was split from.", 1, PARTITION_ID_MAX),
+        "parentId": Integer("The partition that it was split from.", 1, PARTITION_ID_MAX),
     },
     required=("pool", "partitionId", "tableName"),
     rules=(unchangeable("a partition"),),
@@ -54,7 +54,7 @@ REPLICAS = ListOf(
             "pod": Text("The pod of that identity at present.", 63),
             "zone": Text("The zone of that pod.", 63),
             "role": Text("What it is.", values=("Leader", "Follower", "Learner")),
-            "lag": Whole("How many entries of the log it lacks.", 0),
+            "lag": Integer("How many entries of the log it lacks.", 0),
         },
         required=("nodeId", "role"),
     ),
@@ -78,9 +78,9 @@ STATUS = Structure(
         "membersEpoch": _epoch("Grows with each change of the replicas."),
         "leader": Text("The pod that leads it.", 63),
         "replicas": REPLICAS,
-        "sizeBytes": Whole("The size of its items.", 0),
-        "itemCount": Whole("How many items it holds.", 0),
-        "operationsPerSecond": Whole("Its recent traffic.", 0),
+        "sizeBytes": Integer("The size of its items.", 0),
+        "itemCount": Integer("How many items it holds.", 0),
+        "operationsPerSecond": Integer("Its recent traffic.", 0),
         "sampledAt": Text("When size and traffic were looked at.", format="date-time"),
         "conditions": CONDITIONS,
     },

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from stator_operator import naming
 from stator_operator.resources.schema import (
+    Boolean,
     Field,
     ListOf,
     Rule,
     Structure,
     Text,
     TextByName,
-    Truth,
     object_name,
 )
 
@@ -35,7 +35,7 @@ def _entry_of(kind: str) -> Structure:
     fields: dict[str, Field] = {
         "name": object_name(f"The {kind}."),
         "key": _entry(),
-        "optional": Truth("Whether pods start without it."),
+        "optional": Boolean("Whether pods start without it."),
     }
     return Structure(f"An entry of a {kind}.", fields, required=("name", "key"))
 

@@ -12,14 +12,14 @@ from stator_core.limits import (
     SCALING_TARGET_PERCENT_MIN,
     SCALING_UNITS_MAX,
 )
-from stator_operator.resources.schema import ListOf, Rule, Structure, Text, Truth, Whole
+from stator_operator.resources.schema import Boolean, Integer, ListOf, Rule, Structure, Text
 
 SCHEDULES_MAX = 20
 COOLDOWN_SECONDS_MAX = 86_400
 
 _BOUNDS = {
-    "minCapacity": Whole("The fewest units.", 1, SCALING_UNITS_MAX),
-    "maxCapacity": Whole("The most units.", 1, SCALING_UNITS_MAX),
+    "minCapacity": Integer("The fewest units.", 1, SCALING_UNITS_MAX),
+    "maxCapacity": Integer("The most units.", 1, SCALING_UNITS_MAX),
 }
 _IN_ORDER = Rule(
     "!has(self.minCapacity) || !has(self.maxCapacity) || self.minCapacity <= self.maxCapacity",
@@ -55,15 +55,15 @@ def _direction(what: str) -> Structure:
         f"How the {what} units are scaled.",
         {
             **_BOUNDS,
-            "targetValue": Whole(
+            "targetValue": Integer(
                 "The percentage of the units that is to be in use. Without it, only the bounds and"
                 " the schedules move them.",
                 SCALING_TARGET_PERCENT_MIN,
                 SCALING_TARGET_PERCENT_MAX,
             ),
-            "scaleInCooldown": Whole("Seconds between two decreases.", 0, COOLDOWN_SECONDS_MAX),
-            "scaleOutCooldown": Whole("Seconds between two increases.", 0, COOLDOWN_SECONDS_MAX),
-            "disableScaleIn": Truth("Whether low use leaves the units as they are."),
+            "scaleInCooldown": Integer("Seconds between two decreases.", 0, COOLDOWN_SECONDS_MAX),
+            "scaleOutCooldown": Integer("Seconds between two increases.", 0, COOLDOWN_SECONDS_MAX),
+            "disableScaleIn": Boolean("Whether low use leaves the units as they are."),
             "schedules": ListOf(
                 "Changes of the bounds by the clock.", _SCHEDULE, SCHEDULES_MAX, keys=("name",)
             ),

@@ -66,7 +66,7 @@ class Text:
 
 
 @dataclass(frozen=True, slots=True)
-class Whole:
+class Integer:
     """A whole number."""
 
     description: str
@@ -99,7 +99,7 @@ class Number:
 
 
 @dataclass(frozen=True, slots=True)
-class Truth:
+class Boolean:
     """True or false."""
 
     description: str
@@ -233,7 +233,7 @@ CONDITIONS = ListOf(
         {
             "type": Text("What the statement is about.", 316),
             "status": Text("Whether it is true.", values=("True", "False", "Unknown")),
-            "observedGeneration": Whole("The generation of the spec that this was said of.", 0),
+            "observedGeneration": Integer("The generation of the spec that this was said of.", 0),
             "lastTransitionTime": Text("When the status last changed.", format="date-time"),
             "reason": Text("Why, in one word.", 1_024, 1),
             "message": Text("Why, for people, and what to change.", 32_768),
@@ -243,7 +243,7 @@ CONDITIONS = ListOf(
     items_max=16,
     keys=("type",),
 )
-OBSERVED_GENERATION = Whole("The newest generation of the spec that the operator has seen.", 0)
+OBSERVED_GENERATION = Integer("The newest generation of the spec that the operator has seen.", 0)
 
 
 def _with_options(

@@ -16,14 +16,14 @@ from stator_operator.resources.schema import (
     CONDITIONS,
     OBJECT_NAME,
     OBSERVED_GENERATION,
+    Boolean,
+    Integer,
     ListOf,
     Number,
     Rule,
     Structure,
     Text,
     TextByName,
-    Truth,
-    Whole,
     object_name,
     quantity,
     stays_or_stays_away,
@@ -124,13 +124,13 @@ TOLERATIONS = ListOf(
 GATEWAY = Structure(
     "The pods that clients speak to.",
     {
-        "replicas": Whole("How many gateway pods there are.", 1, GATEWAYS_MAX, 2),
+        "replicas": Integer("How many gateway pods there are.", 1, GATEWAYS_MAX, 2),
         "resources": resources("What a gateway pod has.", "500m", "512Mi"),
         "tlsSecretName": object_name(
             "The Secret (kubernetes.io/tls) of the certificate that clients are shown; without it"
             " gateways speak plainly. POOL-tls is the pool's own, which its ca.crt verifies."
         ),
-        "deduplicateRetries": Truth(
+        "deduplicateRetries": Boolean(
             "Whether a write is done once however often an SDK retries it. Makes writes slower."
         ),
     },
@@ -166,7 +166,7 @@ TLS = Structure(
             },
             required=("name",),
         ),
-        "certificateDays": Whole(
+        "certificateDays": Integer(
             "For how many days a certificate is good. It is replaced when a third is left.",
             1,
             CERTIFICATE_DAYS_MAX,
@@ -269,7 +269,7 @@ REGION_SERVICE = Structure(
         "type": Text(
             "Its type.", values=("ClusterIP", "NodePort", "LoadBalancer"), default="ClusterIP"
         ),
-        "nodePort": Whole("Its port on the nodes. Without it, Kubernetes chooses.", 1, 65_535),
+        "nodePort": Integer("Its port on the nodes. Without it, Kubernetes chooses.", 1, 65_535),
         "annotations": TextByName("Its annotations, as load balancers read them.", 32, 1_024),
         "loadBalancerSourceRanges": ListOf(
             "Who a load balancer lets in.", Text("A range, such as 10.0.0.0/8.", 64, 1), 64
@@ -351,7 +351,7 @@ SPEC = Structure(
             default=ZONE_KEY_DEFAULT,
             rules=(unchangeable("zoneKey"),),
         ),
-        "podsPerZone": Whole(
+        "podsPerZone": Integer(
             "How many storage pods each zone has. Those that are to go are emptied first.",
             1,
             PODS_PER_ZONE_MAX,
@@ -379,17 +379,17 @@ SPEC = Structure(
             "A ConfigMap whose entry prices.toml has the prices for the figures of cost. Without"
             " it, AWS's list prices in us-east-1."
         ),
-        "enforceCapacity": Truth(
+        "enforceCapacity": Boolean(
             "Whether requests over a table's units are throttled. Without it they are only"
             " counted. A change restarts the pods one by one."
         ),
-        "replaceAfterSeconds": Whole(
+        "replaceAfterSeconds": Integer(
             "After how long a pod whose machine or volume is out of reach gets another volume.",
             REPLACE_AFTER_SECONDS_MIN,
             REPLACE_AFTER_SECONDS_MAX,
             1_800,
         ),
-        "suspend": Truth("Whether the pool has no pods for now. Its volumes stay.", False),
+        "suspend": Boolean("Whether the pool has no pods for now. Its volumes stay.", False),
     },
     required=("zones", "volume"),
     rules=(
@@ -408,10 +408,10 @@ STATUS = Structure(
         "clusterId": Text(
             "What the pods of this pool know each other by. It outlives the object.", 64
         ),
-        "podsPerZone": Whole("How many storage pods the zone with the fewest has.", 0),
+        "podsPerZone": Integer("How many storage pods the zone with the fewest has.", 0),
         "selector": Text("The labels of the storage pods.", 1_024),
-        "pods": Whole("How many storage pods there are.", 0),
-        "readyPods": Whole("How many of them serve.", 0),
+        "pods": Integer("How many storage pods there are.", 0),
+        "readyPods": Integer("How many of them serve.", 0),
         "image": Text("The image that all storage pods run, once they do.", 512),
         "zones": ListOf(
             "The zones one by one.",
@@ -420,9 +420,9 @@ STATUS = Structure(
                 {
                     "name": Text("Its name.", LABEL_VALUE_CHARACTERS_MAX),
                     "statefulSet": Text("The StatefulSet of its pods.", 63),
-                    "pods": Whole("How many pods it has.", 0),
-                    "readyPods": Whole("How many of them serve.", 0),
-                    "updatedPods": Whole("How many run what the spec wants.", 0),
+                    "pods": Integer("How many pods it has.", 0),
+                    "readyPods": Integer("How many of them serve.", 0),
+                    "updatedPods": Integer("How many run what the spec wants.", 0),
                 },
                 required=("name",),
             ),

@@ -41,12 +41,12 @@ from stator_operator.resources.scaling_schema import (
 from stator_operator.resources.schema import (
     CONDITIONS,
     OBSERVED_GENERATION,
+    Boolean,
+    Integer,
     ListOf,
     Rule,
     Structure,
     Text,
-    Truth,
-    Whole,
     stays_or_stays_away,
     unchangeable,
 )
@@ -137,8 +137,8 @@ PROJECTION = Structure(
 )
 
 
-def _units(what: str) -> Whole:
-    return Whole(f"{what} units per second.", 1, THROUGHPUT_UNITS_VALUE_MAX)
+def _units(what: str) -> Integer:
+    return Integer(f"{what} units per second.", 1, THROUGHPUT_UNITS_VALUE_MAX)
 
 
 PROVISIONED_THROUGHPUT = Structure(
@@ -193,7 +193,7 @@ GLOBAL_INDEXES = ListOf(
 STREAM = Structure(
     "The stream of changes.",
     {
-        "streamEnabled": Truth("Whether there is one."),
+        "streamEnabled": Boolean("Whether there is one."),
         "streamViewType": Text(
             "What a record shows of an item.",
             values=("KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES"),
@@ -223,7 +223,7 @@ TIME_TO_LIVE = Structure(
             TIME_TO_LIVE_NAME_CHARACTERS_MAX,
             1,
         ),
-        "enabled": Truth("Whether they are.", default=True),
+        "enabled": Boolean("Whether they are.", default=True),
     },
     required=("attributeName",),
     rules=(
@@ -239,8 +239,8 @@ RECOVERY = Structure(
     "Point-in-time recovery. Without it, what a client has set stays; with it, clients cannot"
     " change it.",
     {
-        "enabled": Truth("Whether it is on. Switching it off gives up the window.", default=True),
-        "recoveryPeriodInDays": Whole("How far back the table can be restored.", 1, 35, 35),
+        "enabled": Boolean("Whether it is on. Switching it off gives up the window.", default=True),
+        "recoveryPeriodInDays": Integer("How far back the table can be restored.", 1, 35, 35),
     },
 )
 
@@ -386,7 +386,7 @@ SPEC = Structure(
         "timeToLive": TIME_TO_LIVE,
         "pointInTimeRecovery": RECOVERY,
         "tags": TAGS,
-        "deletionProtectionEnabled": Truth("Whether nobody may delete the table.", default=False),
+        "deletionProtectionEnabled": Boolean("Whether nobody may delete the table.", default=False),
         "deletionPolicy": Text(
             "What becomes of the items when this object is deleted.",
             values=("Retain", "Delete"),
@@ -406,7 +406,7 @@ _INDEX_STATUS = Structure(
     {
         "indexName": Text("Its name.", INDEX_NAME_CHARACTERS_MAX),
         "indexStatus": Text("DynamoDB's IndexStatus.", 32),
-        "backfilling": Truth("Whether it is being filled."),
+        "backfilling": Boolean("Whether it is being filled."),
     },
     required=("indexName",),
 )
@@ -420,16 +420,16 @@ STATUS = Structure(
         "tableArn": Text("DynamoDB's TableArn.", 1_024),
         "latestStreamArn": Text("DynamoDB's LatestStreamArn.", 1_024),
         "pool": Text("The StoragePool that the table lies in.", POOL_NAME_CHARACTERS_MAX),
-        "podsPerZone": Whole("Storage pods per zone, of a table with storage of its own.", 0),
+        "podsPerZone": Integer("Storage pods per zone, of a table with storage of its own.", 0),
         "selector": Text("The labels of those pods.", 1_024),
-        "itemCount": Whole("How many items it has.", 0),
-        "tableSizeBytes": Whole("Their size.", 0),
+        "itemCount": Integer("How many items it has.", 0),
+        "tableSizeBytes": Integer("Their size.", 0),
         "partitions": Structure(
             "Its partitions.",
             {
-                "total": Whole("How many there are.", 0),
-                "leaderless": Whole("How many have no leader.", 0),
-                "underReplicated": Whole("How many lack a replica.", 0),
+                "total": Integer("How many there are.", 0),
+                "leaderless": Integer("How many have no leader.", 0),
+                "underReplicated": Integer("How many lack a replica.", 0),
             },
         ),
         "globalSecondaryIndexes": ListOf(

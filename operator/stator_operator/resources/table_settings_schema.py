@@ -11,21 +11,21 @@ from dataclasses import replace
 from stator_core.limits import THROUGHPUT_UNITS_VALUE_MAX
 from stator_core.requests.members.constraints import TABLE_CLASS
 from stator_operator.resources.schema import (
+    Boolean,
     Document,
     Field,
+    Integer,
     ListOf,
     Rule,
     Structure,
     Text,
-    Truth,
-    Whole,
 )
 
 _STAYS = "Without it, what is set stays."
 
 
-def _units(what: str) -> Whole:
-    return Whole(f"{what} units per second.", 1, THROUGHPUT_UNITS_VALUE_MAX)
+def _units(what: str) -> Integer:
+    return Integer(f"{what} units per second.", 1, THROUGHPUT_UNITS_VALUE_MAX)
 
 
 _CAPACITY: dict[str, Field] = {
@@ -45,7 +45,7 @@ SETTINGS: dict[str, Field] = {
     "sseSpecification": Structure(
         f"The key that encrypts it. {_STAYS}",
         {
-            "enabled": Truth("False: the pool's default key.", default=True),
+            "enabled": Boolean("False: the pool's default key.", default=True),
             "sseType": Text("The kind of key.", values=("KMS",)),
             "kmsMasterKeyId": Text("The key, as NAME, alias/NAME or the ARN of either.", 2_048, 1),
         },

@@ -16,7 +16,7 @@ from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict
 from stator_operator.metrics import Metrics
 from stator_operator.pools.supervisor_client import Members, Supervisors
-from stator_operator.tables.ask_plan import table_body
+from stator_operator.tables.change_plan import table_body
 from stator_operator.tables.object import owning_table
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.request import spec_of_body

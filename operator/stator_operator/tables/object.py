@@ -2,7 +2,7 @@
 
 In: objects as the API server gives them, which their schema has checked, and the supervisor's
 answer to GET /v1/tables/NAME. Out: `TableObject`, `SupervisorEntry`. Read by `plan.py`,
-`status.py` and `ask_plan.py`.
+`status.py` and `change_plan.py`.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ Object = dict[str, Any]
 
 # Only where deletion has something to do: with the policy Delete the items go first.
 FINALIZER: Final = f"{GROUP}/table"
-ASK_ANNOTATION: Final = f"{GROUP}/ask"
+CHANGE_REQUEST_ANNOTATION: Final = f"{GROUP}/ask"
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,9 +42,9 @@ class TableObject:
     body: Object  # what a supervisor is asked for
     table_id: str | None = None
     deletes_backups: bool = False
-    ask_id: str | None = None  # of the client's request that it was made for
+    change_request_id: str | None = None  # of the client's request that it was made for
 
-    def is_told_of(self, entry: SupervisorEntry) -> bool:
+    def is_known_to_supervisor(self, entry: SupervisorEntry) -> bool:
         """Whether it is this object's table that a supervisor speaks of.
 
         One whose record was lost knows the table, and of no object.
@@ -106,7 +106,7 @@ def table_object(found: Object) -> TableObject:
         body=desired_body({**spec, "attributeDefinitions": used_definitions(spec)}),
         table_id=found.get("status", {}).get("tableId"),
         deletes_backups=spec.get("backupsDeletionPolicy") == "Delete",
-        ask_id=metadata.get("annotations", {}).get(ASK_ANNOTATION),
+        change_request_id=metadata.get("annotations", {}).get(CHANGE_REQUEST_ANNOTATION),
     )
 
 
@@ -127,7 +127,7 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
     )
 
 
-def wish(table: TableObject) -> Object:
+def desired_state(table: TableObject) -> Object:
     """What a supervisor is told of an object."""
     return {"uid": table.uid, "generation": table.generation, "table": table.body}
 

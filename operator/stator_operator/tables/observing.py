@@ -1,7 +1,7 @@
 """Reads a Table's observed state from objects and from its pool's supervisor. Decides nothing.
 
 In: the key of an object, or the name of a table. Out: objects as they are now, and `ObservedTable`
-for `plan.py`. ApiError goes through. Used by `reconcile.py` and `ask_taking.py`.
+for `plan.py`. ApiError goes through. Used by `reconcile.py` and `change_handler.py`.
 """
 
 from __future__ import annotations

@@ -154,7 +154,7 @@ def _ending(observed: ObservedTable) -> TablePlan:
         return go
     if entry is None:
         return TablePlan(waiting=supervisor_away(table.pool))
-    if table.is_told_of(entry):
+    if table.is_known_to_supervisor(entry):
         items_go = Waiting("ItemsGo", "the table's items are being deleted")
         return TablePlan((DeleteTable(),), items_go)
     # The table is gone, or it never was this object's.

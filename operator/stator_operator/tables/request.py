@@ -1,9 +1,10 @@
 """Converts a Table's spec to the request body for a supervisor, and back.
 
 In: the spec of a Table, or a body as the supervisor says it. Out: the other. A body is that of
-CreateTable with the time to live beside it (`stator_core.wishes.desired_table`). Called where an
-object becomes a table and where a client's request becomes an object. Invariant: going there and
-back changes nothing; a body with what a Table cannot say is refused, never cut short.
+CreateTable with the time to live beside it
+(`stator_core.features.operator_api.specs.desired_table`). Called where an object becomes a table
+and where a client's request becomes an object. Invariant: going there and back changes nothing; a
+body with what a Table cannot say is refused, never cut short.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from stator_core.wishes.desired_table import TIME_TO_LIVE
+from stator_core.features.operator_api.specs.desired_table import TIME_TO_LIVE
 
 # What a body and the spec both say; a spec says besides where the table lies and how it ends.
 _SHARED = (

@@ -1,9 +1,9 @@
 """Merges a client's change of a table into its object's spec, keeping what others changed.
 
 In: the spec as it is, and the table before and after the client's request, as specs. Out: a merge
-patch (RFC 7386) of the spec. Called by `ask_plan.py`. Invariants: what the client did not change is
-left as it is, element by element where elements have names; a definition that no key needs any more
-goes, one that a key needs stays.
+patch (RFC 7386) of the spec. Called by `change_plan.py`. Invariants: what the client did not change
+is left as it is, element by element where elements have names; a definition that no key needs any
+more goes, one that a key needs stays.
 """
 
 from __future__ import annotations

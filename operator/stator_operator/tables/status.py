@@ -11,7 +11,7 @@ from typing import Any
 
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
-from stator_operator.partitions.figures import shown_figures
+from stator_operator.partitions.statistics import shown_statistics
 from stator_operator.pools.actions import Waiting
 from stator_operator.tables.object import SupervisorEntry
 from stator_operator.tables.plan import ObservedTable
@@ -88,7 +88,7 @@ def _statistics(entry: SupervisorEntry, before: Object) -> Object:
         "itemCount": entry.description["ItemCount"],
         "tableSizeBytes": entry.description["TableSizeBytes"],
     }
-    return dict(shown_figures(found, before))
+    return dict(shown_statistics(found, before))
 
 
 def _accepted(waiting: Waiting | None) -> Condition:

@@ -21,7 +21,7 @@ from stator_operator.pools.supervisor_client import (
     Supervisors,
     path_of,
 )
-from stator_operator.tables.object import SupervisorEntry, supervisor_entry, wish
+from stator_operator.tables.object import SupervisorEntry, desired_state, supervisor_entry
 from stator_operator.tables.observing import TableObservation
 from stator_operator.tables.plan import (
     Action,
@@ -76,11 +76,11 @@ class TableWriter:
                 await self._set_finalizers(found.body, finalizers)
                 return outcome
             case PutTable(replaces):
-                members = wish(found.observed.table)
+                members = desired_state(found.observed.table)
                 if replaces is not None:
                     members["replaces"] = replaces
-                if ask_id := found.observed.table.ask_id:
-                    members["ask"] = ask_id
+                if change_request_id := found.observed.table.change_request_id:
+                    members["ask"] = change_request_id
                 return await self._tell("PUT", members, found, outcome)
             case DeletePool(uid):
                 self.writer.metrics.wrote("StoragePool")
@@ -91,7 +91,9 @@ class TableWriter:
                 await self._delete_volumes(key.namespace, found.observed.table.pool)
                 return outcome
             case DeleteTable():
-                return await self._tell("DELETE", wish(found.observed.table), found, outcome)
+                return await self._tell(
+                    "DELETE", desired_state(found.observed.table), found, outcome
+                )
             case DeleteBackups(table_id):
                 members = {"table_id": table_id}
                 return await self._tell("DELETE", members, found, outcome, "backups")

@@ -22,7 +22,7 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from mischief import Mischief
+from random_faults import RandomFaults
 
 from stator_core.raft.membership import MembershipChange
 from stator_core.raft.memory_storage import MemoryStorage
@@ -109,7 +109,7 @@ class World:
         self.counts = dict.fromkeys(
             ("acknowledged", "lease reads", "index reads", "elections", "changes", "snapshots"), 0
         )
-        self.mischief = Mischief(self)
+        self.mischief = RandomFaults(self)
         self.rough = self.random.random() < 0.5  # single messages are lost or late, too
         voters = frozenset(range(1, replicas + 1))
         # Learners that have everything can take the voters' place at once.

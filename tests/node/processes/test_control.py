@@ -7,19 +7,19 @@ import socket
 import orjson
 import pytest
 
-from stator_core.placement.types import Configuration
+from stator_core.engine.placement.types import Configuration
+from stator_node.cli.commands import parse
 from stator_node.clock import SystemClock
-from stator_node.cluster.view import ClusterView
-from stator_node.commands.cli import parse
-from stator_node.commands.local import local_control
-from stator_node.doors import Caller
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.tables.lifecycle import OPERATIONS
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Links
+from stator_node.interfaces import Caller
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import as_pending, wait
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
-from stator_node.tables.life import OPERATIONS
-from stator_node.transport.frame_format import Hello
-from stator_node.transport.links import Links
+from stator_node.processes.local import local_control
 from support.blackbox import free_port
 from support.table_bodies import create_body
 

@@ -5,13 +5,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from stator_node.commands.cli import parse
-from stator_node.doors import Caller
+from stator_node.cli.commands import parse
+from stator_node.engine.usage.deltas import Sources
+from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
 from stator_node.processes.features import Features
 from stator_node.roles.gateway import STAGES, ControlLink, GatewayRole
 from stator_node.roles.role import CannotStart, Role
-from stator_node.usage.news import Sources
 from support import virtual_time
 
 

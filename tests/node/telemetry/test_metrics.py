@@ -18,7 +18,7 @@ from stator_core.exposition import Family, Histogram, by, one
 from stator_node.telemetry.metrics import Metrics
 from stator_node.telemetry.settings import Collector, TelemetrySettings
 from support.blackbox import Connection, free_port, wait_for
-from support.figures import Figures, pushed
+from support.metrics_page import MetricsPage, pushed
 from support.traces import SpanCollector
 
 
@@ -152,15 +152,15 @@ def test_the_loop_turns_while_a_page_is_written_and_scrapes_share_it():
         turned.set()
         return await pages
 
-    assert [Figures(page).of("turned") for page in asyncio.run(run())] == [1, 1]
+    assert [MetricsPage(page).of("turned") for page in asyncio.run(run())] == [1, 1]
     assert asked == [threading.main_thread()]
 
 
 def test_no_server_loads_the_sdk_to_start():
-    commands = ("local", "local_zones", "node_process", "gateway_process", "supervisor_process")
+    commands = ("local", "local_zones", "storage", "gateway", "supervisor")
     program = (
         "import sys, stator_operator.metrics\n"
-        f"from stator_node.commands import {', '.join(commands)}\n"
+        f"from stator_node.processes import {', '.join(commands)}\n"
         "print([name for name in sys.modules if name.startswith(('opentel', 'prometheus'))])"
     )
 

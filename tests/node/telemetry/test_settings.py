@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stator_node.commands.cli import parse
+from stator_node.cli.commands import parse
 from stator_node.processes.node_flags import telemetry_flags
 from stator_node.telemetry.settings import Collector, attributes_of, settings_of
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from stator_node.doors import TraceParent
+from stator_node.interfaces import TraceParent
 from stator_node.pending import Pending
 from stator_node.telemetry.log_lines import WithTraceIds
 from stator_node.telemetry.sampling import NEW_TRACE

@@ -8,8 +8,8 @@ import pytest
 from real_supervisor import NAMESPACE, play
 from sample_backups import body_of
 from stator_core.errors import ValidationException
-from stator_node.buckets.bucket import KeyMissing, StoreFailed
-from stator_operator.backups.outcome import said
+from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
+from stator_operator.backups.outcome import condition_of
 from stator_operator.backups.reconcile import concerned
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
@@ -58,8 +58,8 @@ def test_a_backup_and_its_restore_happen_once_though_a_status_is_lost():
     async def scene(kept):
         put(kept, "Backup")
         put(kept, "Restore")
-        assert said(await kept.look("Backup"), "Accepted")["reason"] == "TableUnknown"
-        assert said(await kept.look("Restore"), "Feasible")["reason"] == "Postponed"
+        assert condition_of(await kept.look("Backup"), "Accepted")["reason"] == "TableUnknown"
+        assert condition_of(await kept.look("Restore"), "Feasible")["reason"] == "Postponed"
         await music(kept)
         await kept.cluster.execute("PutItem", TableName="Music", Item=ITEM)
         del (await kept.look("Backup"))["status"]
@@ -67,7 +67,7 @@ def test_a_backup_and_its_restore_happen_once_though_a_status_is_lost():
         assert await stored(kept) == ["one"]
 
         feasible = await kept.look("Restore")
-        assert said(feasible, "Feasible")["status"] == "True"
+        assert condition_of(feasible, "Feasible")["status"] == "True"
         assert "Again" not in kept.cluster.catalog.tables
         await kept.look("Restore")
         assert await adopt(kept) == ["Music"]
@@ -102,7 +102,7 @@ def test_a_restore_that_cannot_be_says_why_and_makes_nothing():
         }.items():
             break_store(kept, KeyMissing(words) if words == "no key 1f" else None)
             put(kept, "Restore", **spec)
-            feasible = said(await kept.look("Restore"), "Feasible")
+            feasible = condition_of(await kept.look("Restore"), "Feasible")
             assert words in feasible["message"]
             assert feasible["status"] == "False"
         assert list(kept.cluster.catalog.tables) == ["Music"]
@@ -142,11 +142,11 @@ def test_a_restore_that_waits_for_the_store_says_so_and_can_be_cancelled():
         await kept.look("Restore")
         await asyncio.sleep(3)
         waiting = await kept.look("Restore")
-        assert "no answer" in said(waiting, "Succeeded")["message"]
+        assert "no answer" in condition_of(waiting, "Succeeded")["message"]
         waiting["spec"]["cancel"] = True
         await kept.look("Restore")
         await asyncio.sleep(3)
-        assert said(await kept.look("Restore"), "Succeeded")["status"] == "False"
+        assert condition_of(await kept.look("Restore"), "Succeeded")["status"] == "False"
         assert list(kept.cluster.catalog.tables) == await adopt(kept) == ["Music"]
 
     play(scene, archive=True)
@@ -162,7 +162,10 @@ def test_only_the_policy_delete_takes_a_backup_along_and_a_lost_pool_holds_nothi
         assert len(kept.server.of("Backup")) == 2
         assert await kept.look("Backup", "x") is None
         kept.supervisor.is_away = True
-        assert said(await kept.look("Backup", "late"), "Accepted")["reason"] == "SupervisorAway"
+        assert (
+            condition_of(await kept.look("Backup", "late"), "Accepted")["reason"]
+            == "SupervisorAway"
+        )
         kept.server.remove("storagepools", NAMESPACE, "default")
         assert await kept.look("Backup", "late") is None
         assert await stored(kept) == ["kept", "late"]
@@ -180,7 +183,7 @@ def test_a_schedule_keeps_its_history_and_is_overdue_while_the_store_is_away():
         first = await kept.look("Backup", names[0])
         assert Key("ScheduledBackup", NAMESPACE, "one") in concerned(first)
         kept.now += timedelta(days=1)
-        assert said(await kept.look("ScheduledBackup"), "Succeeded")["reason"] == "Overdue"
+        assert condition_of(await kept.look("ScheduledBackup"), "Succeeded")["reason"] == "Overdue"
         break_store(kept, None)
         await kept.until_succeeded("Backup", names[0])
         for days, name in enumerate(names[1:], 1):
@@ -203,7 +206,9 @@ def test_a_table_takes_its_own_backups_along_where_it_says_so():
             await delete(kept, "Table", "music")
             await kept.until(lambda: not kept.server.of("Table"))
         assert await stored(kept) == ["first"]
-        assert said(await kept.look("Backup", "second"), "Succeeded")["reason"] == "BackupGone"
+        assert (
+            condition_of(await kept.look("Backup", "second"), "Succeeded")["reason"] == "BackupGone"
+        )
 
     play(scene, archive=True)
 
@@ -241,15 +246,15 @@ def test_recovery_is_the_clients_until_the_object_says_it():
         await music(kept)
         await update("Music", 3)
         await music(kept, deletionProtectionEnabled=True)
-        assert kept.cluster.keeper.window(table()).days == 3
+        assert kept.cluster.archive_manager.window(table()).days == 3
         await music(kept, pointInTimeRecovery=WEEK)
         for name in ("Music", table().arn):
             with pytest.raises(ValidationException, match=r"spec\.pointInTimeRecovery"):
                 await update(name, 3)
-        assert kept.cluster.keeper.window(table()).days == 7
+        assert kept.cluster.archive_manager.window(table()).days == 7
         await update("Music", 7)
         await music(kept, pointInTimeRecovery=WEEK | {"enabled": False})
-        assert kept.cluster.keeper.window(table()) is None
+        assert kept.cluster.archive_manager.window(table()) is None
 
     play(scene, archive=True)
 
@@ -281,6 +286,6 @@ def test_a_pool_without_an_archive_is_named_and_its_table_serves():
         assert kept.condition("Ready")[0] == "True"
         for kind in ("Backup", "ScheduledBackup", "Rehearsal"):
             put(kept, kind)
-            assert said(await kept.look(kind), "Accepted")["reason"] == "NoArchive"
+            assert condition_of(await kept.look(kind), "Accepted")["reason"] == "NoArchive"
 
     play(scene)

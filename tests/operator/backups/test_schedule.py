@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 import pytest
 
 from sample_backups import body_of
-from stator_operator.backups.outcome import Held
+from stator_operator.backups.outcome import Blocked
 from stator_operator.backups.schedule import Runs, runs
 
 
@@ -53,7 +53,7 @@ def test_a_daily_run_happens_once_on_a_day_when_clocks_change(day, due):
     ],
 )
 def test_a_mistake_is_named_with_its_field(field, value):
-    with pytest.raises(Held) as held:
+    with pytest.raises(Blocked) as held:
         runs_at("2026-01-02T00:00:00Z", **{field: value})
 
     assert held.value.message.startswith(f"spec.{field}: {value!r}")

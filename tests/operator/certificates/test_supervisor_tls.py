@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from sample_pool import SETTINGS, a_pool
-from stator_node.supervisor.operator_door import OperatorDoor
-from stator_node.supervisor.operator_http import Members, OperatorRequest
-from stator_node.transport.tls_files import TlsFiles, for_listening
+from stator_node.engine.transport.tls_files import TlsFiles, for_listening
+from stator_node.features.operator_api.http_messages import Members, OperatorRequest
+from stator_node.features.operator_api.server import OperatorServer
 from stator_operator.certificates.supervisor_tls import (
     Contexts,
     Identity,
@@ -59,7 +59,7 @@ def asked(
         return {"well": True}
 
     async def run() -> Members:
-        door = OperatorDoor(answering, tls=for_listening(laid(folder, secret)))
+        door = OperatorServer(answering, tls=for_listening(laid(folder, secret)))
         await door.start("127.0.0.1", 0)
         client = SupervisorClient()
         try:

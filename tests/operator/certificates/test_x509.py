@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from stator_node.transport.tls_files import TlsFiles
+from stator_node.engine.transport.tls_files import TlsFiles
 from stator_operator.certificates.x509 import (
     KeyPair,
     Unreadable,

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from sample_regions import AP, EU, US, global_table_spec, strong_spec
-from stator_operator.backups.outcome import said, status_of
+from stator_operator.backups.outcome import condition_of, status_of
 from stator_operator.global_tables import plan
 from stator_operator.kubernetes.event_reasons import changes
 
@@ -79,7 +79,7 @@ def test_only_the_replica_that_remains_asks_for_the_end():
 def test_each_state_is_a_condition_and_an_event(body, status, reason, words):
     (event,) = changes((), body["status"]["conditions"])
 
-    assert (said(body, "Replicating")["status"], event.reason) == (status, reason)
+    assert (condition_of(body, "Replicating")["status"], event.reason) == (status, reason)
     assert words in event.message
 
 
@@ -88,7 +88,7 @@ def test_each_region_has_its_state_and_lag_and_this_one_stays_ready():
 
     assert body["status"]["summary"] == f"{US} Active 0s, {AP} Unreachable 300s"
     assert body["status"]["regions"][1] == {"name": AP, "state": "Unreachable", "lagSeconds": 300}
-    assert said(body, "Ready")["status"] == "True"
+    assert condition_of(body, "Ready")["status"] == "True"
 
 
 def test_statistics_that_waver_change_nothing():

@@ -7,15 +7,15 @@ from functools import partial
 import orjson
 import pytest
 
-from pretended_api import PretendedApi
+from fake_api import FakeApi
 from real_supervisor import NAMESPACE, POOL, Kept, play
 from resource_changes import an_object
 from sample_regions import AP, EU, REGION, US, global_table_spec, strong_spec
-from stator_node.borders.calls import RegionUnreachable
-from stator_node.regions.service import GlobalTables
-from stator_node.replication.remote import ClusterReplication
-from stator_node.storage_node.replication_requests import replicate
-from stator_operator.backups.outcome import said
+from stator_node.features.global_tables.links.calls import RegionUnreachable
+from stator_node.features.global_tables.membership.service import GlobalTables
+from stator_node.features.global_tables.node_requests import replicate
+from stator_node.features.global_tables.replication.remote import ClusterReplication
+from stator_operator.backups.outcome import condition_of
 from stator_operator.metrics import Metrics
 from stator_operator.tables.adoption import TableAdoption
 from support import virtual_hosts
@@ -32,12 +32,12 @@ class Regions:
 
     async def add(self, name, stack, has_table):
         cluster = await stack.enter_async_context(SmallCluster())
-        server = await stack.enter_async_context(PretendedApi())
+        server = await stack.enter_async_context(FakeApi())
         for pod in cluster.pods:
             replicate(pod.node, partial(self._carry, name))
-        data, ask = ClusterReplication(cluster.errands), partial(self._ask, name)
+        data, ask = ClusterReplication(cluster.partition_calls), partial(self._ask, name)
         tables = GlobalTables(name, {}, cluster.catalog, cluster.tables, data, ask, cluster.clock)
-        self._doors[name] = tables.hear, data.arrivals.take
+        self._doors[name] = tables.receive, data.arrivals.take
         kept = Kept(server, cluster, want_replicas=tables.want)
         tables.change_by(kept.supervisor.asks.operations())
         stack.push_async_callback(kept.close)
@@ -70,7 +70,7 @@ class Regions:
     async def until(self, *reasons):
         """What each Region says; None where it has no object."""
         for _ in range(40):
-            found = [said(await kept.look(KIND) or {}, "Replicating") for kept in self.kept]
+            found = [condition_of(await kept.look(KIND) or {}, "Replicating") for kept in self.kept]
             if tuple(each.get("reason") for each in found) == reasons:
                 return
             await asyncio.sleep(0.3)
@@ -151,7 +151,7 @@ def test_a_region_that_was_given_up_joins_again_with_a_new_table():
         regions.is_cut = False
         await regions.until("GivenUp", "Alone")
         await regions.apply("GivenUp", "Diverged")
-        assert f"table in {EU}" in said(await us.look(KIND), "Replicating")["message"]
+        assert f"table in {EU}" in condition_of(await us.look(KIND), "Replicating")["message"]
 
         await delete(eu, "Table", "music")
         await eu.until(lambda: not eu.server.of("Table"))
@@ -192,17 +192,17 @@ def test_a_second_object_takes_over_and_its_deletion_waits_for_the_other_region(
     async def scene(regions, eu, us):
         await regions.apply("Active", "Active")
         put(eu, "two", names=[US])
-        assert said(await eu.look(KIND, "two"), "Accepted")["reason"] == "NameInUse"
+        assert condition_of(await eu.look(KIND, "two"), "Accepted")["reason"] == "NameInUse"
         put(eu, "two")
         await delete(eu)
         assert await eu.look(KIND) is None
-        assert said(await eu.look(KIND, "two"), "Replicating")["reason"] == "Active"
+        assert condition_of(await eu.look(KIND, "two"), "Replicating")["reason"] == "Active"
 
         regions.is_cut = True
         await delete(eu, name="two")
         await eu.look(KIND, "two")
         await asyncio.sleep(2)
-        assert "givenUp" in said(await eu.look(KIND, "two"), "Replicating")["message"]
+        assert "givenUp" in condition_of(await eu.look(KIND, "two"), "Replicating")["message"]
         put(eu, "two", givenUp=US)
         assert await eu.look(KIND, "two") is None
 
@@ -212,7 +212,7 @@ def test_a_second_object_takes_over_and_its_deletion_waits_for_the_other_region(
 def test_what_it_lacks_is_said_and_without_its_pool_it_goes():
     async def scene(kept):
         async def reason():
-            return said(await kept.look(KIND), "Accepted")["reason"]
+            return condition_of(await kept.look(KIND), "Accepted")["reason"]
 
         put(kept)
         assert await reason() == "TableUnknown"
@@ -251,7 +251,7 @@ def test_a_strong_table_outlives_its_object_and_ends_where_it_is_told_to():
         assert await artists(us) == {"Nina"}
 
         await regions.apply("NoQuorum", "Paused", "Paused", whole=strong_spec(AP, paused=EU))
-        assert said(await eu.look(KIND), "Ready")["status"] == "False"
+        assert condition_of(await eu.look(KIND), "Ready")["status"] == "False"
         assert "NoQuorum" in {each["reason"] for each in eu.server.of("Event")}
 
         eu.put_table(deletionPolicy="Retain")
@@ -270,6 +270,9 @@ def test_a_strong_table_outlives_its_object_and_ends_where_it_is_told_to():
 def test_a_witness_without_its_pool_says_so():
     async def scene(kept):
         put(kept, whole=strong_spec(AP))
-        assert f"spec.region.name is {AP}" in said(await kept.look(KIND), "Accepted")["message"]
+        assert (
+            f"spec.region.name is {AP}"
+            in condition_of(await kept.look(KIND), "Accepted")["message"]
+        )
 
     play(scene)

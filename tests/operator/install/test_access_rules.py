@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stator_operator.access.keeping import ACCESS_KINDS
+from stator_operator.access.account_sync import ACCESS_KINDS
 from stator_operator.backups.reconcile import BACKUP_KINDS
 from stator_operator.install.access_rules import own_rules, served_rules
 from stator_operator.kubernetes.kinds import KINDS

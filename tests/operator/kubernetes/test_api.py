@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from pretended_api import Asked, PretendedApi, configured, refusal
+from fake_api import Asked, FakeApi, configured, refusal
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.connection import Connection
 from stator_operator.kubernetes.errors import (
@@ -34,13 +34,13 @@ def service(name: str = "one", port: int = 1) -> dict[str, Any]:
 
 
 def ask(
-    what: Callable[[KubernetesApi, PretendedApi], Awaitable[Any]],
+    what: Callable[[KubernetesApi, FakeApi], Awaitable[Any]],
     answers: Callable[[Asked], web.Response | None] = lambda _: None,
 ) -> Any:
     """The outcome of asking a fake API."""
 
     async def asked() -> Any:
-        async with PretendedApi(answers) as server:
+        async with FakeApi(answers) as server:
             api = KubernetesApi(server.connection())
             try:
                 return await what(api, server)
@@ -51,7 +51,7 @@ def ask(
 
 
 def test_what_is_applied_is_there_and_applying_it_again_changes_nothing() -> None:
-    async def what(api: KubernetesApi, _: PretendedApi) -> None:
+    async def what(api: KubernetesApi, _: FakeApi) -> None:
         made = await api.apply(service())
         again = await api.apply(service())
         found = await api.get("Service", "ours", "one")
@@ -67,7 +67,7 @@ def test_what_is_not_there_is_none() -> None:
 
 
 def test_of_an_object_its_metadata_alone_can_be_asked_for() -> None:
-    async def what(api: KubernetesApi, server: PretendedApi) -> None:
+    async def what(api: KubernetesApi, server: FakeApi) -> None:
         made = server.put(service())
 
         assert await api.metadata("Service", "ours", "one") == made["metadata"]
@@ -78,7 +78,7 @@ def test_of_an_object_its_metadata_alone_can_be_asked_for() -> None:
 
 
 def test_a_list_is_whole_though_it_comes_in_pages_and_says_what_its_items_are() -> None:
-    async def what(api: KubernetesApi, server: PretendedApi) -> None:
+    async def what(api: KubernetesApi, server: FakeApi) -> None:
         for number in range(8):
             server.put(service(f"s{number}"))
         other = service("other")
@@ -102,7 +102,7 @@ def test_a_list_that_is_too_old_to_be_continued_is_begun_again() -> None:
         pages += asked.method == "GET"
         return refusal(410, "Expired") if pages == 2 else None
 
-    async def what(api: KubernetesApi, server: PretendedApi) -> None:
+    async def what(api: KubernetesApi, server: FakeApi) -> None:
         for number in range(4):
             server.put(service(f"s{number}"))
         assert len(await api.items("Service", "ours")) == 4
@@ -154,7 +154,7 @@ def test_an_answer_of_no_api_server_is_no_answer() -> None:
 
 
 def test_nobody_answering_is_an_exception_of_its_own() -> None:
-    async def what(api: KubernetesApi, server: PretendedApi) -> None:
+    async def what(api: KubernetesApi, server: FakeApi) -> None:
         await server.__aexit__()
         await api.get("Service", "ours", "one")
 
@@ -163,7 +163,7 @@ def test_nobody_answering_is_an_exception_of_its_own() -> None:
 
 
 def test_a_version_that_is_not_the_newest_is_a_conflict() -> None:
-    async def what(api: KubernetesApi, _: PretendedApi) -> None:
+    async def what(api: KubernetesApi, _: FakeApi) -> None:
         first = await api.create(service())
         await api.replace({**first, "spec": {}})
         with pytest.raises(Conflict):
@@ -175,7 +175,7 @@ def test_a_version_that_is_not_the_newest_is_a_conflict() -> None:
 
 
 def test_deleting_and_evicting_touch_this_very_object() -> None:
-    async def what(api: KubernetesApi, server: PretendedApi) -> None:
+    async def what(api: KubernetesApi, server: FakeApi) -> None:
         made = server.put(service())
         await api.delete("Service", "ours", "one", "another")
         assert await api.get("Service", "ours", "one") is not None
@@ -194,7 +194,7 @@ def test_deleting_and_evicting_touch_this_very_object() -> None:
 
 
 def test_a_status_goes_to_this_very_object_and_makes_none() -> None:
-    async def what(api: KubernetesApi, server: PretendedApi) -> None:
+    async def what(api: KubernetesApi, server: FakeApi) -> None:
         head = {"apiVersion": "stator.dev/v1alpha1", "kind": "StoragePool"}
         name = {"name": "one", "namespace": "ours"}
         status = {**head, "metadata": {**name, "uid": "u"}, "status": {"pods": 3}}
@@ -215,7 +215,7 @@ def test_a_status_goes_to_this_very_object_and_makes_none() -> None:
 
 def test_who_may_be_no_longer_the_one_writes_nothing() -> None:
     async def asked() -> None:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             api = KubernetesApi(server.connection(), lambda: False)
             made = server.put(service())
             assert await api.get("Service", "ours", "one") == made
@@ -240,7 +240,7 @@ def test_an_api_server_that_forgot_the_token_is_told_the_newest() -> None:
         return refusal(401, "Unauthorized") if asked.token == "old" else None
 
     async def asked() -> None:
-        async with PretendedApi(answers) as server:
+        async with FakeApi(answers) as server:
             address = f"http://127.0.0.1:{server.port}"
             api = KubernetesApi(Connection(lambda: configured(address, next(tokens))))
             with pytest.raises(Unavailable):
@@ -258,7 +258,7 @@ def test_an_api_server_that_forgot_the_token_is_told_the_newest() -> None:
     [(b"{", "application/json"), (b"\xff", "text/html"), (b"", "image/png")],
 )
 def test_an_answer_that_cannot_be_read_is_no_answer(status, body, type_) -> None:
-    server = PretendedApi(lambda _: web.Response(status=status, body=body, content_type=type_))
+    server = FakeApi(lambda _: web.Response(status=status, body=body, content_type=type_))
     with pytest.raises(Unavailable):
         asyncio.run(server.client().apply(service()))
 
@@ -274,7 +274,7 @@ def test_an_answer_that_never_ends_is_given_up(monkeypatch: pytest.MonkeyPatch) 
     "name", ["../../theirs/services/one", "..", ".", "", "%2e%2e", "one/status"]
 )
 def test_a_name_that_is_a_path_is_nobodys_and_nothing_is_asked(name: str) -> None:
-    async def what(api: KubernetesApi, server: PretendedApi) -> list[Asked]:
+    async def what(api: KubernetesApi, server: FakeApi) -> list[Asked]:
         assert await api.get("Service", "ours", name) is None
         assert await api.get("Service", name, "one") is None
         assert await api.metadata("Service", "ours", name) is None
@@ -288,7 +288,7 @@ def test_a_name_that_is_a_path_is_nobodys_and_nothing_is_asked(name: str) -> Non
 
 
 def test_a_name_is_no_query() -> None:
-    async def what(api: KubernetesApi, server: PretendedApi) -> Any:
+    async def what(api: KubernetesApi, server: FakeApi) -> Any:
         server.put(service())
         return [await api.get("Service", "ours", name) for name in ("one?a=b", "one#a")]
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from kubernetes.aio.config import incluster_config
 
-from pretended_api import PretendedApi, configured, refusal
+from fake_api import FakeApi, configured, refusal
 from stator_operator.certificates.x509 import make_authority, sign
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.connection import AUTHORIZATION, Connection, NoCluster
@@ -180,7 +180,7 @@ def test_an_authority_that_is_replaced_is_read_when_a_certificate_does_not_fit(
         return answer
 
     async def asked() -> None:
-        async with PretendedApi(answers, tls=files.tls) as server:
+        async with FakeApi(answers, tls=files.tls) as server:
             address = f"https://localhost:{server.port}"
             path = str(files.authority)
             api = KubernetesApi(Connection(lambda: configured(address, ssl_ca_cert=path)))

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import stator_operator
-from stator_operator.kubernetes.event_reasons import EVENTS, Said, changes
+from stator_operator.kubernetes.event_reasons import EVENTS, Announcement, changes
 from stator_operator.pools.actions import Reason
 
 FOLDER = Path(stator_operator.__file__).parent
@@ -48,7 +48,7 @@ def test_the_same_change_another_time_is_another_event() -> None:
 
     assert list(changes([ready], [not_ready])) != list(changes([later], [not_ready]))
     assert list(changes([ready], [not_ready])) == [
-        Said("Warning", "PodsNotReady", "text", f"{LATER}AllPodsServe")
+        Announcement("Warning", "PodsNotReady", "text", f"{LATER}AllPodsServe")
     ]
 
 

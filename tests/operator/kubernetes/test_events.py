@@ -6,20 +6,20 @@ from datetime import UTC, datetime
 
 from aiohttp import web
 
-from pretended_api import Asked, PretendedApi, refusal
-from pretended_cluster import pool_body
-from stator_operator.kubernetes.event_reasons import Said
+from fake_api import Asked, FakeApi, refusal
+from fake_cluster import pool_body
+from stator_operator.kubernetes.event_reasons import Announcement
 from stator_operator.kubernetes.events import NOTE_CHARACTERS_MAX, EventPoster, event
 from support import virtual_hosts
 
 NOON = datetime(2026, 11, 20, 12, tzinfo=UTC)
-TAKEN = Said("Warning", "NameTaken", "StatefulSet one-b belongs to somebody else", "")
-READY = Said("Normal", "AllPodsServe", "", "earlier")
+TAKEN = Announcement("Warning", "NameTaken", "StatefulSet one-b belongs to somebody else", "")
+READY = Announcement("Normal", "AllPodsServe", "", "earlier")
 
 
 def test_what_is_said_twice_is_there_once() -> None:
     async def posted() -> None:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             api = server.client()
             for identity in ("first", "second"):
                 await EventPoster(api, identity, lambda: NOON).post(pool_body(), [TAKEN, READY])
@@ -39,7 +39,7 @@ def test_an_event_that_cannot_be_posted_stops_nothing() -> None:
         return refusal(403, "Forbidden") if asked.plural == "events" else None
 
     async def posted() -> None:
-        async with PretendedApi(answers) as server:
+        async with FakeApi(answers) as server:
             api = server.client()
             await EventPoster(api, "first", lambda: NOON).post(pool_body(), [TAKEN])
             await api.close()
@@ -49,7 +49,7 @@ def test_an_event_that_cannot_be_posted_stops_nothing() -> None:
 
 
 def test_an_event_is_about_this_very_object_and_fits() -> None:
-    long = Said("Warning", "ObjectRefused", "x" * 5_000, "")
+    long = Announcement("Warning", "ObjectRefused", "x" * 5_000, "")
     made = event(pool_body(), long, "operator-1", NOON)
 
     assert len(made["note"]) == NOTE_CHARACTERS_MAX

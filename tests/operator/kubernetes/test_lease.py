@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from pretended_api import Asked, PretendedApi, refusal
+from fake_api import Asked, FakeApi, refusal
 from stator_operator.kubernetes.lease import (
     LEASE_SECONDS,
     RENEW_SECONDS_MAX,
@@ -100,32 +100,32 @@ def test_renewing_changes_the_time_alone() -> None:
     assert renewed["spec"] == held["spec"] | {"renewTime": "later"}
 
 
-def holder(server: PretendedApi, identity: str, clock: Callable[[], float]) -> LeaseHolder:
+def holder(server: FakeApi, identity: str, clock: Callable[[], float]) -> LeaseHolder:
     noon = datetime(2026, 11, 20, 12, tzinfo=UTC)
     return LeaseHolder(server.client(), "ours", "stator-operator", identity, lambda: noon, clock)
 
 
-Scene = Callable[[PretendedApi, LeaseHolder, LeaseHolder], Awaitable[None]]
+Scene = Callable[[FakeApi, LeaseHolder, LeaseHolder], Awaitable[None]]
 
 
 def play(scene: Scene) -> None:
     """Two operators at one Lease."""
 
     async def played() -> None:
-        server, clock = PretendedApi(), asyncio.get_running_loop().time
+        server, clock = FakeApi(), asyncio.get_running_loop().time
         await scene(server, holder(server, "first", clock), holder(server, "second", clock))
 
     virtual_hosts.run(played())
 
 
-def held_by(server: PretendedApi) -> str:
+def held_by(server: FakeApi) -> str:
     (found,) = server.of("Lease")
     name: str = found["spec"]["holderIdentity"]
     return name
 
 
 def test_of_two_that_come_at_one_time_one_holds_it() -> None:
-    async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
+    async def scene(server: FakeApi, first: LeaseHolder, second: LeaseHolder) -> None:
         both = [asyncio.ensure_future(each.acquire()) for each in (first, second)]
         done, waiting = await asyncio.wait(both, return_when=asyncio.FIRST_COMPLETED)
         assert len(done) == 1
@@ -138,7 +138,7 @@ def test_of_two_that_come_at_one_time_one_holds_it() -> None:
 
 
 def test_a_lease_that_is_given_up_is_taken_at_once() -> None:
-    async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
+    async def scene(server: FakeApi, first: LeaseHolder, second: LeaseHolder) -> None:
         await first.acquire()
         waiting = asyncio.ensure_future(second.acquire())
         await first.release()
@@ -149,7 +149,7 @@ def test_a_lease_that_is_given_up_is_taken_at_once() -> None:
 
 
 def test_who_finds_another_in_it_has_lost_it() -> None:
-    async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
+    async def scene(server: FakeApi, first: LeaseHolder, second: LeaseHolder) -> None:
         await first.acquire()
         (found,) = server.of("Lease")
         server.put({**found, "spec": {**found["spec"], "holderIdentity": "second"}})
@@ -163,7 +163,7 @@ def test_who_finds_another_in_it_has_lost_it() -> None:
 
 
 def test_who_cannot_renew_it_has_lost_it() -> None:
-    async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
+    async def scene(server: FakeApi, first: LeaseHolder, second: LeaseHolder) -> None:
         await first.acquire()
         server.answers = lambda _: refusal(503, "ServiceUnavailable")
         with pytest.raises(LeaseLost, match="could not be renewed"):
@@ -175,7 +175,7 @@ def test_who_cannot_renew_it_has_lost_it() -> None:
 def test_who_has_not_renewed_it_for_long_may_not_work() -> None:
     """As one that was frozen finds it when it wakes, before anything has told it so."""
 
-    async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
+    async def scene(server: FakeApi, first: LeaseHolder, second: LeaseHolder) -> None:
         assert not first.may_work()
         await first.acquire()
         assert first.may_work()
@@ -189,7 +189,7 @@ def test_who_has_not_renewed_it_for_long_may_not_work() -> None:
 def test_a_renewal_whose_answer_is_lost_loses_nothing() -> None:
     """The write was carried out, so the version has moved on: its holder is oneself still."""
 
-    async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
+    async def scene(server: FakeApi, first: LeaseHolder, second: LeaseHolder) -> None:
         await first.acquire()
         (found,) = server.of("Lease")
         server.put(found)  # as a renewal whose answer did not come
@@ -210,7 +210,7 @@ def test_a_renewal_whose_answer_is_lost_loses_nothing() -> None:
 
 
 def test_bad_days_are_waited_for() -> None:
-    async def scene(server: PretendedApi, first: LeaseHolder, second: LeaseHolder) -> None:
+    async def scene(server: FakeApi, first: LeaseHolder, second: LeaseHolder) -> None:
         bad = iter([refusal(403, "Forbidden"), refusal(409, "Conflict"), refusal(500, "Internal")])
         server.answers = lambda _: next(bad, None)
         await first.acquire()
@@ -226,7 +226,7 @@ def test_the_time_that_its_machine_slept_counts(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(time, "clock_gettime", clocks.get)
 
     async def scene() -> None:
-        made = LeaseHolder(PretendedApi().client(), "ours", "one", "first", datetime.now)
+        made = LeaseHolder(FakeApi().client(), "ours", "one", "first", datetime.now)
         await made.acquire()
         assert made.may_work()
         clocks[counts_sleep] += LEASE_SECONDS

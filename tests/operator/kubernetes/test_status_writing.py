@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
-from pretended_api import Object, PretendedApi
-from pretended_cluster import pool_body
+from fake_api import FakeApi, Object
+from fake_cluster import pool_body
 from stator_operator.kubernetes.events import EventPoster
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.metrics import Metrics
@@ -26,11 +26,11 @@ def status(reason: str) -> Object:
     return {"observedGeneration": 1, "conditions": [condition]}
 
 
-def write(present: Object | None, read: Object, wanted: Object) -> PretendedApi:
+def write(present: Object | None, read: Object, wanted: Object) -> FakeApi:
     """The API after the status of what was `read` was written; `present` is there by then."""
 
-    async def written() -> PretendedApi:
-        async with PretendedApi() as server:
+    async def written() -> FakeApi:
+        async with FakeApi() as server:
             if present is not None:
                 server.put(present)
             api = server.client()

@@ -8,7 +8,7 @@ import json
 import pytest
 from aiohttp import web
 
-from pretended_api import DirectConnection, refusal
+from fake_api import DirectConnection, refusal
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Unavailable
 from stator_operator.kubernetes.token_issuer import RENEW_SECONDS, TokenIssuer

@@ -9,7 +9,7 @@ from typing import Any
 import kopf
 import pytest
 
-from pretended_api import Asked, Object, PretendedApi, configured, refusal
+from fake_api import Asked, FakeApi, Object, configured, refusal
 from stator_operator.kubernetes import watches
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.watch_freshness import BEHIND_SECONDS_MAX, WatchFreshness
@@ -46,7 +46,7 @@ def service(name: str, of_pool: str, **labels: str) -> Object:
 class Watched:
     """Watches that run, what they have woken, and a clock that the test sets."""
 
-    def __init__(self, server: PretendedApi) -> None:
+    def __init__(self, server: FakeApi) -> None:
         self.server = server
         self.woken: list[Key] = []
         self.token = "first"
@@ -74,7 +74,7 @@ def play(scene: Scene, monkeypatch: pytest.MonkeyPatch, **settings: Any) -> None
     """Watches of one namespace. `settings`: of kopf's watching, other than the product's."""
 
     async def played() -> None:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             address = f"http://127.0.0.1:{server.port}"
             made = Watched(server)
             monkeypatch.setattr(

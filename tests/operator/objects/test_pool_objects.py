@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from sample_pool import SETTINGS, a_pool
-from stator_node.commands.cli import parse
-from stator_node.commands.command_settings import DrainSettings
-from stator_node.commands.settings import (
+from stator_node.cli.commands import parse
+from stator_node.cli.settings import DrainSettings
+from stator_node.roles.settings import (
     AuditSettings,
     GatewaySettings,
     NodeSettings,

@@ -4,7 +4,7 @@ import pytest
 
 from sample_pool import a_pool
 from sample_regions import EU, REGION
-from stator_node.commands.cli import parse
+from stator_node.cli.commands import parse
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.objects.supervisor import supervisor_set

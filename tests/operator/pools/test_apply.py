@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from pretended_api import Asked, Object, PretendedApi, refusal
-from pretended_cluster import PretendedSupervisor
+from fake_api import Asked, FakeApi, Object, refusal
+from fake_cluster import FakeSupervisor
 from sample_pool import a_pool
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.errors import Unavailable
@@ -55,15 +55,15 @@ def carry_out(
     *actions: Action | Create,
     present: tuple[Object, ...] = (),
     answers: Answers = lambda _: None,
-) -> tuple[Outcome, PretendedApi]:
+) -> tuple[Outcome, FakeApi]:
     """What has come of it, and the API afterwards."""
 
-    async def carried_out() -> tuple[Outcome, PretendedApi]:
-        async with PretendedApi(answers) as server:
+    async def carried_out() -> tuple[Outcome, FakeApi]:
+        async with FakeApi(answers) as server:
             for body in present:
                 server.put(body)
             api = server.client()
-            writer = Writer(api, Applied(), Metrics(), PretendedSupervisor())
+            writer = Writer(api, Applied(), Metrics(), FakeSupervisor())
             known = {(each["kind"], each["metadata"]["name"]): each for each in present}
             try:
                 return await writer.carry_out(KEY, actions, known, None), server

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from stator_operator.pools.actions import DrainNode, GiveUpNode, KeepNode, NodeAction
-from stator_operator.pools.node_writing import ask_for
+from stator_operator.pools.node_writing import request_node_change
 from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorAway,
@@ -51,7 +51,7 @@ class Recorded:
 def test_each_action_is_one_request(action: NodeAction, asked: tuple[str, str, Any]) -> None:
     supervisors = Recorded()
 
-    assert asyncio.run(ask_for(supervisors, ADDRESS, action)) is None
+    assert asyncio.run(request_node_change(supervisors, ADDRESS, action)) is None
     assert supervisors.asked == [asked]
 
 
@@ -63,7 +63,7 @@ def test_each_action_is_one_request(action: NodeAction, asked: tuple[str, str, A
     ],
 )
 def test_what_is_not_done_is_a_reason_to_wait(failure: Exception, reason: str) -> None:
-    waiting = asyncio.run(ask_for(Recorded(failure), ADDRESS, GiveUpNode("n-1")))
+    waiting = asyncio.run(request_node_change(Recorded(failure), ADDRESS, GiveUpNode("n-1")))
 
     assert waiting is not None
     assert waiting.reason == reason
@@ -72,7 +72,7 @@ def test_what_is_not_done_is_a_reason_to_wait(failure: Exception, reason: str) -
 
 def test_without_a_supervisor_nothing_is_asked() -> None:
     supervisors = Recorded()
-    waiting = asyncio.run(ask_for(supervisors, None, KeepNode("n-1")))
+    waiting = asyncio.run(request_node_change(supervisors, None, KeepNode("n-1")))
 
     assert waiting is not None
     assert waiting.reason == "SupervisorAway"
@@ -82,4 +82,4 @@ def test_without_a_supervisor_nothing_is_asked() -> None:
 def test_a_node_that_nobody_knows_is_as_it_should_be() -> None:
     failure = SupervisorRefused(404, "NotFound", "there is no node n-1")
 
-    assert asyncio.run(ask_for(Recorded(failure), ADDRESS, GiveUpNode("n-1"))) is None
+    assert asyncio.run(request_node_change(Recorded(failure), ADDRESS, GiveUpNode("n-1"))) is None

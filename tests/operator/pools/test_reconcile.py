@@ -8,9 +8,9 @@ import copy
 import pytest
 from aiohttp import web
 
+from fake_api import Asked, FakeApi, Object, refusal
+from fake_cluster import MovingSupervisor, Operators, pool_body, settle
 from pool_scenes import change, condition, events, play, pool_of
-from pretended_api import Asked, Object, PretendedApi, refusal
-from pretended_cluster import MovingSupervisor, Operators, pool_body, settle
 from sample_pool import BODY
 from stator_operator.kubernetes.errors import RoleLacksRule
 from support import virtual_hosts
@@ -25,7 +25,7 @@ CHILDREN = {
 }
 
 
-def images(server: PretendedApi) -> set[str]:
+def images(server: FakeApi) -> set[str]:
     return {
         pod["spec"]["containers"][0]["image"]
         for pod in server.of("Pod")
@@ -34,7 +34,7 @@ def images(server: PretendedApi) -> set[str]:
 
 
 def test_a_pool_becomes_its_children_and_says_that_it_is_ready() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         operators.supervisor.gateways = 1
         for _ in range(3):
             assert await operators.once() is not None
@@ -58,7 +58,7 @@ def test_a_pool_becomes_its_children_and_says_that_it_is_ready() -> None:
 
 
 def test_nothing_is_written_while_nothing_changes() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         server.asked.clear()
         for _ in range(3):
@@ -70,7 +70,7 @@ def test_nothing_is_written_while_nothing_changes() -> None:
 
 
 def test_an_operator_that_is_installed_again_restarts_nothing() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         before = {name: copy.deepcopy(body) for name, body in server.objects.items()}
         await operators.end()
@@ -83,7 +83,7 @@ def test_an_operator_that_is_installed_again_restarts_nothing() -> None:
 
 
 def test_an_edited_child_is_put_back_and_a_deleted_one_made_again() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         service = copy.deepcopy(server.objects["services", "music", "default-gateway"])
         edited = copy.deepcopy(service)
@@ -124,7 +124,7 @@ def test_what_is_somebody_elses_is_left_alone_and_said(kind: str, plural: str, n
         "spec": {"replicas": 0, "template": {}},
     }
 
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         server.put(theirs)
         for _ in range(5):
             await operators.once()
@@ -153,7 +153,7 @@ def test_what_the_api_server_does_not_take_is_said_and_the_rest_is_made() -> Non
                 return refusal(422, "Invalid", "spec.template.spec.tolerations[0]: Invalid value")
         return None
 
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         server.answers = answers
         await operators.once()
 
@@ -176,7 +176,7 @@ def test_a_role_that_lets_nothing_be_made_of_a_kind_is_said_and_the_rest_is_made
             return refusal(403, "Forbidden", words)
         return None
 
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         server.answers = answers
         await operators.once()
 
@@ -200,7 +200,7 @@ def test_a_role_that_shows_not_all_is_said_and_nothing_is_done_on_half_a_picture
             return refusal(403, "Forbidden", f'pods {FORBIDDEN} list resource "pods"')
         return None
 
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         server.answers = answers
         with pytest.raises(RoleLacksRule):
             await operators.once()
@@ -220,7 +220,7 @@ def test_a_role_that_shows_not_all_is_said_and_nothing_is_done_on_half_a_picture
 
 
 def test_a_new_image_restarts_pods_one_by_one_when_all_is_whole() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         change(server, image="stator:2")
         operators.supervisor.lacking = 1
@@ -244,7 +244,7 @@ def test_a_new_image_restarts_pods_one_by_one_when_all_is_whole() -> None:
 
 @pytest.mark.parametrize("what", ["away", "of another cluster"])
 def test_pods_are_not_restarted_on_the_word_of_nobody(what: str) -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         change(server, image="stator:2")
         if what == "away":
@@ -268,7 +268,7 @@ def test_a_budget_that_forbids_a_restart_is_waited_for() -> None:
             return refusal(429, "TooManyRequests", "the budget needs 2 more pods")
         return None
 
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         nonlocal allowed
         await operators.until_rest()
         change(server, image="stator:2")
@@ -287,7 +287,7 @@ def test_a_budget_that_forbids_a_restart_is_waited_for() -> None:
 
 
 def test_volumes_grow_and_their_sets_are_made_again_around_their_pods() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         pods = {each["metadata"]["uid"] for each in server.of("Pod")}
         change(server, volume=LARGER)
@@ -310,7 +310,7 @@ def test_a_class_that_cannot_grow_is_said() -> None:
             return refusal(403, "Forbidden", "only dynamically provisioned pvc can be resized")
         return None
 
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         change(server, volume=LARGER)
         server.answers = answers
@@ -327,7 +327,7 @@ def test_a_class_that_cannot_grow_is_said() -> None:
 
 
 def test_a_pool_that_is_made_again_finds_the_cluster_of_its_volumes() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         for name in [each for each in server.objects if each[0] != "persistentvolumeclaims"]:
             server.remove(*name)
@@ -344,7 +344,7 @@ def test_a_pool_that_is_made_again_finds_the_cluster_of_its_volumes() -> None:
 
 
 def test_a_pool_that_is_made_again_at_once_keeps_its_pods() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         pods = {each["metadata"]["uid"] for each in server.of("Pod")}
         again = pool_body()
@@ -367,7 +367,7 @@ def test_a_pool_that_is_made_again_at_once_keeps_its_pods() -> None:
 
 
 def test_a_pool_that_goes_in_the_middle_is_let_go() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         def happens(asked: Asked) -> None:
             if asked.plural == "statefulsets" and ("storagepools", "music", "default") in (
                 server.objects
@@ -383,7 +383,7 @@ def test_a_pool_that_goes_in_the_middle_is_let_go() -> None:
 
 
 def test_a_pool_that_is_being_deleted_is_left_to_kubernetes() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         body = pool_of(server)
         body["metadata"]["deletionTimestamp"] = "2026-11-20T12:00:00Z"
         server.put(body)
@@ -404,7 +404,7 @@ def test_bad_days_pass() -> None:
         web.Response(status=504, text="<html>"),
     ]
 
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         count = 0
 
         def answers(_: Asked) -> web.Response | None:
@@ -426,7 +426,7 @@ def test_bad_days_pass() -> None:
     play(scene)
 
 
-def essence(server: PretendedApi) -> dict[tuple[str, str, str], Object]:
+def essence(server: FakeApi) -> dict[tuple[str, str, str], Object]:
     """What is there in the end, without what tells how it came to be."""
     kept = {}
     for name, body in server.objects.items():
@@ -442,14 +442,14 @@ def essence(server: PretendedApi) -> dict[tuple[str, str, str], Object]:
     return kept
 
 
-def claims(server: PretendedApi) -> list[str]:
+def claims(server: FakeApi) -> list[str]:
     found = [each["metadata"]["name"] for each in server.of("PersistentVolumeClaim")]
     return sorted(each for each in found if "supervisor" not in each)
 
 
 @pytest.mark.parametrize("when_scaled, left", [("Retain", 6), ("Delete", 3)])
 def test_a_pool_shrinks_when_its_last_pods_are_empty(when_scaled: str, left: int) -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         supervisor = MovingSupervisor(server=server)
         operators.supervisor = supervisor
         await operators.end()
@@ -480,7 +480,7 @@ def test_a_pool_shrinks_when_its_last_pods_are_empty(when_scaled: str, left: int
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 def test_an_operator_that_is_killed_at_any_write_of_a_scale_in_arrives(after: bool) -> None:
     async def whole_life(number: int) -> bool:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             server.put(pool_body(podsPerZone=2))
             operators = Operators(server, MovingSupervisor(server=server))
             operators.begin()
@@ -507,7 +507,7 @@ def test_an_operator_that_is_killed_at_any_write_arrives(after: bool) -> None:
     """A pool is made, gets another image and larger volumes; each write is the last of one."""
 
     async def whole_life(number: int) -> tuple[bool, dict[tuple[str, str, str], Object]]:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             server.put(pool_body())
             operators = Operators(server)
             operators.begin()

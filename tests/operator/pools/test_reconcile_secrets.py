@@ -9,17 +9,17 @@ from collections.abc import Awaitable, Callable
 
 from aiohttp import web
 
-from pretended_api import Asked, Object, PretendedApi, refusal
-from pretended_cluster import Operators, pool_body
+from fake_api import Asked, FakeApi, Object, refusal
+from fake_cluster import Operators, pool_body
 from support import virtual_hosts
 
-Scene = Callable[[Operators, PretendedApi], Awaitable[None]]
+Scene = Callable[[Operators, FakeApi], Awaitable[None]]
 ALL = {"default-authority", "default-tls", "default-access-keys"}
 
 
 def play(scene: Scene, pool: Object | None = None) -> None:
     async def played() -> None:
-        async with PretendedApi() as server:
+        async with FakeApi() as server:
             server.put(pool or pool_body())
             operators = Operators(server)
             operators.begin()
@@ -31,18 +31,18 @@ def play(scene: Scene, pool: Object | None = None) -> None:
     virtual_hosts.run(played())
 
 
-def secrets(server: PretendedApi) -> dict[str, Object]:
+def secrets(server: FakeApi) -> dict[str, Object]:
     return {each["metadata"]["name"]: each for each in server.of("Secret")}
 
 
-def accepted(server: PretendedApi) -> tuple[str, str, str]:
+def accepted(server: FakeApi) -> tuple[str, str, str]:
     pool = server.objects["storagepools", "music", "default"]
     (found,) = [each for each in pool["status"]["conditions"] if each["type"] == "Accepted"]
     return found["status"], found["reason"], found["message"]
 
 
 def test_a_pool_gets_its_secrets_before_its_pods() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
 
         assert set(secrets(server)) == ALL
@@ -54,7 +54,7 @@ def test_a_pool_gets_its_secrets_before_its_pods() -> None:
 
 
 def test_the_end_of_the_certificate_is_among_the_metrics() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         name = 'stator_operator_certificate_end_timestamp_seconds{name="default",namespace="music"}'
         assert name in operators.reconcile.status_writer.metrics.text()
@@ -69,7 +69,7 @@ def test_the_end_of_the_certificate_is_among_the_metrics() -> None:
 def test_secrets_are_read_by_name_and_never_listed() -> None:
     """The operator's role does not let it list them."""
 
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
 
         read = [each for each in server.asked if each.plural == "secrets" and not each.is_write]
@@ -81,7 +81,7 @@ def test_secrets_are_read_by_name_and_never_listed() -> None:
 def test_keys_that_people_put_there_meanwhile_are_kept() -> None:
     """Between the look and the write: the API server then says that there is one."""
 
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         own = base64.b64encode(b"AKID secret\n").decode()
         theirs = {
             "apiVersion": "v1",
@@ -105,7 +105,7 @@ def test_keys_that_people_put_there_meanwhile_are_kept() -> None:
 
 
 def test_a_deleted_certificate_is_signed_again_by_the_same_authority() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         before = copy.deepcopy(secrets(server)["default-tls"])
         server.remove("secrets", "music", "default-tls")
@@ -119,7 +119,7 @@ def test_a_deleted_certificate_is_signed_again_by_the_same_authority() -> None:
 
 
 def test_a_foreign_secret_is_left_alone_and_the_pool_says_so() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         metadata = {"name": "default-tls", "namespace": "music"}
         theirs = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": {"a": "eA=="}}
         server.put(theirs)
@@ -137,7 +137,7 @@ def test_a_foreign_secret_is_left_alone_and_the_pool_says_so() -> None:
 
 
 def test_a_cluster_without_cert_manager_is_told_of() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         def no_such_kind(asked: Asked) -> web.Response | None:
             return refusal(404, "NotFound") if asked.plural == "certificates" else None
 
@@ -155,7 +155,7 @@ def test_a_cluster_without_cert_manager_is_told_of() -> None:
 
 
 def test_nothing_of_a_secret_is_said_in_a_status_or_an_event() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         keys = base64.b64decode(secrets(server)["default-access-keys"]["data"]["access-keys"])
         secret = keys.decode().split()[-1]

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from fake_api import FakeApi
+from fake_cluster import Operators
 from pool_scenes import change, condition, events, play, pool_of
-from pretended_api import PretendedApi
-from pretended_cluster import Operators
 
 
 def test_a_stored_name_that_is_a_path_is_told_and_never_asked_for() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         gateway = pool_of(server)["spec"]["gateway"]
         change(server, gateway=gateway | {"tlsSecretName": "../../team-b/secrets/x"})
@@ -31,7 +31,7 @@ def test_a_stored_name_that_is_a_path_is_told_and_never_asked_for() -> None:
 
 
 def test_no_pod_is_stopped_for_a_service_account_that_is_not_there() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
         change(server, serviceAccountName="backups")
         for _ in range(3):
@@ -50,7 +50,7 @@ def test_no_pod_is_stopped_for_a_service_account_that_is_not_there() -> None:
 
 
 def test_a_pool_without_zones_gets_those_of_the_nodes() -> None:
-    async def scene(operators: Operators, server: PretendedApi) -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
         spec = pool_of(server)["spec"]
         zones = spec.pop("zones")
         await operators.once()

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from stator_operator.resources.schema import (
+    Boolean,
+    Integer,
     ListOf,
     Rule,
     Structure,
     Text,
     TextByName,
-    Truth,
-    Whole,
     quantity,
     stays_or_stays_away,
     unchangeable,
@@ -22,13 +22,13 @@ def test_a_field_says_no_more_than_it_was_told() -> None:
         "description": "A name.",
         "maxLength": 9,
     }
-    assert Truth("So?").openapi() == {"type": "boolean", "description": "So?"}
+    assert Boolean("So?").openapi() == {"type": "boolean", "description": "So?"}
 
 
 def test_zero_and_false_are_values() -> None:
-    assert Whole("How many.", 0, 0, 0).openapi()["default"] == 0
-    assert Whole("How many.", 0).openapi()["minimum"] == 0
-    assert Truth("So?", default=False).openapi()["default"] is False
+    assert Integer("How many.", 0, 0, 0).openapi()["default"] == 0
+    assert Integer("How many.", 0).openapi()["minimum"] == 0
+    assert Boolean("So?", default=False).openapi()["default"] is False
 
 
 def test_a_list_with_keys_is_merged_by_them() -> None:

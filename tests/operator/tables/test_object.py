@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from sample_table import an_entry, ending, table_body
-from stator_core.wishes import desired_table
-from stator_operator.tables.object import FINALIZER, owning_table, table_object, wish
+from stator_core.features.operator_api.specs import desired_table
+from stator_operator.tables.object import FINALIZER, desired_state, owning_table, table_object
 from table_specs import rich
 
 
@@ -63,4 +63,4 @@ def test_a_pool_is_a_tables_own_only_by_a_table_that_controls_it() -> None:
 def test_a_supervisor_is_told_whose_spec_it_is_and_which() -> None:
     table = table_object(table_body())
 
-    assert wish(table) == {"uid": "u-1", "generation": 3, "table": table.body}
+    assert desired_state(table) == {"uid": "u-1", "generation": 3, "table": table.body}

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from pretended_api import Asked, refusal
-from pretended_cluster import pool_body
+from fake_api import Asked, refusal
+from fake_cluster import pool_body
 from real_supervisor import NAMESPACE, Kept, play
-from stator_core.wishes.desired_table import body_of
+from stator_core.features.operator_api.specs.desired_table import body_of
 from stator_operator import naming
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.tables.object import FINALIZER

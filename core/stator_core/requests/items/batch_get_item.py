@@ -17,14 +17,16 @@ import orjson
 
 from stator_core import capacity
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.expressions.projection import (
+from stator_core.limits import BATCH_GET_ANSWER_BYTES_MAX, BATCH_GET_KEYS_MAX
+from stator_core.model.expressions.projection import (
     Projection,
     compile_attributes_to_get,
     compile_projection,
 )
-from stator_core.expressions.substitutions import Layer, Substitutions, refuse_empty_names
-from stator_core.keys import keys
-from stator_core.limits import BATCH_GET_ANSWER_BYTES_MAX, BATCH_GET_KEYS_MAX
+from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import EMPTY_NAME, Item, ValueRefused, check_names, validate_item
 from stator_core.requests.items.batch_echo import echo_reads
 from stator_core.requests.items.batch_members import check_table_names
 from stator_core.requests.members.constraints import (
@@ -49,8 +51,6 @@ from stator_core.requests.members.shapes import (
     Structure,
     check,
 )
-from stator_core.tables.table import Table
-from stator_core.values.item import EMPTY_NAME, Item, ValueRefused, check_names, validate_item
 
 SHAPE = Structure(
     "BatchGetItemInput",

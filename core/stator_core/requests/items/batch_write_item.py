@@ -17,8 +17,11 @@ from typing import Any
 import orjson
 
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.keys import keys
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX, ITEM_SIZE_BYTES_MAX
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import TOO_LARGE, Item, ValueRefused, check_names, validate_item
+from stator_core.model.values.rules import EMPTY_VALUE, TWO_MEMBERS
 from stator_core.requests.items.batch_echo import echo_writes
 from stator_core.requests.items.batch_members import add_map_violation, check_table_names
 from stator_core.requests.items.delete_item import DeleteItem
@@ -33,9 +36,6 @@ from stator_core.requests.members.constraints import (
 )
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, STRING, List, Map, Structure, check
-from stator_core.tables.table import Table
-from stator_core.values.item import TOO_LARGE, Item, ValueRefused, check_names, validate_item
-from stator_core.values.rules import EMPTY_VALUE, TWO_MEMBERS
 
 SHAPE = Structure(
     "BatchWriteItemInput",

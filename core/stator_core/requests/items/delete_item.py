@@ -11,9 +11,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core.errors import DynamoDBError
-from stator_core.expressions.evaluate import Condition, compile_condition
-from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.keys import keys
+from stator_core.model.expressions.evaluate import Condition, compile_condition
+from stator_core.model.expressions.substitutions import Layer, Substitutions
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import Item, validate_item
 from stator_core.requests.items.evaluated import Evaluated
 from stator_core.requests.items.write_condition import (
     check_conditional_operator,
@@ -38,8 +40,6 @@ from stator_core.requests.members.shapes import (
     STRING_MAP,
     Structure,
 )
-from stator_core.tables.table import Table
-from stator_core.values.item import Item, validate_item
 
 SHAPE = Structure(
     "DeleteItemInput",

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from stator_core.followers.indexes import size_with_local_entries
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
-from stator_core.tables.table import Table
-from stator_core.values.item import Item
+from stator_core.model.feeds.indexes import size_with_local_entries
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import Item
 
 
 @dataclass(slots=True)

@@ -11,13 +11,15 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core.errors import DynamoDBError
-from stator_core.expressions.projection import (
+from stator_core.model.expressions.projection import (
     Projection,
     compile_attributes_to_get,
     compile_projection,
 )
-from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.keys import keys
+from stator_core.model.expressions.substitutions import Layer, Substitutions
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import Item, validate_item
 from stator_core.requests.members.constraints import (
     RETURN_CONSUMED_CAPACITY,
     is_table_name,
@@ -34,8 +36,6 @@ from stator_core.requests.members.shapes import (
     STRING_MAP,
     Structure,
 )
-from stator_core.tables.table import Table
-from stator_core.values.item import Item, validate_item
 
 SHAPE = Structure(
     "GetItemInput",

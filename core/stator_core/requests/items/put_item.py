@@ -15,10 +15,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.expressions.evaluate import Condition, compile_condition
-from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.keys import keys
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
+from stator_core.model.expressions.evaluate import Condition, compile_condition
+from stator_core.model.expressions.substitutions import Layer, Substitutions
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import TOO_LARGE, Item, accept_item
 from stator_core.requests.items.evaluated import Evaluated, is_too_large
 from stator_core.requests.items.write_condition import (
     check_conditional_operator,
@@ -43,8 +45,6 @@ from stator_core.requests.members.shapes import (
     STRING_MAP,
     Structure,
 )
-from stator_core.tables.table import Table
-from stator_core.values.item import TOO_LARGE, Item, accept_item
 
 SHAPE = Structure(
     "PutItemInput",

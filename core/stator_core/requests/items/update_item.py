@@ -13,12 +13,23 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.expressions.evaluate import Condition, compile_condition
-from stator_core.expressions.legacy import compile_attribute_updates
-from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.expressions.update import Update, compile_update, known_update
-from stator_core.keys import keys
 from stator_core.limits import ITEM_SIZE_BYTES_MAX, SUBSTITUTIONS_TOTAL_BYTES_MAX
+from stator_core.model.expressions.evaluate import Condition, compile_condition
+from stator_core.model.expressions.legacy import compile_attribute_updates
+from stator_core.model.expressions.substitutions import Layer, Substitutions
+from stator_core.model.expressions.update import Update, compile_update, known_update
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import (
+    UPDATE_TOO_LARGE,
+    Item,
+    accept_item,
+    item_size,
+    utf8_length,
+    validate_item,
+    validate_value,
+    value_size,
+)
 from stator_core.requests.items.evaluated import Evaluated, is_too_large
 from stator_core.requests.items.write_condition import (
     check_conditional_operator,
@@ -43,17 +54,6 @@ from stator_core.requests.members.shapes import (
     STRING_MAP,
     Map,
     Structure,
-)
-from stator_core.tables.table import Table
-from stator_core.values.item import (
-    UPDATE_TOO_LARGE,
-    Item,
-    accept_item,
-    item_size,
-    utf8_length,
-    validate_item,
-    validate_value,
-    value_size,
 )
 
 SHAPE = Structure(

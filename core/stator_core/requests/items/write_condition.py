@@ -7,9 +7,9 @@ parameters. The three texts about ConditionalOperator are as DynamoDB answers (c
 
 from __future__ import annotations
 
-from stator_core.expressions.evaluate import Condition, compile_condition
-from stator_core.expressions.legacy import compile_expected
-from stator_core.expressions.substitutions import Substitutions
+from stator_core.model.expressions.evaluate import Condition, compile_condition
+from stator_core.model.expressions.legacy import compile_expected
+from stator_core.model.expressions.substitutions import Substitutions
 from stator_core.requests.members.layers import Reading
 
 OPERATORS = frozenset(("AND", "OR"))

@@ -23,7 +23,7 @@ from stator_core.limits import (
     TABLE_NAME_CHARACTERS_MAX,
     TABLE_NAME_CHARACTERS_MIN,
 )
-from stator_core.tables.arn import TABLE_ARN_PATTERN
+from stator_core.model.tables.arn import TABLE_ARN_PATTERN
 
 NAME_PATTERN_TEXT = "[a-zA-Z0-9_.-]+"
 ENVELOPE = "1 validation error detected: "

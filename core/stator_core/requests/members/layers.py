@@ -15,11 +15,11 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final, ParamSpec, TypeVar
 
 from stator_core.errors import ValidationException
-from stator_core.expressions.substitutions import Layer, Substitutions, refuse_empty_names
+from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
+from stator_core.model.values.item import EMPTY_NAME, ValueRefused, check_names, validate_item
 from stator_core.requests.members.return_values import NONE, Options
 from stator_core.requests.members.rules import Operation, check_members, is_read_by_old_layer
 from stator_core.requests.members.shapes import Oddities, Structure, check, note_oddities
-from stator_core.values.item import EMPTY_NAME, ValueRefused, check_names, validate_item
 
 Parameters = ParamSpec("Parameters")
 Result = TypeVar("Result")

@@ -6,11 +6,11 @@ whichever is read. As DynamoDB answers: the table's keys first, never enveloped.
 
 from __future__ import annotations
 
-from stator_core.expressions.evaluate import Condition
-from stator_core.expressions.paths import check_scalar_keys
-from stator_core.expressions.projection import Projection
-from stator_core.expressions.update import Update
-from stator_core.tables.table import Table
+from stator_core.model.expressions.evaluate import Condition
+from stator_core.model.expressions.paths import check_scalar_keys
+from stator_core.model.expressions.projection import Projection
+from stator_core.model.expressions.update import Update
+from stator_core.model.tables.table import Table
 
 
 def check_nested_keys(table: Table, *expressions: Condition | Projection | Update | None) -> None:

@@ -10,13 +10,13 @@ from __future__ import annotations
 from typing import Any, Protocol
 
 from stator_core.errors import ConditionalCheckFailedException
+from stator_core.model.values.item import Item
 from stator_core.requests.members.constraints import (
     RETURN_CONSUMED_CAPACITY,
     RETURN_ITEM_COLLECTION_METRICS,
     RETURN_VALUES,
     RETURN_VALUES_ON_CONDITION_CHECK_FAILURE,
 )
-from stator_core.values.item import Item
 
 NONE = "NONE"
 ALL_OLD = "ALL_OLD"

@@ -18,8 +18,8 @@ from typing import Any, Protocol
 
 from stator_core.errors import SerializationException
 from stator_core.limits import OLD_LAYER_NESTING_LEVELS
-from stator_core.values.item import check_types
-from stator_core.values.rules import FALSE_WORDS, TRUE_WORDS, TYPES
+from stator_core.model.values.item import check_types
+from stator_core.model.values.rules import FALSE_WORDS, TRUE_WORDS, TYPES
 
 MODEL = "com.amazonaws.dynamodb.v20120810."
 UNEXPECTED_FIELD = "Unexpected field type"

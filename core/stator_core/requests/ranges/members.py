@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final, Literal
 
 from stator_core.limits import SEGMENT_MAX, TOTAL_SEGMENTS_MAX
+from stator_core.model.values.item import Item
 from stator_core.requests.members.constraints import (
     CONDITIONAL_OPERATOR,
     RETURN_CONSUMED_CAPACITY,
@@ -28,7 +29,6 @@ from stator_core.requests.members.constraints import (
 from stator_core.requests.members.layers import plain_values
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.members.shapes import INTEGER_MAX, Oddities
-from stator_core.values.item import Item
 
 Operation = Literal["Query", "Scan"]
 Body = dict[str, Any]

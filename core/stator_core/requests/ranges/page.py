@@ -22,11 +22,11 @@ from typing import Any
 import orjson
 
 from stator_core import capacity
-from stator_core.formats import item_format
-from stator_core.keys import keys
 from stator_core.limits import PAGE_BYTES_MAX
+from stator_core.model.formats import item_format
+from stator_core.model.keys import keys
+from stator_core.model.values.item import Item
 from stator_core.requests.ranges.read import RangeRead
-from stator_core.values.item import Item
 
 # An entry as the shell hands it in: stored key, item JSON, size in bytes as DynamoDB counts it.
 Entry = tuple[bytes, bytes, int]

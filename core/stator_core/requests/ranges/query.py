@@ -15,19 +15,21 @@ from dataclasses import dataclass, field, replace
 from typing import Any, ClassVar, Final
 
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.expressions.evaluate import Condition, compile_condition
-from stator_core.expressions.key_condition import (
+from stator_core.limits import HASH_KEY_BYTES_MAX
+from stator_core.model.expressions.evaluate import Condition, compile_condition
+from stator_core.model.expressions.key_condition import (
     Clause,
     KeyConditionClauses,
     compile_key_condition,
     known_equality,
 )
-from stator_core.expressions.legacy import compile_key_conditions
-from stator_core.expressions.projection import Projection, compile_projection
-from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.expressions.translated import PAGE_BYTES, Translated
-from stator_core.keys import keys
-from stator_core.limits import HASH_KEY_BYTES_MAX
+from stator_core.model.expressions.legacy import compile_key_conditions
+from stator_core.model.expressions.projection import Projection, compile_projection
+from stator_core.model.expressions.substitutions import Layer, Substitutions
+from stator_core.model.expressions.translated import PAGE_BYTES, Translated
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Index, Table
+from stator_core.model.values.item import AttributeValue, Item, validate_item
 from stator_core.requests.members.constraints import is_table_name, table_name_of
 from stator_core.requests.members.layers import plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
@@ -46,8 +48,6 @@ from stator_core.requests.ranges import selection, start_key
 from stator_core.requests.ranges.members import NO_OPTIONS, check_select_member, usual_options
 from stator_core.requests.ranges.read import KeyRange, RangeRead, after, find_index
 from stator_core.requests.ranges.reading import RangeReading
-from stator_core.tables.table import Index, Table
-from stator_core.values.item import AttributeValue, Item, validate_item
 
 SHAPE = Structure(
     "QueryInput",

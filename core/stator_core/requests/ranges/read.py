@@ -21,18 +21,18 @@ import orjson
 
 from stator_core import capacity
 from stator_core.errors import ValidationException
-from stator_core.expressions.evaluate import Condition
-from stator_core.expressions.projection import Projection
-from stator_core.keys import keys
-from stator_core.keys.key_format import (
+from stator_core.limits import PAGE_BYTES_MAX
+from stator_core.model.expressions.evaluate import Condition
+from stator_core.model.expressions.projection import Projection
+from stator_core.model.keys import keys
+from stator_core.model.keys.key_format import (
     HASH_SPACE,
     IDENTIFIER_BYTES,
     PREFIX_BYTES,
     hash_of,
     local_index_of,
 )
-from stator_core.limits import PAGE_BYTES_MAX
-from stator_core.tables.table import Index, Table
+from stator_core.model.tables.table import Index, Table
 
 Family: TypeAlias = Literal["items", "indexes"]
 KeyRange: TypeAlias = tuple[bytes, bytes]  # [start, end) of stored keys

@@ -12,14 +12,15 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final, ParamSpec, TypeVar
 
 from stator_core.errors import ValidationException
-from stator_core.expressions.evaluate import Condition, compile_condition
-from stator_core.expressions.legacy import compile_filter
-from stator_core.expressions.projection import (
+from stator_core.model.expressions.evaluate import Condition, compile_condition
+from stator_core.model.expressions.legacy import compile_filter
+from stator_core.model.expressions.projection import (
     Projection,
     compile_attributes_to_get,
     compile_projection,
 )
-from stator_core.expressions.substitutions import Layer, Substitutions, refuse_empty_names
+from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
+from stator_core.model.values.item import Item, ValueRefused, check_names
 from stator_core.requests.members.shapes import Structure, check
 from stator_core.requests.ranges import selection, start_key
 from stator_core.requests.ranges.members import (
@@ -28,7 +29,6 @@ from stator_core.requests.ranges.members import (
     check_members,
     is_read_by_old_layer,
 )
-from stator_core.values.item import Item, ValueRefused, check_names
 
 Parameters = ParamSpec("Parameters")
 Result = TypeVar("Result")

@@ -15,10 +15,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.expressions.evaluate import Condition, compile_condition
-from stator_core.expressions.projection import Projection, compile_projection
-from stator_core.expressions.substitutions import Layer, Substitutions
-from stator_core.keys import keys
+from stator_core.model.expressions.evaluate import Condition, compile_condition
+from stator_core.model.expressions.projection import Projection, compile_projection
+from stator_core.model.expressions.substitutions import Layer, Substitutions
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Index, Table
+from stator_core.model.values.item import Item, validate_item
 from stator_core.requests.members.constraints import is_table_name, table_name_of
 from stator_core.requests.members.layers import plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
@@ -37,8 +39,6 @@ from stator_core.requests.ranges import selection, start_key
 from stator_core.requests.ranges.members import check_select_member, usual_options
 from stator_core.requests.ranges.read import KeyRange, RangeRead, after, find_index
 from stator_core.requests.ranges.reading import RangeReading
-from stator_core.tables.table import Index, Table
-from stator_core.values.item import Item, validate_item
 
 SHAPE = Structure(
     "ScanInput",

@@ -7,10 +7,10 @@ known. AWS: "Query", Select; the texts are as DynamoDB answers (captured 2026-10
 from __future__ import annotations
 
 from stator_core.errors import ValidationException
-from stator_core.expressions.evaluate import Condition
-from stator_core.expressions.projection import Projection
+from stator_core.model.expressions.evaluate import Condition
+from stator_core.model.expressions.projection import Projection
+from stator_core.model.tables.table import Index, Table
 from stator_core.requests.members.constraints import enveloped
-from stator_core.tables.table import Index, Table
 
 SELECT_VALUES = ("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES")
 INVALID = "One or more parameter values were invalid: "

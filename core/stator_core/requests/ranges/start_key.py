@@ -10,9 +10,9 @@ from __future__ import annotations
 from typing import Literal
 
 from stator_core.errors import ValidationException
-from stator_core.keys.rules import check_key_value, empty_index_key, index_key_mismatch
-from stator_core.tables.table import Index, Table
-from stator_core.values.item import Family, Item, ValueRefused, validate_value
+from stator_core.model.keys.rules import check_key_value, empty_index_key, index_key_mismatch
+from stator_core.model.tables.table import Index, Table
+from stator_core.model.values.item import Family, Item, ValueRefused, validate_value
 
 INVALID_START = "The provided starting key is invalid"
 

@@ -9,9 +9,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
-from stator_core.followers.stream import Stream, sequence_number
-from stator_core.followers.stream_shards import Shard
 from stator_core.limits import DESCRIBE_STREAM_LIMIT_MAX
+from stator_core.model.feeds.stream import Stream, sequence_number
+from stator_core.model.feeds.stream_shards import Shard
+from stator_core.model.tables.description import key_schema_members
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
 from stator_core.requests.streams.members import (
@@ -19,7 +20,6 @@ from stator_core.requests.streams.members import (
     collect_stream_arn,
     required_arn,
 )
-from stator_core.tables.description import key_schema_members
 
 SHAPE = Structure(
     "DescribeStreamInput",

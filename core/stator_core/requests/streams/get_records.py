@@ -10,14 +10,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from stator_core.followers.stream import ShardIterator, Stream, read_iterator, record
-from stator_core.followers.stream_shards import Shard
-from stator_core.formats.change_format import Change, ChangeFlag
 from stator_core.limits import (
     GET_RECORDS_BYTES_MAX,
     GET_RECORDS_LIMIT_MAX,
     SHARD_ITERATOR_CHARACTERS_MAX,
 )
+from stator_core.model.feeds.stream import ShardIterator, Stream, read_iterator, record
+from stator_core.model.feeds.stream_shards import Shard
+from stator_core.model.formats.change_format import Change, ChangeFlag
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
 

@@ -12,9 +12,9 @@ from typing import Any, Final
 
 from stator_core.clock import stamp_at
 from stator_core.errors import TrimmedDataAccessException, ValidationException
-from stator_core.followers.stream import TRIMMED, Stream, stamp_of_sequence_number
-from stator_core.followers.stream_shards import Shard
 from stator_core.limits import SEQUENCE_NUMBER_CHARACTERS_MAX, SEQUENCE_NUMBER_CHARACTERS_MIN
+from stator_core.model.feeds.stream import TRIMMED, Stream, stamp_of_sequence_number
+from stator_core.model.feeds.stream_shards import Shard
 from stator_core.requests.members.constraints import Violations, length_at_least, length_at_most
 from stator_core.requests.members.shapes import DOUBLE, STRING, Structure, check
 from stator_core.requests.streams.members import (

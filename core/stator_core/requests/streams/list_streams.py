@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from stator_core.errors import ValidationException
-from stator_core.followers.stream import Stream
 from stator_core.limits import LIST_STREAMS_LIMIT_MAX
+from stator_core.model.feeds.stream import Stream
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
 from stator_core.requests.streams.members import (

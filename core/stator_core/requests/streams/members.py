@@ -17,8 +17,8 @@ from stator_core.limits import (
     SHARD_ID_CHARACTERS_MIN,
     STREAM_ARN_CHARACTERS_MAX,
 )
+from stator_core.model.tables.arn import TABLE_ARN_PATTERN
 from stator_core.requests.members.constraints import Violations
-from stator_core.tables.arn import TABLE_ARN_PATTERN
 
 # What AWS's own tests of its SDKs find in the answer to an ARN that is none.
 INVALID_ARN: Final = "Invalid StreamArn"

@@ -1,4 +1,4 @@
 """Requests about tables: create, describe, update, delete, tags, time to live.
 
-In: JSON, from the node's `tables/` and from `wishes/`. Out: a checked request, a new descriptor.
+In: JSON, from the node's `tables/` and from `specs/`. Out: a checked request, a new descriptor.
 """

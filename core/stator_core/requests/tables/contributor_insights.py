@@ -2,7 +2,8 @@
 
 In: a request body, then the table. Out: the table with its setting changed, or the answer. The
 setting is a replica's own, and no restore or `Table` object knows of it. Switched off, it leaves
-nothing in the descriptor. What is counted is the business of `stator_core.insights`.
+nothing in the descriptor. What is counted is the business of
+`stator_core.features.monitoring.insights`.
 """
 
 from __future__ import annotations
@@ -12,10 +13,10 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.model.tables.table import ALL_KEYS, THROTTLED_KEYS, Index, Insight, Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
-from stator_core.tables.table import ALL_KEYS, THROTTLED_KEYS, Index, Insight, Table
 
 ACTION, MODE = "ContributorInsightsAction", "ContributorInsightsMode"
 DESCRIBE_SHAPE = Structure(

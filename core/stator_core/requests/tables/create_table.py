@@ -16,6 +16,23 @@ from typing import Any
 
 from stator_core.errors import ValidationException
 from stator_core.limits import TABLE_KEY_ATTRIBUTES_MAX
+from stator_core.model.tables.arn import table_arn
+from stator_core.model.tables.description import (
+    NOTHING_COUNTED,
+    description,
+    effective_warm_throughput,
+    stream_label,
+)
+from stator_core.model.tables.table import (
+    Index,
+    KeyAttribute,
+    KeySchema,
+    OnDemandThroughput,
+    ResourcePolicy,
+    StreamSpecification,
+    Table,
+    Throughput,
+)
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, List, Structure, check
 from stator_core.requests.tables.index_definition import (
@@ -66,23 +83,6 @@ from stator_core.requests.tables.throughput import (
     parse_on_demand,
     parse_units,
     parse_warm,
-)
-from stator_core.tables.arn import table_arn
-from stator_core.tables.description import (
-    NOTHING_COUNTED,
-    description,
-    effective_warm_throughput,
-    stream_label,
-)
-from stator_core.tables.table import (
-    Index,
-    KeyAttribute,
-    KeySchema,
-    OnDemandThroughput,
-    ResourcePolicy,
-    StreamSpecification,
-    Table,
-    Throughput,
 )
 
 SHAPE = Structure(

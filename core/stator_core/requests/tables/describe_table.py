@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from stator_core.model.tables.description import NOTHING_COUNTED, TableStatistics, description
+from stator_core.model.tables.table import Table
 from stator_core.requests.members.shapes import STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
-from stator_core.tables.description import NOTHING_COUNTED, TableStatistics, description
-from stator_core.tables.table import Table
 
 SHAPE = Structure("DescribeTableInput", {"TableName": STRING})
 

@@ -19,15 +19,7 @@ from stator_core.limits import (
     LOCAL_INDEXES_MAX,
     PROJECTED_ATTRIBUTES_PER_TABLE_MAX,
 )
-from stator_core.requests.members.java_hash_order import of_growing_set, of_sized_map
-from stator_core.requests.tables.throughput import (
-    Units,
-    WarmUnits,
-    parse_on_demand,
-    parse_units,
-    parse_warm,
-)
-from stator_core.tables.table import (
+from stator_core.model.tables.table import (
     Index,
     IndexProjection,
     KeyAttribute,
@@ -35,6 +27,14 @@ from stator_core.tables.table import (
     KeyType,
     OnDemandThroughput,
     Throughput,
+)
+from stator_core.requests.members.java_hash_order import of_growing_set, of_sized_map
+from stator_core.requests.tables.throughput import (
+    Units,
+    WarmUnits,
+    parse_on_demand,
+    parse_units,
+    parse_warm,
 )
 
 INVALID = "One or more parameter values were invalid: "

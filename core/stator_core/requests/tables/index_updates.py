@@ -18,6 +18,9 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.limits import GLOBAL_INDEXES_MAX, ONLINE_INDEX_CHANGES_MAX
+from stator_core.model.tables.description import effective_warm_throughput
+from stator_core.model.tables.status import INDEX_TRANSITIONS, check_index_free, with_index
+from stator_core.model.tables.table import Index, OnDemandThroughput, Table, Throughput
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, List, Structure
 from stator_core.requests.tables.index_definition import (
@@ -51,14 +54,6 @@ from stator_core.requests.tables.throughput import (
     parse_on_demand,
     parse_units,
     parse_warm,
-)
-from stator_core.tables.description import effective_warm_throughput
-from stator_core.tables.status import INDEX_TRANSITIONS, check_index_free, with_index
-from stator_core.tables.table import (
-    Index,
-    OnDemandThroughput,
-    Table,
-    Throughput,
 )
 
 INDEX_UPDATES = List(

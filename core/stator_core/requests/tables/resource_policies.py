@@ -1,8 +1,8 @@
 """PutResourcePolicy, GetResourcePolicy and DeleteResourcePolicy: of a table, or of its stream.
 
 In: a request body. Out: the table with its policies changed, and the answer. Whom a policy names,
-and whether it shuts its writer out, is asked where the caller is known: `permissions/judge.py`.
-AWS: API reference of the three operations.
+and whether it shuts its writer out, is asked where the caller is known:
+`authorization/evaluator.py`. AWS: API reference of the three operations.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from stator_core.errors import PolicyNotFoundException, ValidationException
+from stator_core.model.tables.arn import ResourceArn, parse_resource_arn
+from stator_core.model.tables.status import check_changeable
+from stator_core.model.tables.table import ResourcePolicy, Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Shape, Structure, check
 from stator_core.requests.tables.members import INVALID
 from stator_core.requests.tables.settings import policy_of
 from stator_core.requests.tables.tags import resource_not_found
-from stator_core.tables.arn import ResourceArn, parse_resource_arn
-from stator_core.tables.status import check_changeable
-from stator_core.tables.table import ResourcePolicy, Table
 
 NO_POLICY: Final = "NO_POLICY"
 CONFIRM: Final = "ConfirmRemoveSelfResourceAccess"

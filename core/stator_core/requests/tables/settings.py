@@ -11,11 +11,11 @@ from typing import Any
 
 from stator_core.errors import ValidationException
 from stator_core.limits import RESOURCE_POLICY_BYTES_MAX
-from stator_core.policies import documents
-from stator_core.policies.policy import Kind, PolicyRefused
+from stator_core.model.policies import documents
+from stator_core.model.policies.policy import Kind, PolicyRefused
+from stator_core.model.tables.encryption import key_arn
+from stator_core.model.tables.table import StreamSpecification, Table
 from stator_core.requests.members.constraints import TABLE_CLASS
-from stator_core.tables.encryption import key_arn
-from stator_core.tables.table import StreamSpecification, Table
 
 INVALID = "One or more parameter values were invalid: "
 STANDARD = "STANDARD"

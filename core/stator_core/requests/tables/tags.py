@@ -20,11 +20,11 @@ from stator_core.limits import (
     TAG_VALUE_CHARACTERS_MAX,
     TAGS_PER_RESOURCE_MAX,
 )
+from stator_core.model.tables.arn import ResourceArn, parse_resource_arn
+from stator_core.model.tables.status import check_changeable
+from stator_core.model.tables.table import Table
 from stator_core.requests.members.shapes import STRING, STRING_LIST, Structure, check
 from stator_core.requests.tables.members import TAG_LIST
-from stator_core.tables.arn import ResourceArn, parse_resource_arn
-from stator_core.tables.status import check_changeable
-from stator_core.tables.table import Table
 
 Tags = tuple[tuple[str, str], ...]
 

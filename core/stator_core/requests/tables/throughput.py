@@ -14,8 +14,8 @@ from typing import Any
 
 from stator_core.errors import LimitExceededException, ValidationException
 from stator_core.limits import THROUGHPUT_DECREASES_AT_ONCE_MAX, THROUGHPUT_UNITS_VALUE_MAX
-from stator_core.tables.description import decreases_today
-from stator_core.tables.table import OnDemandThroughput, Throughput
+from stator_core.model.tables.description import decreases_today
+from stator_core.model.tables.table import OnDemandThroughput, Throughput
 
 INVALID = "One or more parameter values were invalid: "
 GUIDE = (

@@ -12,12 +12,12 @@ from typing import Any
 
 from stator_core.errors import ResourceInUseException, ValidationException
 from stator_core.limits import TIME_TO_LIVE_NAME_CHARACTERS_MAX
+from stator_core.model.tables.replication import NO_TIME_TO_LIVE
+from stator_core.model.tables.status import IN_USE
+from stator_core.model.tables.table import Table, TimeToLive
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
-from stator_core.tables.replication import NO_TIME_TO_LIVE
-from stator_core.tables.status import IN_USE
-from stator_core.tables.table import Table, TimeToLive
 
 UPDATE_SHAPE = Structure(
     "UpdateTimeToLiveInput",

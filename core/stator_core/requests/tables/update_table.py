@@ -16,6 +16,30 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from stator_core.errors import ValidationException
+from stator_core.model.tables.description import (
+    NOTHING_COUNTED,
+    ON_DEMAND_WARM_READ_UNITS,
+    ON_DEMAND_WARM_WRITE_UNITS,
+    TableStatistics,
+    description,
+    effective_warm_throughput,
+    on_demand_members,
+    stream_label,
+)
+from stator_core.model.tables.status import (
+    TABLE_TRANSITIONS,
+    check_change_allowed,
+    check_changeable,
+    check_replicas_rest,
+    holding_change,
+)
+from stator_core.model.tables.table import (
+    Index,
+    OnDemandThroughput,
+    StreamSpecification,
+    Table,
+    Throughput,
+)
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import Structure, check
 from stator_core.requests.tables.change_combinations import (
@@ -69,30 +93,6 @@ from stator_core.requests.tables.throughput import (
     parse_on_demand,
     parse_units,
     parse_warm,
-)
-from stator_core.tables.description import (
-    NOTHING_COUNTED,
-    ON_DEMAND_WARM_READ_UNITS,
-    ON_DEMAND_WARM_WRITE_UNITS,
-    TableStatistics,
-    description,
-    effective_warm_throughput,
-    on_demand_members,
-    stream_label,
-)
-from stator_core.tables.status import (
-    TABLE_TRANSITIONS,
-    check_change_allowed,
-    check_changeable,
-    check_replicas_rest,
-    holding_change,
-)
-from stator_core.tables.table import (
-    Index,
-    OnDemandThroughput,
-    StreamSpecification,
-    Table,
-    Throughput,
 )
 
 SHAPE = Structure(

@@ -11,13 +11,21 @@ from collections.abc import Sequence
 from typing import Any
 
 from stator_core.errors import ValidationException
-from stator_core.expressions import substitutions as placeholders
-from stator_core.expressions.evaluate import compile_condition
-from stator_core.expressions.projection import compile_projection
-from stator_core.expressions.substitutions import VALUES, Layer, Substitutions
-from stator_core.expressions.translated import from_gateway
-from stator_core.expressions.update import compile_update
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
+from stator_core.model.expressions import substitutions as placeholders
+from stator_core.model.expressions.evaluate import compile_condition
+from stator_core.model.expressions.projection import compile_projection
+from stator_core.model.expressions.substitutions import VALUES, Layer, Substitutions
+from stator_core.model.expressions.translated import from_gateway
+from stator_core.model.expressions.update import compile_update
+from stator_core.model.values.item import (
+    TOO_LARGE,
+    UPDATE_TOO_LARGE,
+    ValueRefused,
+    check_names,
+    item_size,
+    validate_item,
+)
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.items.put_item import PutItem
@@ -26,14 +34,6 @@ from stator_core.requests.members.constraints import table_name_of
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.transactions.actions import ConditionCheck
 from stator_core.requests.transactions.members import CONDITION, ON_FAILURE, Members
-from stator_core.values.item import (
-    TOO_LARGE,
-    UPDATE_TOO_LARGE,
-    ValueRefused,
-    check_names,
-    item_size,
-    validate_item,
-)
 
 Write = PutItem | UpdateItem | DeleteItem
 Sent = tuple[str, Members, str, str]  # the arguments of `read_write`

@@ -1,6 +1,6 @@
 """What a transaction is made of, once it is checked, and what comes of it.
 
-Made by the requests of this room and by PartiQL; run by `stator_node.transactions`.
+Made by the requests of this room and by PartiQL; run by `stator_node.engine.transactions`.
 """
 
 from __future__ import annotations
@@ -10,12 +10,12 @@ from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
 from stator_core.errors import DynamoDBError, TransactionCanceledException
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import Item
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_core.requests.items.evaluated import Evaluated
 from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.items.update_item import UpdateItem
-from stator_core.tables.table import Table
-from stator_core.values.item import Item
 
 Reason = dict[str, Any]  # a member of CancellationReasons
 CANCELLED: Final = "Transaction cancelled, please refer cancellation reasons for specific reasons"

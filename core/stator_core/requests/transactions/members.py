@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from stator_core.errors import SerializationException, ValidationException
-from stator_core.expressions.substitutions import NAMES, VALUES
 from stator_core.limits import CLIENT_REQUEST_TOKEN_CHARACTERS_MAX, TRANSACTION_ACTIONS_MAX
+from stator_core.model.expressions.substitutions import NAMES, VALUES
 from stator_core.requests.members import shapes
 from stator_core.requests.members.constraints import (
     RETURN_CONSUMED_CAPACITY,

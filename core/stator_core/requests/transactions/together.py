@@ -9,14 +9,14 @@ from collections.abc import Collection, Sequence
 from typing import Final
 
 from stator_core.errors import ValidationException
-from stator_core.keys import keys
-from stator_core.keys.rules import EmptyKey
 from stator_core.limits import TRANSACTION_BYTES_MAX
+from stator_core.model.keys import keys
+from stator_core.model.keys.rules import EmptyKey
+from stator_core.model.tables.replication import STRONG_TABLES
+from stator_core.model.tables.table import Table
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.transactions.action_parsing import Write
 from stator_core.requests.transactions.actions import Reason, cancelled, reason_of
-from stator_core.tables.replication import STRONG_TABLES
-from stator_core.tables.table import Table
 
 ITEM_TWICE: Final = "Transaction request cannot include multiple operations on one item"
 

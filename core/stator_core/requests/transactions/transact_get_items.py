@@ -14,13 +14,13 @@ from typing import Any
 import orjson
 
 from stator_core.errors import DynamoDBError
+from stator_core.model.tables.table import Table
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.transactions import members, units
 from stator_core.requests.transactions.action_parsing import read_get
 from stator_core.requests.transactions.members import Asked, IsForeign
 from stator_core.requests.transactions.together import checked_keys
-from stator_core.tables.table import Table
 
 
 @dataclass(slots=True)

@@ -14,6 +14,7 @@ from typing import Any
 import orjson
 
 from stator_core.errors import DynamoDBError
+from stator_core.model.tables.table import Table
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.transactions import members, units
 from stator_core.requests.transactions.action_parsing import (
@@ -26,7 +27,6 @@ from stator_core.requests.transactions.actions import Action, Token, Written
 from stator_core.requests.transactions.client_token import token_of
 from stator_core.requests.transactions.members import Asked, IsForeign
 from stator_core.requests.transactions.together import check_payload, checked_keys
-from stator_core.tables.table import Table
 
 
 @dataclass(slots=True)

@@ -6,17 +6,17 @@ import os
 from functools import partial
 from typing import TYPE_CHECKING
 
-from stator_core.accounts import actions
-from stator_node.commands.settings import GatewaySettings, LocalSettings, ServerSettings
-from stator_node.doors import Executor
+from stator_core.features.access.accounts import actions
+from stator_node.interfaces import Executor
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSettings
 
 if TYPE_CHECKING:
-    from stator_node.accounts.book import Book
-    from stator_node.accounts.directory import Directory
-    from stator_node.commands.declaring import LocalAccess
-    from stator_node.gateway.access_keys import AccessKeys
+    from stator_node.api.access_keys import AccessKeys
+    from stator_node.features.access.accounts.account_cache import AccountCache
+    from stator_node.features.access.accounts.account_store import AccountStore
+    from stator_node.features.access.manifests.local_access import LocalAccess
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
 
@@ -24,15 +24,15 @@ if TYPE_CHECKING:
 class Access(Feature):
     operations = actions.OPERATIONS
     keys: AccessKeys  # by which the servers verify signatures
-    account: Book  # of the present control role
+    account: AccountStore  # of the present control role
 
     def __init__(self) -> None:
-        self.directory: Directory | None = None  # the account as this process knows it
+        self.directory: AccountCache | None = None  # the account as this process knows it
         self._files: LocalAccess | None = None
 
     def prepare(self, settings: ServerSettings) -> None:
-        from stator_node.commands.declaring import LocalAccess
-        from stator_node.gateway.access_keys import AccessKeys, AccessKeysRefused
+        from stator_node.api.access_keys import AccessKeys, AccessKeysRefused
+        from stator_node.features.access.manifests.local_access import LocalAccess
 
         try:
             if isinstance(settings, LocalSettings):
@@ -44,14 +44,17 @@ class Access(Feature):
             raise CannotStart(str(error)) from error
 
     def control(self, role: ControlRole) -> None:
-        from stator_core.permissions.lookups import LOOK_UP
-        from stator_node.access.policy_warnings import warn_forever
-        from stator_node.access.resources import MESSAGE, Resources
-        from stator_node.accounts.book import Book
-        from stator_node.cluster.operation_codes import OperationCode
+        from stator_core.features.access.authorization.lookups import LOOK_UP
+        from stator_node.engine.cluster.operation_codes import OperationCode
+        from stator_node.features.access.accounts.account_store import AccountStore
+        from stator_node.features.access.authorization.policy_warnings import warn_forever
+        from stator_node.features.access.authorization.resource_lookup import (
+            MESSAGE,
+            ResourceLookup,
+        )
 
         parts = role.store, role.life.storage_failed, role.clock, role.settings.account
-        self.account = account = Book(*parts, directory=self.directory)
+        self.account = account = AccountStore(*parts, directory=self.directory)
         self.directory = account.directory
         role.operations |= account.operations()
         role.requests[OperationCode.ACCOUNT] = account.tell
@@ -60,15 +63,15 @@ class Access(Feature):
         role.run(partial(warn_forever, lambda: account.account, role.catalog.tables))
         if self._files is not None:
             self._files.follow(role, account)
-        resources = Resources(
+        resources = ResourceLookup(
             role.catalog.tables, role.settings.region, role.finders, role.ask_region
         )
         role.internal[LOOK_UP] = resources.look_up
-        role.listeners[MESSAGE] = resources.hear
+        role.listeners[MESSAGE] = resources.receive
 
     def gateway(self, role: GatewayRole) -> None:
-        from stator_node.sessions.keys import SessionKeys
-        from stator_node.sessions.service import TokenService
+        from stator_node.features.access.sessions.keys import SessionKeys
+        from stator_node.features.access.sessions.service import TokenService
 
         directory = self.directory = self.directory or _fetched(role)
         self.keys.join(directory)
@@ -79,20 +82,20 @@ class Access(Feature):
             "sessions", lambda inner: TokenService(inner, directory.account, sessions, role.clock)
         )
         if role.settings.audit is not None:
-            from stator_node.commands.auditing import auditor
+            from stator_node.features.access.audit.stage import auditor
 
             role.add_stage("audit", partial(auditor, role, role.settings.audit))
 
 
-def _fetched(role: GatewayRole) -> Directory:
+def _fetched(role: GatewayRole) -> AccountCache:
     """The account of a gateway whose control role is another process."""
-    from stator_node.accounts.directory import Directory
-    from stator_node.accounts.fetching import Fetching
+    from stator_node.features.access.accounts.account_cache import AccountCache
+    from stator_node.features.access.accounts.account_sync import AccountSync
 
     settings, remote = role.settings, role.control.remote
     assert isinstance(settings, GatewaySettings) and remote is not None
-    directory = Directory(role.clock, settings.account_patience_seconds)
-    fetching = Fetching(directory, remote.ask, role.clock, settings.account)
+    directory = AccountCache(role.clock, settings.account_patience_seconds)
+    fetching = AccountSync(directory, remote.ask, role.clock, settings.account)
     role.operations = fetching.following(role.operations)
     if settings.supervisor:
         role.run(fetching.run)
@@ -103,14 +106,14 @@ def _fetched(role: GatewayRole) -> Directory:
     return directory
 
 
-def _authorization(role: GatewayRole, directory: Directory, inner: Executor) -> Executor:
-    from stator_core.permissions.lookups import LOOK_UP
-    from stator_node.access.definitions import Place
-    from stator_node.access.guard import Guard
+def _authorization(role: GatewayRole, directory: AccountCache, inner: Executor) -> Executor:
+    from stator_core.features.access.authorization.lookups import LOOK_UP
+    from stator_node.features.access.authorization.authorizer import Authorizer
+    from stator_node.features.access.authorization.definitions import Place
 
     settings, regions = role.settings, role.settings.regions
     others = frozenset(regions.endpoints) - {regions.own} if regions else None
     is_strict = isinstance(settings, LocalSettings) and settings.strict
     place = Place(settings.account, settings.region, others, is_strict)
     look_up = role.control.operation(LOOK_UP)
-    return Guard(inner, role.known, directory, place, role.clock, role.turned_away, look_up)
+    return Authorizer(inner, role.known, directory, place, role.clock, role.turned_away, look_up)

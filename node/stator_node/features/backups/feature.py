@@ -8,17 +8,17 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from stator_node.backups.operations import OPERATIONS
-from stator_node.commands.settings import SupervisorSettings
-from stator_node.doors import ItemStore
+from stator_node.features.backups.jobs.operations import OPERATIONS
+from stator_node.interfaces import ItemStore
 from stator_node.roles.feature import Feature
+from stator_node.roles.settings import SupervisorSettings
 
 if TYPE_CHECKING:
-    from stator_node.archive.keeper import Keeper
-    from stator_node.backups.item_sinks import ItemSink
-    from stator_node.backups.service import BackupService
-    from stator_node.buckets.bucket import Objects
-    from stator_node.operations.streams import StreamOperation
+    from stator_node.engine.object_store.bucket import Objects
+    from stator_node.engine.operations.streams import StreamOperation
+    from stator_node.features.backups.archive.archive_manager import ArchiveManager
+    from stator_node.features.backups.jobs.item_sinks import ItemSink
+    from stator_node.features.backups.jobs.service import BackupService
     from stator_node.roles.control import ControlRole
     from stator_node.roles.storage import StorageRole
 
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 class Backups(Feature):
     operations = OPERATIONS
     service: BackupService  # of the present control role, as is the next
-    archive: Keeper | None  # None: there is no object store
+    archive: ArchiveManager | None  # None: there is no object store
 
     def outdated(self, store: ItemStore) -> Iterable[bytes]:
         """What was archived since the copy is searched for in the object store."""
-        from stator_node.archive.record import ArchiveRecord
+        from stator_node.features.backups.archive.record import ArchiveRecord
 
         record = ArchiveRecord(store)
         if record.owner:
@@ -38,9 +38,9 @@ class Backups(Feature):
         return ()
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.backups import other_regions
-        from stator_node.backups.service import SCRATCH, BackupService
-        from stator_node.buckets.store import open_store
+        from stator_node.engine.object_store.store import open_store
+        from stator_node.features.backups.jobs import other_regions
+        from stator_node.features.backups.jobs.service import SCRATCH, BackupService
 
         settings, objects = role.settings, open_store(role.settings.store)
         archive, sink, scan = _by_data(role, objects.archive if objects else None)
@@ -57,37 +57,42 @@ class Backups(Feature):
         role.run(self.service.run)
         role.add_metrics(archive.families)
         if role.ask_region and (
-            hear := self.service.join_regions(settings.region, role.ask_region)
+            receive := self.service.join_regions(settings.region, role.ask_region)
         ):
-            role.listeners[other_regions.MESSAGE] = hear
+            role.listeners[other_regions.MESSAGE] = receive
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.storage_node import fill_requests
-        from stator_node.storage_node.archive_requests import ArchiveRequests
+        from stator_node.features.backups.archive.node_requests import ArchiveRequests
+        from stator_node.features.backups.jobs import fill_requests
 
         node = role.node
-        node.items.dock(fill_requests.kinds(node.free_bytes))
+        node.items.register(fill_requests.kinds(node.free_bytes))
         archiving = ArchiveRequests(node.host, role.archive, node.free_bytes)
-        node.background.append(archiving.dock(node.items, node.requests))
+        node.background.append(archiving.register(node.items, node.requests))
         role.add_metrics(archiving.archivers.families)
 
 
 def _by_data(
     role: ControlRole, archive: Objects | None
-) -> tuple[Keeper, ItemSink, StreamOperation]:
+) -> tuple[ArchiveManager, ItemSink, StreamOperation]:
     """What keeps the archive, what fills a table, and Scan, for where the items are."""
-    from stator_node.archive.wiring import cluster_keeper, local_keeper
-    from stator_node.backups.item_sinks import ClusterSink, LocalSink
-    from stator_node.operations.items import ItemOperations
+    from stator_node.engine.operations.items import ItemOperations
+    from stator_node.engine.routing.router import ClusterRouter
+    from stator_node.features.backups.archive.wiring import (
+        cluster_archive_manager,
+        local_archive_manager,
+    )
+    from stator_node.features.backups.jobs.item_sinks import ClusterSink, LocalSink
     from stator_node.roles.control import LocalData
-    from stator_node.routing.router import ClusterRouter
 
     data, catalog, clock = role.data, role.catalog, role.clock
     if isinstance(data, LocalData):
-        local = local_keeper(catalog, data.commit, data.streams, archive, clock, data.free_bytes)
+        local = local_archive_manager(
+            catalog, data.commit, data.streams, archive, clock, data.free_bytes
+        )
         scan = ItemOperations(catalog.serving, data.replica).by_name()["Scan"]
         return local, LocalSink(data.replica, data.free_bytes), lambda body, _: scan(body)
     parts = role.store, catalog, data.view, data.supervisor.descriptions.describe, archive, clock
-    remote = cluster_keeper(*parts, probes=isinstance(role.settings, SupervisorSettings))
-    router = ClusterRouter(data.view, data.errands, {})
-    return remote, ClusterSink(data.errands), partial(router.execute, "Scan")
+    remote = cluster_archive_manager(*parts, probes=isinstance(role.settings, SupervisorSettings))
+    router = ClusterRouter(data.view, data.partition_calls, {})
+    return remote, ClusterSink(data.partition_calls), partial(router.execute, "Scan")

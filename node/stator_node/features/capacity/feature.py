@@ -6,18 +6,18 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from stator_core.services import SCALING, named
-from stator_node.commands.settings import LocalSettings, ServerSettings
-from stator_node.doors import Clock, Executor
 from stator_node.features.monitoring.feature import Monitoring
+from stator_node.interfaces import Clock, Executor
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import LocalSettings, ServerSettings
 
 if TYPE_CHECKING:
-    from stator_node.commit.group_commit import GroupCommit
+    from stator_node.engine.commit.group_commit import GroupCommit
+    from stator_node.features.capacity.scaling.objects import ObjectScaling
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
-    from stator_node.scaling.objects import ObjectScaling
 
 AUTO_SCALING: Final = (
     *named(
@@ -43,7 +43,7 @@ class Capacity(Feature):
     def prepare(self, settings: ServerSettings) -> None:
         """A supervisor with a bad price file runs all the same, and logs it."""
         if isinstance(settings, LocalSettings) and settings.prices is not None:
-            from stator_node.cost import price_file
+            from stator_node.features.capacity.cost import price_file
 
             try:
                 price_file.read(settings.prices)
@@ -52,14 +52,14 @@ class Capacity(Feature):
 
     def control(self, role: ControlRole) -> None:
         from stator_node.clock import SystemClock
+        from stator_node.features.capacity.throttling.sharing import Sharing
+        from stator_node.features.capacity.throttling.warm_throughput import WarmThroughputRaiser
         from stator_node.roles.control import LocalData
-        from stator_node.usage.sharing import Sharing
-        from stator_node.usage.warming import Warming
 
         self._clock = role.clock
         self._add_costs(role)
         self._add_scaling(role)
-        warming = Warming(role.catalog.tables, role.life.save)
+        warming = WarmThroughputRaiser(role.catalog.tables, role.life.save)
         role.sinks.add_samples(warming.take)
         role.run(warming.run)
         role.add_metrics(warming.families)
@@ -69,7 +69,7 @@ class Capacity(Feature):
             role.run(Sharing(role.data.view, SystemClock()).run)
 
     def _add_costs(self, role: ControlRole) -> None:
-        from stator_node.cost.costs import WATCHED, Costs
+        from stator_node.features.capacity.cost.costs import WATCHED, Costs
 
         collector = self._monitoring.collector
         usage = collector.history, collector.gather
@@ -81,13 +81,13 @@ class Capacity(Feature):
         role.add_metrics(costs.families)
 
     def _add_scaling(self, role: ControlRole) -> None:
-        from stator_core.permissions.needs import TARGET
-        from stator_node.scaling.book import Book
-        from stator_node.scaling.objects import ObjectScaling
-        from stator_node.scaling.operations import operations
-        from stator_node.scaling.scaler import Scaler
+        from stator_core.features.access.authorization.required import TARGET
+        from stator_node.features.capacity.scaling.objects import ObjectScaling
+        from stator_node.features.capacity.scaling.operations import operations
+        from stator_node.features.capacity.scaling.scaler import Scaler
+        from stator_node.features.capacity.scaling.target_store import TargetStore
 
-        targets = Book(role.store, role.catalog, role.life, role.clock)
+        targets = TargetStore(role.store, role.catalog, role.life, role.clock)
         scaler = Scaler(targets, self._monitoring.collector.history, lambda: role.operations)
         self.object_scaling = ObjectScaling(targets)
         self._monitoring.alarms.derive(scaler.alarms)
@@ -101,16 +101,18 @@ class Capacity(Feature):
         if settings.enforce_capacity:
             role.add_stage("fairness", partial(self._fairness, role))
         if isinstance(settings, LocalSettings) and settings.strict:
-            from stator_node.strict.front import StrictFront
-            from stator_node.strict.regions_apart import RegionsApart
+            from stator_node.features.capacity.strict.executor import StrictExecutor
+            from stator_node.features.capacity.strict.region_isolation import RegionIsolation
 
-            role.add_stage("strict rules", partial(StrictFront, tables=tables, clock=self._clock))
+            role.add_stage(
+                "strict rules", partial(StrictExecutor, tables=tables, clock=self._clock)
+            )
             if settings.regions is None:
-                apart = partial(RegionsApart, tables=tables, account=settings.account)
+                apart = partial(RegionIsolation, tables=tables, account=settings.account)
                 role.add_stage("own Region", apart)
 
     def _fairness(self, role: GatewayRole, executor: Executor) -> Executor:
-        from stator_node.throttling.fairness import FairExecutor
+        from stator_node.features.capacity.throttling.fairness import FairExecutor
 
         fair = FairExecutor(executor, role.clock)
         role.add_metrics(fair.families)
@@ -119,11 +121,11 @@ class Capacity(Feature):
         return fair
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.cluster.operation_codes import OperationCode
-        from stator_node.usage import sharing
+        from stator_node.engine.cluster.operation_codes import OperationCode
+        from stator_node.features.capacity.throttling import sharing
 
         holdings, clock = role.node.host.meters.holdings, role.node.host.clock
-        role.node.requests.dock(
+        role.node.requests.register(
             {
                 OperationCode.CLAIM_UNITS: partial(sharing.claim, holdings, clock),
                 OperationCode.SHARE_UNITS: partial(sharing.take, holdings, clock),

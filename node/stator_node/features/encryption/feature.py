@@ -1,4 +1,4 @@
-"""What encryption adds to each role. A process opens its store through `commands/encryption.py`."""
+"""What encryption adds to each role, once a process has opened its folder with `open`."""
 
 from __future__ import annotations
 
@@ -7,13 +7,16 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.services import KMS
-from stator_node.encryption import standing
+from stator_node.engine.storage.folder import DataFolder
+from stator_node.features.encryption import status
+from stator_node.features.encryption.opening import Encryption, KeySettings, key_source, of_local
 from stator_node.roles.feature import Feature
+from stator_node.roles.settings import LocalSettings
 
 if TYPE_CHECKING:
+    from stator_node.features.encryption.key_manager import KeyManager
     from stator_node.roles.control import ControlRole
     from stator_node.roles.storage import StorageRole
-    from stator_node.sealing.steward import Steward
 
 DESCRIBE_KEY: Final = f"{KMS}:DescribeKey"
 
@@ -23,44 +26,54 @@ class EncryptionAtRest(Feature):
 
     def __init__(self) -> None:
         self.pool_facts: Callable[[], dict[str, Any]] = dict  # for the operator
+        self._opened: Encryption | None = None
+
+    def open(self, folder: DataFolder, settings: KeySettings) -> Encryption:
+        """The keys of the process's folder. Raises FolderRefused, StorageFailed."""
+        self._opened = Encryption(folder, key_source(settings))
+        return self._opened
+
+    def open_local(
+        self, folder: DataFolder, settings: LocalSettings
+    ) -> tuple[Encryption, LocalSettings]:
+        """The same for `stator local`, which makes the files of keys that it lacks."""
+        self._opened, settings = of_local(folder, settings)
+        return self._opened, settings
+
+    @property
+    def _keys(self) -> KeyManager | None:
+        return None if self._opened is None else self._opened.key_manager
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.encryption.describing import describe_key
+        from stator_node.features.encryption.describing import describe_key
 
         role.operations[DESCRIBE_KEY] = partial(describe_key, role.life)
-        if (keys := _keys_of(role.store)) is not None:
+        if (keys := self._keys) is not None:
             self._add_table_keys(role, keys)
 
-    def _add_table_keys(self, role: ControlRole, keys: Steward) -> None:
-        from stator_node.encryption.table_keys import AWAY, TableKeys
-        from stator_node.usage.records import Records
+    def _add_table_keys(self, role: ControlRole, keys: KeyManager) -> None:
+        from stator_node.engine.storage.records import Records
+        from stator_node.features.encryption.table_keys import AWAY, TableKeys
 
-        def nodes() -> dict[str, standing.Standing | None]:
+        def nodes() -> dict[str, status.EncryptionStatus | None]:
             fresh = () if role.view is None else role.view.fresh()
-            return {
-                f"{it.pod} ({it.node_id[:8]})": it.report.get(standing.REPORTED) for it in fresh
-            }
+            return {f"{it.pod} ({it.node_id[:8]})": it.report.get(status.REPORTED) for it in fresh}
 
-        own = partial(standing.standing_of, keys)
+        own = partial(status.encryption_status_of, keys)
         records = Records(role.store, AWAY, role.life.storage_failed)
         role.life.keys = table_keys = TableKeys(
             keys.source, role.catalog, records, role.clock, lambda: (keys.away, keys.failing), nodes
         )
         role.run(partial(table_keys.run, role.life.save))
-        role.add_metrics(lambda: standing.families(own()))
-        self.pool_facts = lambda: {
-            "encryption": standing.facts({"the supervisor": own(), **nodes()})
-        }
+        role.add_metrics(lambda: status.families(own()))
+        self.pool_facts = lambda: {"encryption": status.facts({"the supervisor": own(), **nodes()})}
 
     def storage(self, role: StorageRole) -> None:
         """Replicas wait while their keys are unavailable, and the node reports that."""
         host = role.node.host
-        if (keys := _keys_of(host.store)) is not None:
+        if (keys := self._keys) is not None:
             host.keys, keys.on_changed = keys, host.keys_changed
-            role.node.requests.reported[standing.REPORTED] = partial(standing.standing_of, keys)
-            role.add_metrics(lambda: standing.families(standing.standing_of(keys)))
-
-
-def _keys_of(store: object) -> Steward | None:
-    """Only a store that encrypts has them."""
-    return getattr(store, "steward", None)
+            role.node.requests.reported[status.REPORTED] = partial(
+                status.encryption_status_of, keys
+            )
+            role.add_metrics(lambda: status.families(status.encryption_status_of(keys)))

@@ -13,23 +13,23 @@ import orjson
 
 from stator_core.errors import ServiceUnavailable
 from stator_node.clock import SystemClock
-from stator_node.commands.settings import LocalSettings, RegionSettings
-from stator_node.doors import Caller, Executor
+from stator_node.interfaces import Caller, Executor
 from stator_node.pending import Pending, Tasks, as_pending, wait
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart, Role
+from stator_node.roles.settings import LocalSettings, RegionSettings
 
 if TYPE_CHECKING:
-    from stator_node.borders.calls import RegionCalls
-    from stator_node.borders.port import Take
-    from stator_node.regions import service
+    from stator_node.features.global_tables.links.calls import RegionCalls
+    from stator_node.features.global_tables.links.server import Take
+    from stator_node.features.global_tables.membership import service
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
 
 logger = logging.getLogger(__name__)
 
-HEAR: Final = "HearRegion"  # a gateway passes another Region's message to the control role
+RECEIVE: Final = "HearRegion"  # a gateway passes another Region's message to the control role
 
 
 class GlobalTables(Feature):
@@ -49,20 +49,20 @@ class GlobalTables(Feature):
         async def answer(message: dict[str, Any], sender: str) -> bytes:
             if own is None:
                 raise ServiceUnavailable(why_not or "Its supervisor runs without --own-region")
-            return orjson.dumps(await own.hear(sender, message))
+            return orjson.dumps(await own.receive(sender, message))
 
-        def hear(message: dict[str, Any], caller: Caller) -> Pending[bytes]:
+        def receive(message: dict[str, Any], caller: Caller) -> Pending[bytes]:
             return tasks.start(answer(message, caller.region))
 
-        role.internal[HEAR] = hear
+        role.internal[RECEIVE] = receive
         role.at_stop(tasks.cancel)
 
     def _service(self, role: ControlRole, regions: RegionSettings) -> service.GlobalTables:
-        from stator_node.regions import service
-        from stator_node.replication.progress import Replicating
-        from stator_node.replication.remote import ClusterReplication
+        from stator_node.features.global_tables.membership import service
+        from stator_node.features.global_tables.replication.local import LocalReplication
+        from stator_node.features.global_tables.replication.progress import ReplicationInterface
+        from stator_node.features.global_tables.replication.remote import ClusterReplication
         from stator_node.roles.control import LocalData
-        from stator_node.single.replication import LocalReplication
 
         data, calls = role.data, _calls(role, regions)
         if isinstance(data, LocalData):
@@ -72,9 +72,9 @@ class GlobalTables(Feature):
             role.run(local.run)
             role.add_metrics(local.families)
             role.sources.add_samples(local.samples)
-            items: Replicating = local
+            items: ReplicationInterface = local
         else:
-            items = ClusterReplication(data.errands)
+            items = ClusterReplication(data.partition_calls)
         made = service.GlobalTables(
             regions.own, regions.endpoints, role.catalog, role.life, items, calls.ask, role.clock
         )
@@ -87,20 +87,20 @@ class GlobalTables(Feature):
 
     def gateway(self, role: GatewayRole) -> None:
         if (regions := role.settings.regions) is not None:
-            from stator_node.operations.own_region import OwnRegion
+            from stator_node.engine.operations.own_region import OwnRegion
 
             tables, account = lambda: role.known.tables, role.settings.account
             role.add_stage("own Region", partial(OwnRegion, tables=tables, account=account))
             role.add_stage("forwarding", partial(self._forwarding, role, regions))
 
     def _forwarding(self, role: GatewayRole, regions: RegionSettings, inner: Executor) -> Executor:
-        from stator_node.borders import listening
-        from stator_node.borders.forwarding import Forwarding
-        from stator_node.borders.port import RegionPort
-        from stator_node.replication.remote import ClusterReplication
+        from stator_node.features.global_tables.links import listening
+        from stator_node.features.global_tables.links.forwarding import Forwarding
+        from stator_node.features.global_tables.links.server import RegionServer
+        from stator_node.features.global_tables.replication.remote import ClusterReplication
 
-        async def hear(sender: str, message: dict[str, Any]) -> dict[str, Any]:
-            answer = role.control.operation(HEAR)(message, Caller("", "", sender))
+        async def receive(sender: str, message: dict[str, Any]) -> dict[str, Any]:
+            answer = role.control.operation(RECEIVE)(message, Caller("", "", sender))
             encoded: bytes = await wait(as_pending(answer))
             return dict(orjson.loads(encoded))
 
@@ -112,21 +112,25 @@ class GlobalTables(Feature):
         )
         # What other Regions forward is audited and authorized like any request.
         forwarding.arrive = lambda *request: role.front.execute(*request)
-        take = ClusterReplication(role.errands).arrivals.take if role.errands else self._take
+        take = (
+            ClusterReplication(role.partition_calls).arrivals.take
+            if role.partition_calls
+            else self._take
+        )
         assert take is not None
-        port = RegionPort(regions.own, take, hear, forwarding.serve)
+        port = RegionServer(regions.own, take, receive, forwarding.serve)
         role.at_start(partial(listening.listen, role, port, regions, waits_for_files=not is_local))
         return forwarding
 
     def storage(self, role: StorageRole) -> None:
         if role.regions is not None:
-            from stator_node.storage_node.replication_requests import replicate
+            from stator_node.features.global_tables.node_requests import replicate
 
             role.add_metrics(replicate(role.node, _calls(role, role.regions).carry).families)
 
 
 def _calls(role: Role, regions: RegionSettings) -> RegionCalls:
-    from stator_node.borders.calls import RegionCalls
+    from stator_node.features.global_tables.links.calls import RegionCalls
 
     calls = RegionCalls(regions.own, SystemClock(), tls=regions.tls)
     role.at_stop(calls.close)

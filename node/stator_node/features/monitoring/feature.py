@@ -6,15 +6,15 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.services import MONITORING, named
-from stator_node.doors import Caller
+from stator_node.interfaces import Caller
 from stator_node.roles.feature import Feature
 
 if TYPE_CHECKING:
-    from stator_node.monitoring.alarms import Alarms
+    from stator_node.features.monitoring.cloudwatch.alarms import Alarms
+    from stator_node.features.monitoring.usage.collector import Collector
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
-    from stator_node.usage.collector import Collector
 
 METRICS: Final = named(MONITORING, "GetMetricData", "GetMetricStatistics", "ListMetrics")
 ALARMS: Final = named(
@@ -37,17 +37,17 @@ class Monitoring(Feature):
     alarms: Alarms
 
     def control(self, role: ControlRole) -> None:
-        from stator_core.usage.totals import Totals
-        from stator_node.insights import tallies
+        from stator_core.features.monitoring.usage.totals import Totals
+        from stator_node.engine.usage import delivery
+        from stator_node.features.monitoring.insights import key_counters
+        from stator_node.features.monitoring.usage.collector import Collector
+        from stator_node.features.monitoring.usage.history import History
         from stator_node.roles.control import LocalData
-        from stator_node.usage import carrying
-        from stator_node.usage.collector import Collector
-        from stator_node.usage.history import History
 
         tables, clock, totals = role.catalog.tables, role.clock, Totals()
         history = History(role.store, clock, role.life.storage_failed)
         self.collector = Collector(history, role.sources, role.sinks, role.view, clock)
-        role.internal[carrying.TELL] = self.collector.receive
+        role.internal[delivery.PUSH_DELTAS] = self.collector.receive
         role.run(self.collector.run)
         role.at_stop(self.collector.close)
         role.sinks.add_samples(lambda samples: totals.take(samples, tables, clock.monotonic()))
@@ -60,11 +60,11 @@ class Monitoring(Feature):
                 lambda: meters.samples({each.identifier for each in tables.values()})
             )
             role.add_metrics(meters.families)
-            tallies.attach(meters, role.sources)
+            key_counters.attach(meters, role.sources)
 
     def _add_cloudwatch(self, role: ControlRole) -> None:
-        from stator_core.permissions.needs import ALARM
-        from stator_node.monitoring import service
+        from stator_core.features.access.authorization.required import ALARM
+        from stator_node.features.monitoring.cloudwatch import service
 
         usage = self.collector.history, self.collector.gather
         cloudwatch = service.Monitoring(
@@ -78,35 +78,35 @@ class Monitoring(Feature):
         role.add_metrics(self.alarms.families)
 
     def _add_insights(self, role: ControlRole) -> None:
-        from stator_node.insights import tallies
-        from stator_node.insights.hot_keys import HotKeys
-        from stator_node.insights.rules import RULES, InsightRules
-        from stator_node.insights.settings import InsightSettings
-        from stator_node.usage.records import Records
+        from stator_node.engine.storage.records import Records
+        from stator_node.features.monitoring.insights import key_counters
+        from stator_node.features.monitoring.insights.hot_keys import HotKeys
+        from stator_node.features.monitoring.insights.rules import RULES, InsightRules
+        from stator_node.features.monitoring.insights.settings import InsightSettings
 
         hot = HotKeys(role.catalog, role.clock, self.collector.gather)
         settings = InsightSettings(role.catalog, role.life, role.view, role.clock)
         rules = InsightRules(Records(role.store, RULES, role.life.storage_failed), hot)
         role.operations |= settings.operations() | hot.operations() | rules.operations()
-        role.sinks.add(tallies.TOPIC, hot.take)
+        role.sinks.add(key_counters.TOPIC, hot.take)
         role.run(hot.run)
         role.add_metrics(hot.families)
 
     def gateway(self, role: GatewayRole) -> None:
-        from stator_node.usage import carrying
+        from stator_node.engine.usage import delivery
 
         if (remote := role.control.remote) is None:
             return  # It shares its sources with the control role.
 
         async def send(counts: dict[str, Any]) -> None:
-            await remote.answer(carrying.TELL, counts, Caller("", role.settings.account, ""))
+            await remote.answer(delivery.PUSH_DELTAS, counts, Caller("", role.settings.account, ""))
 
-        role.run(partial(carrying.bring, role.sources, remote.has_supervisor, send))
+        role.run(partial(delivery.push, role.sources, remote.has_supervisor, send))
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.cluster.operation_codes import OperationCode
-        from stator_node.insights import tallies
-        from stator_node.usage import carrying
+        from stator_node.engine.cluster.operation_codes import OperationCode
+        from stator_node.engine.usage import delivery
+        from stator_node.features.monitoring.insights import key_counters
 
         node, host = role.node, role.node.host
 
@@ -114,7 +114,7 @@ class Monitoring(Feature):
             return {each.state.table.identifier for each in host.partitions.values() if each.state}
 
         node.sources.add_samples(lambda: host.meters.samples(held()))
-        tallies.attach(host.meters, node.sources)
-        node.requests.dock({OperationCode.USAGE: partial(carrying.answer, node.sources)})
-        node.requests.reported[carrying.COUNTS] = lambda: True
+        key_counters.attach(host.meters, node.sources)
+        node.requests.register({OperationCode.USAGE: partial(delivery.answer, node.sources)})
+        node.requests.reported[delivery.COUNTS] = lambda: True
         role.add_metrics(host.meters.families)

@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from stator_node.commands.settings import SupervisorSettings
-from stator_node.doors import ItemStore
 from stator_node.features.access.feature import Access
 from stator_node.features.backups.feature import Backups
 from stator_node.features.capacity.feature import Capacity
 from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
+from stator_node.interfaces import ItemStore
 from stator_node.printing import host_and_port
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import SupervisorSettings
 
 if TYPE_CHECKING:
+    from stator_node.features.operator_api.backups import OperatorBackups
+    from stator_node.features.operator_api.tables import OperatorTables
     from stator_node.roles.control import ClusterData, ControlRole
-    from stator_node.supervisor.operator_backups import OperatorBackups
-    from stator_node.supervisor.operator_tables import OperatorTables
 
 
 class OperatorApi(Feature):
@@ -41,21 +41,21 @@ class OperatorApi(Feature):
 
     def outdated(self, store: ItemStore) -> Iterable[bytes]:
         """An old spec could delete a newer table of its name. The operator sends them again."""
-        from stator_node.supervisor.creations import KIND
-        from stator_node.supervisor.wanted_tables import WANTED_PREFIX
+        from stator_node.features.operator_api.creations import KIND
+        from stator_node.features.operator_api.table_specs import SPEC_PREFIX
 
-        return WANTED_PREFIX, f"{KIND}/".encode()
+        return SPEC_PREFIX, f"{KIND}/".encode()
 
     def control(self, role: ControlRole) -> None:
         settings, data = role.settings, role.data
         if not isinstance(settings, SupervisorSettings) or settings.operator_port is None:
             return
+        from stator_node.engine.transport.tls_files import for_listening
+        from stator_node.engine.transport.tls_renewal import Renewal
+        from stator_node.features.operator_api.backups import OperatorBackups
+        from stator_node.features.operator_api.requests import OperatorRequests
+        from stator_node.features.operator_api.server import OperatorServer
         from stator_node.roles.control import ClusterData
-        from stator_node.supervisor.operator_backups import OperatorBackups
-        from stator_node.supervisor.operator_door import OperatorDoor
-        from stator_node.supervisor.operator_requests import OperatorRequests
-        from stator_node.transport.tls_files import for_listening
-        from stator_node.transport.tls_renewal import Renewal
 
         assert isinstance(data, ClusterData)
         address, regions = (settings.host, settings.operator_port), self._global_tables.service
@@ -67,7 +67,7 @@ class OperatorApi(Feature):
             *(backups, regions.want if regions else None, self._access.account),
         )
         requests.more_facts = self._encryption.pool_facts
-        server = OperatorDoor(requests.answer, tls=for_listening(settings.tls))
+        server = OperatorServer(requests.answer, tls=for_listening(settings.tls))
 
         async def listen() -> None:
             try:
@@ -84,13 +84,13 @@ class OperatorApi(Feature):
         self, role: ControlRole, data: ClusterData, backups: OperatorBackups
     ) -> OperatorTables:
         """`Table` objects are the truth, so clients' changes of tables go through them."""
-        from stator_node.supervisor.operator_tables import OperatorTables
-        from stator_node.supervisor.table_asks import TableAsks
-        from stator_node.supervisor.wanted_tables import WantedTables
+        from stator_node.features.operator_api.change_requests import ChangeRequests
+        from stator_node.features.operator_api.table_specs import TableSpecs
+        from stator_node.features.operator_api.tables import OperatorTables
 
-        changes = TableAsks(role.life, role.store)
+        changes = ChangeRequests(role.life, role.store)
         parts = role.store, role.catalog, role.life, role.clock, role.caller
-        specs = WantedTables(*parts, changes, backups.operations)
+        specs = TableSpecs(*parts, changes, backups.operations)
         specs.scale_by(self._capacity.object_scaling)
         role.run(specs.run)
         role.operations |= changes.operations()

@@ -14,10 +14,10 @@ from stator_core.errors import (
     DynamoDBError,
     ValidationException,
 )
+from stator_core.model.tables.table import KeyAttribute, KeySchema, Table
+from stator_core.model.values.item import Item
 from stator_core.requests.items import delete_item
 from stator_core.requests.items.delete_item import DeleteItem, parse
-from stator_core.tables.table import KeyAttribute, KeySchema, Table
-from stator_core.values.item import Item
 
 PK = KeyAttribute("pk", "S")
 TABLE = Table(

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from stator_core.model.tables.table import Index, IndexProjection, KeyAttribute, KeySchema, Table
+from stator_core.model.values.item import Item, item_size
 from stator_core.requests.items.evaluated import Evaluated, is_too_large
-from stator_core.tables.table import Index, IndexProjection, KeyAttribute, KeySchema, Table
-from stator_core.values.item import Item, item_size
 
 PK, SK, INDEXED = KeyAttribute("pk", "S"), KeyAttribute("sk", "S"), KeyAttribute("c", "S")
 BY_C = KeySchema((PK,), (INDEXED,))

@@ -10,10 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_core.errors import DynamoDBError, ValidationException
+from stator_core.model.tables.table import KeyAttribute, KeySchema, Table
+from stator_core.model.values.item import Item
 from stator_core.requests.items import get_item
 from stator_core.requests.items.get_item import GetItem, parse
-from stator_core.tables.table import KeyAttribute, KeySchema, Table
-from stator_core.values.item import Item
 
 PK, SK = KeyAttribute("pk", "S"), KeyAttribute("sk", "N")
 TABLE = Table(

@@ -16,10 +16,10 @@ from stator_core.errors import (
     SerializationException,
     ValidationException,
 )
+from stator_core.model.tables.table import Index, IndexProjection, KeyAttribute, KeySchema, Table
+from stator_core.model.values.item import Item
 from stator_core.requests.items import put_item
 from stator_core.requests.items.put_item import PutItem, parse
-from stator_core.tables.table import Index, IndexProjection, KeyAttribute, KeySchema, Table
-from stator_core.values.item import Item
 
 PK, SK = KeyAttribute("pk", "S"), KeyAttribute("sk", "N")
 TABLE = Table(

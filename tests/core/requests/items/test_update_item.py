@@ -15,10 +15,10 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
+from stator_core.model.tables.table import Index, IndexProjection, KeyAttribute, KeySchema, Table
+from stator_core.model.values.item import Item, item_size
 from stator_core.requests.items import update_item
 from stator_core.requests.items.update_item import UpdateItem, parse
-from stator_core.tables.table import Index, IndexProjection, KeyAttribute, KeySchema, Table
-from stator_core.values.item import Item, item_size
 
 PK = KeyAttribute("pk", "S")
 TABLE = Table(

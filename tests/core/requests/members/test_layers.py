@@ -9,12 +9,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.expressions.substitutions import Layer
+from stator_core.model.expressions.substitutions import Layer
+from stator_core.model.values.rules import TYPES
 from stator_core.requests.items import delete_item, get_item, put_item, update_item
 from stator_core.requests.members.layers import EXPRESSIONS, LAYERS, LEGACY, Reading, plain_values
 from stator_core.requests.members.rules import Operation
 from stator_core.requests.members.shapes import Structure
-from stator_core.values.rules import TYPES
 
 SHAPES: dict[Operation, Structure] = {
     "PutItem": put_item.SHAPE,

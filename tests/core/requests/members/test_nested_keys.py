@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from stator_core.errors import ValidationException
-from stator_core.expressions.projection import Projection
+from stator_core.model.expressions.projection import Projection
+from stator_core.model.tables.table import Index, IndexProjection, KeyAttribute, KeySchema, Table
 from stator_core.requests.members.nested_keys import check_nested_keys
-from stator_core.tables.table import Index, IndexProjection, KeyAttribute, KeySchema, Table
 
 PK, SK, INDEXED = KeyAttribute("pk", "S"), KeyAttribute("sk", "N"), KeyAttribute("c", "S")
 TABLE = Table(

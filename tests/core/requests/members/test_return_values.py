@@ -7,13 +7,13 @@ from typing import Any
 import pytest
 
 from stator_core.errors import ConditionalCheckFailedException
+from stator_core.model.values.item import Item
 from stator_core.requests.members.return_values import (
     ANY_RETURN_VALUES,
     OLD_OR_NOTHING,
     options,
     require,
 )
-from stator_core.values.item import Item
 
 STORED: Item = {"pk": {"S": "a"}}
 

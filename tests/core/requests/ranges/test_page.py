@@ -9,14 +9,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_core.formats import item_format
-from stator_core.keys import keys
 from stator_core.limits import PAGE_BYTES_MAX
+from stator_core.model.formats import item_format
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import IndexProjection
+from stator_core.model.values.item import Item, item_size, validate_item
 from stator_core.requests.ranges import query
 from stator_core.requests.ranges.page import Entry, PageReader, whole_page
 from stator_core.requests.ranges.read import RangeRead
-from stator_core.tables.table import IndexProjection
-from stator_core.values.item import Item, item_size, validate_item
 from support.sample_values import items, local_index, schema, table
 
 TABLE = table("S", "N")

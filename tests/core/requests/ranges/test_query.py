@@ -10,10 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_core.errors import DynamoDBError, SerializationException, ValidationException
+from stator_core.model.tables.table import IndexProjection, Table
+from stator_core.model.values.item import Item
 from stator_core.requests.ranges import query
 from stator_core.requests.ranges.query import parse
-from stator_core.tables.table import IndexProjection, Table
-from stator_core.values.item import Item
 from support.sample_values import global_index, local_index, schema, table
 from support.stored_table import StoredTable
 

@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_core.errors import ValidationException
-from stator_core.followers.indexes import projected
-from stator_core.keys import keys
+from stator_core.model.feeds.indexes import projected
+from stator_core.model.keys import keys
 from stator_core.requests.ranges import scan
 from stator_core.requests.ranges.read import RangeRead, after, find_index
 from support.sample_values import global_index, local_index, schema, table

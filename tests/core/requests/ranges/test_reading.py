@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from stator_core.errors import ValidationException
-from stator_core.expressions.substitutions import Layer
+from stator_core.model.expressions.substitutions import Layer
 from stator_core.requests.ranges import query, scan
 from stator_core.requests.ranges.members import Operation
 from stator_core.requests.ranges.reading import RangeReading

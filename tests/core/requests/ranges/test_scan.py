@@ -10,10 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_core.errors import DynamoDBError, SerializationException, ValidationException
+from stator_core.model.tables.table import IndexProjection
+from stator_core.model.values.item import Item
 from stator_core.requests.ranges import scan
 from stator_core.requests.ranges.scan import parse
-from stator_core.tables.table import IndexProjection
-from stator_core.values.item import Item
 from support.sample_values import global_index, local_index, schema, table
 from support.stored_table import StoredTable
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 import pytest
 
 from stator_core.errors import ValidationException
-from stator_core.expressions.projection import compile_attributes_to_get
+from stator_core.model.expressions.projection import compile_attributes_to_get
+from stator_core.model.tables.table import Index, IndexProjection
 from stator_core.requests.ranges.selection import (
     check_all_attributes,
     check_projection,
     check_select,
     projected_names,
 )
-from stator_core.tables.table import Index, IndexProjection
 from support.sample_values import global_index, local_index, schema, table
 
 ENVELOPE = "1 validation error detected: "

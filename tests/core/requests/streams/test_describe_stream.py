@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from stator_core.errors import ValidationException
-from stator_core.followers.stream import sequence_number
+from stator_core.model.feeds.stream import sequence_number
 from stator_core.requests.streams.describe_stream import parse
 from support.small_stream import LABEL, STREAM_ARN, music_stream
 

@@ -9,8 +9,8 @@ import pytest
 
 from stator_core.clock import stamp_at
 from stator_core.errors import ValidationException
-from stator_core.followers.stream import ShardIterator, read_iterator
-from stator_core.formats.change_format import Change
+from stator_core.model.feeds.stream import ShardIterator, read_iterator
+from stator_core.model.formats.change_format import Change
 from stator_core.requests.streams.get_records import PAGE_RECORDS, FeedPage, RecordsAnswer, parse
 from support.small_stream import NOW, STREAM_ARN, change, music_stream
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.features.operator_api.specs import desired_table
+from stator_core.model.tables.status import index_removed
+from stator_core.model.tables.table import from_json, to_json
 from stator_core.requests.tables import contributor_insights as insights
-from stator_core.tables.status import index_removed
-from stator_core.tables.table import from_json, to_json
-from stator_core.wishes import desired_table
 from support.table_bodies import (
     NOW,
     active,

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from stator_core.errors import ResourceInUseException, ValidationException
+from stator_core.model.tables.description import TableStatistics
 from stator_core.requests.tables.delete_table import parse
-from stator_core.tables.description import TableStatistics
 from support.table_bodies import active, create_body
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from stator_core.errors import SerializationException, ValidationException
+from stator_core.model.tables.description import TableStatistics, description
+from stator_core.model.tables.status import table_deleting
 from stator_core.requests.tables.describe_table import parse
-from stator_core.tables.description import TableStatistics, description
-from stator_core.tables.status import table_deleting
 from support.table_bodies import active, create_body, created
 
 

@@ -7,6 +7,12 @@ from typing import Any
 import pytest
 
 from stator_core.errors import ValidationException
+from stator_core.model.tables.table import (
+    IndexProjection,
+    KeyAttribute,
+    KeySchema,
+    OnDemandThroughput,
+)
 from stator_core.requests.tables.index_definition import (
     check_counts,
     check_defined,
@@ -22,7 +28,6 @@ from stator_core.requests.tables.index_definition import (
     typed_schema,
 )
 from stator_core.requests.tables.throughput import Units, WarmUnits
-from stator_core.tables.table import IndexProjection, KeyAttribute, KeySchema, OnDemandThroughput
 from support.table_bodies import UNITS, attributes, index, keys
 
 P = "One or more parameter values were invalid: "

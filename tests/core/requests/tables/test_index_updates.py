@@ -13,6 +13,14 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ValidationException,
 )
+from stator_core.model.tables.status import (
+    index_active,
+    index_backfilling,
+    index_removed,
+    table_active,
+    with_index,
+)
+from stator_core.model.tables.table import Index, KeyAttribute, OnDemandThroughput, Table
 from stator_core.requests.tables.index_updates import (
     CreateIndex,
     DeleteIndex,
@@ -20,14 +28,6 @@ from stator_core.requests.tables.index_updates import (
     creates_or_deletes,
     parse_index_updates,
 )
-from stator_core.tables.status import (
-    index_active,
-    index_backfilling,
-    index_removed,
-    table_active,
-    with_index,
-)
-from stator_core.tables.table import Index, KeyAttribute, OnDemandThroughput, Table
 from support.table_bodies import (
     HOUR,
     NOW,

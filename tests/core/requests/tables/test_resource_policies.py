@@ -12,8 +12,8 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ValidationException,
 )
+from stator_core.model.tables.table import Table
 from stator_core.requests.tables.resource_policies import parse_delete, parse_get, parse_put
-from stator_core.tables.table import Table
 from support.access_policies import allow, deny, document
 from support.table_bodies import active, create_body, created
 

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from stator_core.errors import ValidationException
+from stator_core.model.tables.table import StreamSpecification
 from stator_core.requests.tables.settings import (
     check_encryption_changes,
     check_stream_changes,
@@ -16,7 +17,6 @@ from stator_core.requests.tables.settings import (
     stream_at_creation,
     stream_of_update,
 )
-from stator_core.tables.table import StreamSpecification
 from support.table_bodies import active, create_body
 
 P = "One or more parameter values were invalid: "

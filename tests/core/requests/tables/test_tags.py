@@ -13,6 +13,8 @@ from stator_core.errors import (
     SerializationException,
     ValidationException,
 )
+from stator_core.model.tables.status import table_deleting
+from stator_core.model.tables.table import Table
 from stator_core.requests.tables.tags import (
     parse_list_tags_of_resource,
     parse_tag_resource,
@@ -20,8 +22,6 @@ from stator_core.requests.tables.tags import (
     resource_not_found,
     tags_of,
 )
-from stator_core.tables.status import table_deleting
-from stator_core.tables.table import Table
 from support.table_bodies import active, create_body, created
 
 ARN = "arn:aws:dynamodb:eu-west-2:123456789012:table/Music"

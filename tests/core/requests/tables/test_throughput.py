@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from stator_core.errors import LimitExceededException, ValidationException
+from stator_core.model.tables.table import OnDemandThroughput, Throughput
 from stator_core.requests.tables.throughput import (
     Units,
     WarmUnits,
@@ -22,7 +23,6 @@ from stator_core.requests.tables.throughput import (
     parse_units,
     parse_warm,
 )
-from stator_core.tables.table import OnDemandThroughput, Throughput
 from support.table_bodies import DAY, HOUR, NOW
 
 P = "One or more parameter values were invalid: "

@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 
 from stator_core.errors import DynamoDBError, ResourceInUseException, ValidationException
+from stator_core.model.tables.status import table_deleting
+from stator_core.model.tables.table import Table
 from stator_core.requests.tables.time_to_live import (
     parse_describe_time_to_live,
     parse_update_time_to_live,
 )
-from stator_core.tables.status import table_deleting
-from stator_core.tables.table import Table
 from support.table_bodies import HOUR, NOW, active, create_body, created, updated
 
 PLAIN = active(create_body())

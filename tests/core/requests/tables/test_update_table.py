@@ -14,10 +14,10 @@ from stator_core.errors import (
     SerializationException,
     ValidationException,
 )
+from stator_core.model.tables.description import description
+from stator_core.model.tables.status import table_active, table_deleting
+from stator_core.model.tables.table import OnDemandThroughput, Table
 from stator_core.requests.tables.update_table import parse
-from stator_core.tables.description import description
-from stator_core.tables.status import table_active, table_deleting
-from stator_core.tables.table import OnDemandThroughput, Table
 from support.table_bodies import (
     DAY,
     HOUR,

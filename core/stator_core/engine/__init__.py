@@ -1,0 +1,1 @@
+"""The engine's decisions: a partition's state, placement, transactions and throttling."""

@@ -1,0 +1,65 @@
+"""Tracks which hashes a partition's next segments must cover after a split or merge.
+
+The changes before a split stay in the parent's feed, so it covers the child's hashes up to then. A
+merge ends a partition whose changes are all archived, so its heir covers from that one's cursor.
+Kept in the partition's state until the cursor has passed them. Invariant: the covers of all
+partitions tile hashes and stamps, wherever segments end.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from stator_core.engine.partitions.archive_coverage import Cover
+
+STILL_HELD: Final = 2**64
+
+
+class Span(NamedTuple):
+    """The hashes [start, end), up to `until`. A merge at `since` brought them, owed `after` on."""
+
+    start: int
+    end: int
+    until: int = STILL_HELD
+    since: int = 0
+    after: int = 0
+
+
+Spans = tuple[Span, ...]
+
+
+def split(spans: Spans, at_hash: int, stamp: int) -> Spans:
+    left = [each._replace(end=min(each.end, at_hash)) for each in spans]
+    right = [
+        each._replace(start=max(each.start, at_hash), until=min(each.until, stamp))
+        for each in spans
+    ]
+    return tuple(each for each in left + right if each.start < each.end)
+
+
+def inherited(spans: Spans, cursor: int, stamp: int) -> Spans:
+    """What a partition with this cursor leaves to the one that takes it over."""
+    return tuple(each._replace(since=stamp) for each in _owed(spans, cursor))
+
+
+def remaining(spans: Spans, cursor: int) -> Spans:
+    """Empty once the partition's own range says it all."""
+    owed = _owed(spans, cursor)
+    return owed if any(each.since > cursor or each.until != STILL_HELD for each in owed) else ()
+
+
+def covers(spans: Spans, after: int, until: int, vouched: int) -> list[Cover]:
+    """Of a segment. What was split off gets no watermark: the locks went with it."""
+    return [
+        Cover(start, end, begins, min(ends, until), vouched if until <= ends else 0)
+        for start, end, ends, since, begins in _owed(spans, after)
+        if since <= until
+    ]
+
+
+def _owed(spans: Spans, cursor: int) -> Spans:
+    return tuple(
+        each if each.since > cursor else each._replace(after=cursor)
+        for each in spans
+        if max(each.since, each.until) > cursor
+    )

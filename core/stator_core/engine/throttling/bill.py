@@ -1,0 +1,60 @@
+"""Charges one step of a transaction: every action is admitted before any is charged.
+
+So a transaction does not throttle itself, however large it is. Each item costs twice, and a
+cancelled transaction costs as if it had committed, unless it is cancelled for throttling.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from stator_core import capacity
+from stator_core.engine.partitions.partition import Evaluation, View
+from stator_core.engine.throttling.meter import Cost, Meter
+from stator_core.engine.throttling.refusals import THROTTLED
+from stator_core.model.formats.transaction_format import NO_DIGEST
+from stator_core.model.tables.table import Table
+
+ROUNDS: Final = 2  # one to prepare, one to commit
+
+
+class Bill:
+    """Each method but `settle` raises the refusal of its action. Without meters it does nothing."""
+
+    def __init__(
+        self, meter_of: Callable[[Table], Meter] | None, attempt: bytes = NO_DIGEST
+    ) -> None:
+        self._meter_of = meter_of
+        self._attempt = attempt
+        self._costs: list[tuple[Meter, Cost]] = []
+        self._is_throttled = False
+
+    def write(self, table: Table, done: Evaluation, view: View) -> None:
+        self._add(table, lambda meter: meter.costs(done, view, ROUNDS))
+
+    def failure(self, table: Table, key: bytes, view: View) -> None:
+        self._add(table, lambda meter: [meter.cost_of_failure(key, view, ROUNDS)])
+
+    def read(self, table: Table, key: bytes, size: int) -> None:
+        units = ROUNDS * capacity.read_units(size, True)
+        self._add(table, lambda meter: [(meter.reads, key, units)])
+
+    def settle(self) -> None:
+        for meter, cost in () if self._is_throttled else self._costs:
+            meter.charge(*cost)
+            if self._attempt != NO_DIGEST:
+                meter.note_attempt(self._attempt)
+
+    def _add(self, table: Table, costs: Callable[[Meter], list[Cost]]) -> None:
+        if self._meter_of is None:
+            return
+        meter = self._meter_of(table)
+        for cost in costs(meter):
+            try:
+                if not meter.has_admitted(self._attempt):
+                    meter.admit(*cost[:2])
+            except THROTTLED:
+                self._is_throttled = True
+                raise
+            self._costs.append((meter, cost))

@@ -1,0 +1,97 @@
+"""A budget: the reads or the writes of one table or global index in one process, and their counts.
+
+Partitions here are not DynamoDB's, and one process has none. So a partition's ceiling holds for
+each partition key: that is where DynamoDB ends, once it has split around a hot key.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from math import inf
+
+from stator_core.engine.throttling.allowance import KEY_CEILINGS, Limit, counts_for_account
+from stator_core.engine.throttling.bucket import Bucket
+from stator_core.model.keys.key_format import PREFIX_BYTES
+from stator_core.model.samples import Point
+
+
+class Budget:
+    """A `key` is a stored key, or at least its table and hash. Empty: a Scan, which has none."""
+
+    __slots__ = (
+        "_account", "_by_key", "_ceiling", "_least", "_most", "_number", "_second_ends", "_told",
+        "_too_hot", "account", "bucket", "consumed", "index", "is_write", "refusals",
+    )  # fmt: skip
+
+    def __init__(self, index: str | None, is_write: bool, bucket: Bucket, account: Bucket) -> None:
+        self.index = index
+        self.is_write = is_write
+        self.bucket = bucket
+        self._account = account
+        self._ceiling = KEY_CEILINGS[is_write]
+        self._by_key: dict[bytes, float] = {}  # units in this second
+        self._too_hot: set[bytes] = set()
+        self._second_ends = -inf
+        self.consumed = self._told = 0.0
+        self._number, self._least, self._most = 0, inf, 0.0
+        self.refusals: Counter[Limit] = Counter()
+        self.allowed_anew()
+
+    def allowed_anew(self) -> None:
+        """The bucket has another allowance."""
+        counts = counts_for_account(self.bucket.allowance, self.is_write)
+        self.account = self._account if counts else None
+
+    def short_of(self, key: bytes, now: float) -> Limit | None:
+        """The limit that refuses a request now."""
+        account, bucket = self.account, self.bucket
+        if account is not None and account.level <= 0 and account.level_at(now) <= 0:
+            account.refused += 1
+            return Limit.QUOTA
+        if bucket.level <= 0 and bucket.level_at(now) <= 0:
+            bucket.refused += 1
+            return bucket.allowance.limit
+        if self._too_hot:
+            self.forget_keys(now)
+            if key[:PREFIX_BYTES] in self._too_hot:
+                return Limit.KEY_RANGE
+        return None
+
+    def spend(self, key: bytes, units: float, now: float) -> None:
+        self.bucket.spend(units, now)
+        if self.account is not None:
+            self.account.spend(units, now)
+        if key:
+            if now >= self._second_ends:
+                self.forget_keys(now)
+            prefix, by_key = key[:PREFIX_BYTES], self._by_key
+            by_key[prefix] = total = by_key.get(prefix, 0.0) + units
+            if total >= self._ceiling:
+                self._too_hot.add(prefix)
+
+    def count(self, units: float) -> None:
+        """A request has consumed so much, whether or not it was spent."""
+        self.consumed += units
+        self._number += 1
+        if units < self._least:
+            self._least = units
+        if units > self._most:
+            self._most = units
+
+    def news(self) -> Point | None:
+        """What was consumed since the last call."""
+        if not self._number:
+            return None
+        point = Point(self._number, self.consumed - self._told, self._least, self._most)
+        self._told, self._number, self._least, self._most = self.consumed, 0, inf, 0.0
+        return point
+
+    def forget_keys(self, now: float) -> None:
+        """Begin a new second, if it is time. What a key took beyond its ceiling it still owes."""
+        if now < self._second_ends:
+            return
+        paid = self._ceiling * (now - self._second_ends + 1)
+        owed = {key: self._by_key[key] - paid for key in self._too_hot}
+        self._by_key = {key: units for key, units in owed.items() if units > 0}
+        self._too_hot = {key for key, units in self._by_key.items() if units >= self._ceiling}
+        self._second_ends = now + 1

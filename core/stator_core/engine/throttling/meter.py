@@ -1,0 +1,194 @@
+"""The meter of a table in one process: it admits requests, and charges them as DynamoDB counts.
+
+Called by the replica for clients' requests, after their checks and before anything is staged. Each
+`admit` raises the refusal of `refusals.py`. A meter that does not enforce raises nothing: it counts
+the refusal, and takes nothing from the bucket for a request that would not have run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from stator_core import capacity
+from stator_core.engine.partitions.partition import Evaluation, View, WriteRequest, evaluate_write
+from stator_core.engine.throttling.allowance import Allowance, Limit, allowance
+from stator_core.engine.throttling.bucket import Bucket
+from stator_core.engine.throttling.budget import Budget
+from stator_core.engine.throttling.refusals import refusal
+from stator_core.errors import ConditionalCheckFailedException, DynamoDBError
+from stator_core.limits import ITEM_SIZE_BYTES_MAX, READ_UNIT_BYTES
+from stator_core.model.formats.item_format import size_of
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Index, Table
+
+# A global index or None, a stored key or a Query's partition key, is_write, units, is_throttled.
+Watcher = Callable[[str | None, bytes, bool, float, bool], None]
+Cost = tuple[Budget, bytes, float]  # with the key and the units
+# Whose partitions spend it (the identifier of a table or index), the index or "", is_write.
+BucketName = tuple[int, str, bool]
+ACCOUNT: Final = 0  # the identifier that nothing has
+ATTEMPTS_KEPT: Final = 1_024
+
+
+class Meter:
+    """`buckets` gives the bucket of a name, with this allowance."""
+
+    def __init__(
+        self,
+        table: Table,
+        buckets: Callable[[BucketName, Allowance], Bucket],
+        accounts: tuple[Bucket, Bucket],
+        now: Callable[[], float],
+        *,
+        enforces: bool,
+    ) -> None:
+        self._buckets = buckets
+        self._accounts = accounts
+        self._now = now
+        self.enforces = enforces
+        self.budgets: dict[BucketName, Budget] = {}
+        self.watcher: Watcher | None = None
+        self.failed_conditions = 0
+        self.expired_items = 0
+        self._attempts: dict[bytes, None] = {}
+        self.describe(table)
+
+    def describe(self, table: Table) -> None:
+        """The table is like this from now on."""
+        self.table, before, self.budgets = table, self.budgets, {}
+        for name, index in budgets_of(table):
+            is_write = name[2]
+            bucket = self._buckets(name, allowance(table, index, is_write))
+            known = before.get(name)
+            budget = known or Budget(name[1] or None, is_write, bucket, self._accounts[is_write])
+            budget.allowed_anew()
+            self.budgets[name] = budget
+        self.reads = self.budgets[table.identifier, "", False]
+        self.writes = self.budgets[table.identifier, "", True]
+
+    # One item.
+
+    def read(self, key: bytes, stored: bytes | None, is_consistent: bool) -> None:
+        """Admit and charge the read of an item, as it is stored."""
+        if stored is None or len(stored) <= READ_UNIT_BYTES:  # Its size is less than its JSON.
+            self.take(self.reads, key, 1.0 if is_consistent else 0.5)
+        else:
+            self.take(self.reads, key, capacity.read_units(_size(stored), is_consistent))
+
+    def evaluate(self, table: Table, request: WriteRequest, view: View, stamp: int) -> Evaluation:
+        """`evaluate_write`, admitted and charged. Throttling is reported before a false condition.
+
+        An index holds a write up only if it would change.
+        """
+        try:
+            done = evaluate_write(table, request, view, stamp)
+        except DynamoDBError as error:
+            self.failed(keys.item_key(table, request.key_item()), view, error)
+            raise
+        if table.is_plain:
+            self.write(done.key, done.size, view.item)
+        else:
+            self.take_all(self.costs(done, view))
+        return done
+
+    def write(self, key: bytes, size: int, item: Callable[[bytes], bytes | None]) -> None:
+        """Admit and charge a write to a table without indexes. `item` reads the one before.
+
+        That may need the disk, so where nothing is enforced a blind write stays blind.
+        """
+        before = _size(item(key)) if self.enforces else 0
+        self.take(self.writes, key, capacity.write_units(before, size))
+
+    def failed(self, key: bytes, view: View, error: DynamoDBError) -> None:
+        """Admit and charge a write that its item has refused."""
+        self.take(*self.cost_of_failure(key, view))
+        self.failed_conditions += isinstance(error, ConditionalCheckFailedException)
+
+    def take_all(self, costs: Sequence[Cost]) -> None:
+        """Admit and charge all, or none."""
+        for budget, key, _ in costs:
+            self.admit(budget, key)
+        for cost in costs:
+            self.charge(*cost)
+
+    def take(self, budget: Budget, key: bytes, units: float) -> None:
+        """`admit` and `charge` in one, for the hot path."""
+        now = self._now()
+        limit = budget.short_of(key, now)
+        if limit is None:
+            budget.spend(key, units, now)
+        else:
+            self._refuse(budget, key, limit)
+        budget.count(units)
+        if self.watcher is not None:
+            self.watcher(budget.index, key, budget.is_write, units, False)
+
+    # What is admitted first and charged later: pages and transactions.
+
+    def admit(self, budget: Budget, key: bytes) -> None:
+        limit = budget.short_of(key, self._now())
+        if limit is not None:
+            self._refuse(budget, key, limit)
+
+    def charge(self, budget: Budget, key: bytes, units: float) -> None:
+        now = self._now()
+        if self.enforces or budget.short_of(key, now) is None:
+            budget.spend(key, units, now)
+        budget.count(units)
+        if self.watcher is not None and key:
+            self.watcher(budget.index, key, budget.is_write, units, False)
+
+    def reads_of(self, index: Index | None) -> Budget:
+        """A local index spends its table's."""
+        if index is None or not index.is_global:
+            return self.reads
+        return self.budgets[index.identifier, index.name, False]
+
+    def costs(self, done: Evaluation, view: View, rounds: int = 1) -> list[Cost]:
+        """The table's, with its local indexes, then each global index's.
+
+        A transaction writes its item in two `rounds`, and index entries once.
+        """
+        before = _size(view.item(done.key)) if self.enforces and self.table.is_plain else 0
+        own, costs = rounds * capacity.write_units(before, done.size), []
+        for change in done.index_changes:
+            units = capacity.index_write_units(change)
+            if change.index.is_global:
+                budget = self.budgets[self.table.identifier, change.index.name, True]
+                costs.append((budget, change.put_key or change.removed_key or b"", units))
+            else:
+                own += units
+        return [(self.writes, done.key, own), *costs]
+
+    def cost_of_failure(self, key: bytes, view: View, rounds: int = 1) -> Cost:
+        return self.writes, key, rounds * capacity.write_units(_size(view.item(key)), 0)
+
+    def has_admitted(self, attempt: bytes) -> bool:
+        """Whether a step of this transaction was charged here: it must not throttle the next."""
+        return attempt in self._attempts
+
+    def note_attempt(self, attempt: bytes) -> None:
+        self._attempts[attempt] = None
+        if len(self._attempts) > ATTEMPTS_KEPT:
+            del self._attempts[next(iter(self._attempts))]
+
+    def _refuse(self, budget: Budget, key: bytes, limit: Limit) -> None:
+        budget.refusals[limit] += 1
+        if self.enforces:
+            if self.watcher is not None and key:
+                self.watcher(budget.index, key, budget.is_write, 0.0, True)
+            raise refusal(self.table, budget.index, budget.is_write, limit)
+
+
+def _size(stored: bytes | None) -> int:
+    """By its header, which nobody has checked: a put replaces a damaged item too."""
+    return 0 if stored is None else min(size_of(stored), ITEM_SIZE_BYTES_MAX)
+
+
+def budgets_of(table: Table) -> Iterator[tuple[BucketName, Index | None]]:
+    """An index is read at its own partitions, and written through its table's."""
+    for index in (None, *table.global_indexes):
+        name = "" if index is None else index.name
+        yield ((index or table).identifier, name, False), index
+        yield (table.identifier, name, True), index

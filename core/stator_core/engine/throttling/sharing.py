@@ -1,0 +1,144 @@
+"""Sharing a budget among the nodes that spend it: adaptive capacity.
+
+The supervisor's `Ledger` has the true balance of each budget in use. In a round every node claims
+what it has spent (`Holdings.claims`), and is given a part of the balance and of the rate, by its
+demand. Invariant: the parts of a budget add up to one, so all nodes together spend no more than one
+process would. Units belong to no leader, so none are gained or lost when a leader moves. While
+nobody shares out, every node goes on with its part.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field
+from math import inf
+from typing import Final, NamedTuple
+
+from stator_core.engine.throttling.allowance import Allowance
+from stator_core.engine.throttling.bucket import Bucket
+from stator_core.engine.throttling.meter import BucketName
+
+EVEN_PART: Final = 0.1  # goes to all nodes alike: a new leader needs some before it has a demand
+DEMAND_KEPT: Final = 0.5  # from round to round
+# What was spent over a longer time than this cannot be held against one round's units.
+CLAIM_SECONDS_MAX: Final = 2.0
+FIRST_SECONDS: Final = 0.1  # of units, for a node that has just started
+
+
+class Claim(NamedTuple):
+    """`saved_at_most` is given instead of `spent` where nobody has asked for long."""
+
+    units: float
+    saved_max: float
+    spent: float
+    refused: int
+    saved_at_most: float | None = None
+
+
+class Share(NamedTuple):
+    part: float
+    saved: float  # of the whole budget
+
+
+class Holdings:
+    """The buckets of one process. A budget without a share is full, and divided evenly."""
+
+    def __init__(self, now: float, nodes: int | None = None) -> None:
+        """`nodes` is how many share all budgets, as far as is known. None: nobody shares."""
+        self.buckets: dict[BucketName, Bucket] = {}
+        self.shares: Mapping[BucketName, Share] = {}
+        self._nodes = nodes or 1
+        self._is_told = nodes is None
+        self._asked_at = self._told_at = now
+
+    def bucket(self, name: BucketName, allowance: Allowance, now: float) -> Bucket:
+        """The bucket of a name, which has this allowance from now on."""
+        bucket = self.buckets.get(name)
+        if bucket is None:
+            untold = FIRST_SECONDS * allowance.units  # It may have spent all before its restart.
+            part, saved = self.shares.get(name, (1 / self._nodes, inf if self._is_told else untold))
+            bucket = self.buckets[name] = Bucket(allowance, part, saved, self._told_at)
+        elif bucket.allowance != allowance:
+            bucket.allow(allowance, now)
+        return bucket
+
+    def claims(self, now: float, *, is_new_ledger: bool) -> dict[BucketName, Claim]:
+        """Of the budgets that were used since the last call, or that a new ledger must know."""
+        is_late = is_new_ledger or now - self._asked_at > CLAIM_SECONDS_MAX
+        self._asked_at, claims = now, {}
+        for name, bucket in self.buckets.items():
+            if bucket.spent or bucket.refused or (is_late and name in self.shares):
+                claim = Claim(*bucket.allowance[:2], bucket.spent, bucket.refused)
+                if is_late:
+                    saved = max(0.0, bucket.level_at(now)) / bucket.part if self._is_told else None
+                    claim = claim._replace(spent=0.0, refused=1, saved_at_most=saved)
+                claims[name], bucket.spent, bucket.refused = claim, 0.0, 0
+        return claims
+
+    @property
+    def rests_among(self) -> int | None:
+        """The number of nodes by which it divides every budget. None: it needs to be told."""
+        return self._nodes if self._is_told and not self.shares else None
+
+    def take(self, shares: Mapping[BucketName, Share], nodes: int, now: float) -> None:
+        """The answer to the last claims."""
+        is_same = self._is_told and nodes == self._nodes
+        for name in (self.shares.keys() | shares.keys()) if is_same else self.buckets:
+            if (bucket := self.buckets.get(name)) is not None:
+                bucket.share(*shares.get(name, (1 / nodes, inf)), now)
+        self.shares, self._nodes, self._is_told, self._told_at = shares, nodes, True, now
+
+
+@dataclass(slots=True)
+class _Balance:
+    units: float
+    saved_max: float
+    saved: float
+    at: float
+    demands: dict[str, float] = field(default_factory=dict)  # by node
+
+    def grow(self, now: float) -> None:
+        self.saved = min(self.saved_max, self.saved + (now - self.at) * self.units)
+        self.at = now
+
+
+class Ledger:
+    """The balances of all budgets that are not full."""
+
+    def __init__(self) -> None:
+        self._balances: dict[BucketName, _Balance] = {}
+
+    def book(self, claims: Mapping[str, Mapping[BucketName, Claim]], now: float) -> None:
+        """Take the claims of a round, by node."""
+        for name, balance in tuple(self._balances.items()):
+            balance.grow(now)
+            balance.demands = {node: DEMAND_KEPT * was for node, was in balance.demands.items()}
+            if balance.saved >= balance.saved_max and not any(name in of for of in claims.values()):
+                del self._balances[name]
+        for node, own in claims.items():
+            for name, claim in own.items():
+                full = _Balance(claim.units, claim.saved_max, claim.saved_max, now)
+                balance = self._balances.setdefault(name, full)
+                if claim.units > balance.units:  # As in `Bucket.allow`.
+                    balance.saved = max(balance.saved, claim.units)
+                balance.units, balance.saved_max = claim.units, claim.saved_max
+                most = claim.saved_max if claim.saved_at_most is None else claim.saved_at_most
+                balance.saved = min(balance.saved, most) - claim.spent
+                balance.demands[node] = balance.demands.get(node, 0.0) + claim.spent + claim.refused
+
+    def shares(
+        self, spenders: Callable[[int], Collection[str]]
+    ) -> dict[str, dict[BucketName, Share]]:
+        """By node. `spenders` gives the nodes with a replica of a table or index."""
+        shares: dict[str, dict[BucketName, Share]] = {}
+        for name, balance in tuple(self._balances.items()):
+            nodes = spenders(name[0])
+            if not nodes:
+                del self._balances[name]
+            total = sum(balance.demands.get(node, 0.0) for node in nodes)
+            for node in nodes:
+                even = 1 / len(nodes)
+                by_demand = balance.demands.get(node, 0.0) / total if total else even
+                part = EVEN_PART * even + (1 - EVEN_PART) * by_demand
+                shares.setdefault(node, {})[name] = Share(part, balance.saved)
+        return shares

@@ -1,0 +1,104 @@
+"""Evaluates a transaction's actions on a partition: what each would write, or why it cannot.
+
+Called by `steps.py`. Invariant: every action is tried, so that all faults are told together.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+import orjson
+
+from stator_core.engine.partitions.partition import NOTHING, Evaluation, View, evaluate_write
+from stator_core.engine.throttling.bill import Bill
+from stator_core.engine.throttling.meter import Meter
+from stator_core.errors import DynamoDBError, TransactionConflictException
+from stator_core.model.formats.transaction_format import LOCK, NO_DIGEST, Attempt, Lock, read_lock
+from stator_core.model.tables.table import Table
+from stator_core.requests.transactions.actions import Action, ConditionCheck, Reason, reason_of
+
+ONGOING: Final = "Transaction is ongoing for the item"
+
+
+@dataclass(slots=True)
+class WriteView:
+    """A partition as its writer sees it: what is applied, under what is in flight.
+
+    `record` reads the family `transactions`. No item outside `locked` has a lock. `stamp` gives the
+    next timestamp, and `now` is the wall clock as one. `throttled`: why no action is taken now.
+    `meter_of` gives a table's meter.
+    """
+
+    view: View
+    record: Callable[[bytes], bytes | None]
+    locked: Container[bytes]
+    stamp: Callable[[], int]
+    now: int
+    throttled: DynamoDBError | None = None
+    meter_of: Callable[[Table], Meter] | None = None
+
+    def lock(self, item_key: bytes) -> Lock | None:
+        stored = self.record(LOCK + item_key) if item_key in self.locked else None
+        return None if stored is None else read_lock(LOCK + item_key, stored)
+
+
+@dataclass(slots=True)
+class ActionResults:
+    """`evaluations` are whole only if no action has a reason. `twins` hold items, by this token."""
+
+    evaluations: list[Evaluation] = field(default_factory=list)
+    reasons: list[Reason | None] = field(default_factory=list)
+    twins: list[Attempt] = field(default_factory=list)
+
+    def answers(self) -> list[dict[str, Any]]:
+        return [
+            {} if each.answer == NOTHING else orjson.loads(each.answer) for each in self.evaluations
+        ]
+
+
+def try_actions(
+    attempt: Attempt, actions: Sequence[Action], write_view: WriteView, commit_time: int = 0
+) -> ActionResults:
+    """Evaluate the actions, and charge for them. No item changes."""
+    trial, below, bill = ActionResults(), write_view.view, Bill(write_view.meter_of, attempt.id)
+    written: dict[bytes, bytes | None] = {}  # Items of one collection share its counter.
+
+    def index(key: bytes) -> bytes | None:
+        return written[key] if key in written else below.index(key)
+
+    view = View(below.item, index, below.partition_id, below.feeds_indexes, commit_time)
+    view.record = below.record
+    for action in actions:
+        lock = write_view.lock(action.key)
+        try:
+            if lock is not None and lock.attempt.id != attempt.id:
+                if lock.attempt.token == attempt.token != NO_DIGEST:
+                    trial.twins.append(lock.attempt)
+                raise TransactionConflictException(ONGOING)
+            if write_view.throttled is not None:
+                raise write_view.throttled
+            evaluation = _evaluated(action, view, write_view.stamp(), bill)
+        except DynamoDBError as error:
+            trial.reasons.append(reason_of(error))
+            continue
+        if isinstance(action.request, ConditionCheck):
+            evaluation.unchanged = True
+        if action.table.local_indexes:
+            written.update({key: value for of, key, value in evaluation.beside if of == "indexes"})
+        trial.evaluations.append(evaluation)
+        trial.reasons.append(None)
+    if not trial.twins:  # Else they are tried again.
+        bill.settle()
+    return trial
+
+
+def _evaluated(action: Action, view: View, stamp: int, bill: Bill) -> Evaluation:
+    try:
+        evaluation = evaluate_write(action.table, action.request, view, stamp)
+    except DynamoDBError:
+        bill.failure(action.table, action.key, view)
+        raise
+    bill.write(action.table, evaluation, view)
+    return evaluation

@@ -1,0 +1,106 @@
+"""The messages of a transaction between gateways and partitions, and their JSON.
+
+Processes of two versions exchange these during an upgrade: members may be added, never changed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Any, Final, NamedTuple
+
+import orjson
+
+from stator_core.model.formats.transaction_format import Attempt
+from stator_core.requests.transactions.actions import Reason
+
+# The resolution of an attempt is its commit time, or one of these.
+ABORTED: Final = 0
+UNDECIDED: Final = -1
+
+
+class Outcome(StrEnum):
+    DONE = "done"  # prepared, or committed
+    CANCELLED = "cancelled"  # for the reasons given
+    REPLAYED = "replayed"  # the token was committed before
+    GIVEN_UP = "given up"  # this attempt was too slow; another may succeed
+    WAIT = "wait"  # a later attempt with this token holds an item, and will give way
+    TOO_LARGE = "too large"  # for one entry of the log: the items have to be prepared
+
+
+@dataclass(slots=True)
+class Verdict:
+    """A partition's answer to a step, with an answer or a reason for each action."""
+
+    outcome: Outcome
+    stamp: int
+    answers: Sequence[dict[str, Any]] = ()
+    reasons: Sequence[Reason | None] = ()
+
+
+class Votes(NamedTuple):
+    """What the primary partition is told of the prepared actions.
+
+    `answers` are in request order, None where the action is the primary's own. `anchors` are those
+    of the locks, and `stamp` is the latest at which one was taken.
+    """
+
+    answers: Sequence[dict[str, Any] | None] = ()
+    anchors: Sequence[bytes] = ()
+    stamp: int = 0
+    all_agree: bool = True
+
+
+NO_VOTES: Final = Votes()
+
+
+class Finish(NamedTuple):
+    """The locks of an attempt under one anchor are to end with this resolution."""
+
+    anchor: bytes
+    attempt_id: bytes
+    resolution: int
+
+
+def step_body(attempt: Attempt, sent: Sequence[Any] = (), votes: Votes = NO_VOTES) -> bytes:
+    """`sent`: the actions, as `Action.sent`."""
+    told = votes.answers, [each.hex() for each in votes.anchors], votes.stamp, votes.all_agree
+    return orjson.dumps({"attempt": [each.hex() for each in attempt], "sent": sent, "votes": told})
+
+
+def read_step(body: bytes) -> tuple[Attempt, list[Any], Votes]:
+    members = orjson.loads(body)
+    answers, anchors, stamp, all_agree = members["votes"]
+    votes = Votes(answers, list(map(bytes.fromhex, anchors)), stamp, all_agree)
+    return Attempt(*map(bytes.fromhex, members["attempt"])), members["sent"], votes
+
+
+def read_verdict(body: bytes) -> Verdict:
+    told = orjson.loads(body)
+    return Verdict(Outcome(told["outcome"]), told["stamp"], told["answers"], told["reasons"])
+
+
+def finish_body(finishes: Sequence[Finish]) -> bytes:
+    return orjson.dumps(
+        [(anchor.hex(), of.hex(), resolution) for anchor, of, resolution in finishes]
+    )
+
+
+def read_finishes(body: bytes) -> list[Finish]:
+    return [
+        Finish(bytes.fromhex(anchor), bytes.fromhex(of), resolution)
+        for anchor, of, resolution in orjson.loads(body)
+    ]
+
+
+# Before a `keys_body`: these items were read, and paid for, a moment ago.
+AGAIN: Final = b"+"
+
+
+def keys_body(keys: Sequence[bytes]) -> bytes:
+    return orjson.dumps([key.hex() for key in keys])
+
+
+def read_keys(body: bytes) -> list[bytes]:
+    return list(map(bytes.fromhex, orjson.loads(body)))

@@ -1,0 +1,207 @@
+"""The steps of a transaction at one partition: what each writes, and what it answers.
+
+    prepare   not at the primary: evaluate the actions, lock their items, keep what they become
+    decide    at the primary: evaluate its actions, and write them with the decision and the token
+    abort     at the primary, for who has met an old lock: unless it is committed, it never will be
+    finish    a lock becomes its item, or goes
+
+One process, and a transaction within one partition, only decide. An answer may leave once the
+writes, and all that they were evaluated on, are durable. Invariants: a decision is made at most
+once; no clock, however wrong, lets an aborted attempt commit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+import orjson
+
+from stator_core.clock import stamp_at
+from stator_core.engine.partitions.partition import Evaluation, View, WriteRequest, evaluate_write
+from stator_core.engine.transactions.evaluation import WriteView, try_actions
+from stator_core.engine.transactions.messages import ABORTED, UNDECIDED, Outcome, Verdict, Votes
+from stator_core.errors import (
+    DynamoDBError,
+    IdempotentParameterMismatchException,
+    TransactionInProgressException,
+)
+from stator_core.limits import CLIENT_REQUEST_TOKEN_SECONDS
+from stator_core.model.formats import item_format
+from stator_core.model.formats import transaction_format as records
+from stator_core.model.formats.entry_format import StoredWrite
+from stator_core.model.formats.transaction_format import (
+    DECISION,
+    LOCK,
+    MEMO,
+    NO_DIGEST,
+    Attempt,
+    Decision,
+    Effect,
+    Lock,
+    Memo,
+)
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.requests.items.delete_item import DeleteItem
+from stator_core.requests.items.put_item import PutItem
+from stator_core.requests.transactions.actions import Action
+
+TOKEN_SPAN: Final = stamp_at(CLIENT_REQUEST_TOKEN_SECONDS * 1000)
+# An older attempt is refused, so its abort can be forgotten.
+ATTEMPT_SPAN: Final = stamp_at(60_000)
+IN_PROGRESS: Final = "Transaction from previous request is still in progress"
+MISMATCH: Final = (
+    "Specified idempotent token was used with different request parameters within the "
+    "idempotency window"
+)
+
+Step = tuple[list[StoredWrite], Verdict]
+
+
+def attempt_id(stamp: int, chance: int) -> bytes:
+    """Ids compare as their starts do. Both numbers have up to 64 bits."""
+    return stamp.to_bytes(8, "big") + chance.to_bytes(8, "big")
+
+
+def prepare(attempt: Attempt, actions: Sequence[Action], write_view: WriteView) -> Step:
+    """Lock all of these items, or none. Raises the errors of tokens."""
+    trial = try_actions(attempt, actions, write_view)
+    stamp = write_view.stamp()
+    if trial.twins:
+        # Of calls with one token the first goes on: if all gave way, none would write.
+        if min(trial.twins).id < attempt.id:
+            raise _token_in_use(attempt, min(trial.twins))
+        return [], Verdict(Outcome.WAIT, stamp)
+    if any(trial.reasons):
+        return [], Verdict(Outcome.CANCELLED, stamp, reasons=trial.reasons)
+    locks = [records.lock_write(_lock(each, attempt, stamp)) for each in trial.evaluations]
+    return locks, Verdict(Outcome.DONE, stamp, trial.answers())
+
+
+def decide(
+    attempt: Attempt, actions: Sequence[Action], votes: Votes, write_view: WriteView
+) -> Step:
+    """Commit, or say why not. The writes are one. Raises the errors of tokens.
+
+    The clock must have observed `votes.stamp`. A commit's stamp is its commit time, and its answers
+    are those of all actions.
+    """
+    stamp = write_view.stamp()
+    has_token, token_key = attempt.token != NO_DIGEST, MEMO + attempt.primary + attempt.token
+    if has_token and (memo := remembered(token_key, write_view)) is not None:
+        if memo.fingerprint != attempt.fingerprint:
+            raise IdempotentParameterMismatchException(MISMATCH)
+        return [], Verdict(Outcome.REPLAYED, stamp, orjson.loads(memo.answer))
+    if votes.anchors and (is_late(attempt, stamp) or is_aborted(attempt, write_view.record)):
+        return [], Verdict(Outcome.GIVEN_UP, stamp)
+    # A repeat may have been committed, and its token forgotten. One process has no attempts' ids.
+    if has_token and attempt.id != NO_DIGEST and is_late(attempt, stamp):
+        return [], Verdict(Outcome.GIVEN_UP, stamp)
+    trial = try_actions(attempt, actions, write_view, stamp)
+    if trial.twins:
+        raise _token_in_use(attempt, trial.twins[0])
+    if any(trial.reasons) or not votes.all_agree:
+        return [], Verdict(Outcome.CANCELLED, stamp, reasons=trial.reasons)
+    writes = [write for each in trial.evaluations for write in _writes_of(each)]
+    answers = trial.answers()
+    if votes.anchors:
+        own = iter(answers)
+        answers = [next(own) if each is None else each for each in votes.answers]
+        decision = Decision(attempt.id, stamp, list(votes.anchors))
+        writes.append(records.decision_write(attempt.primary, decision))
+    if has_token:
+        memo = Memo(write_view.now + TOKEN_SPAN, attempt.fingerprint, orjson.dumps(answers))
+        writes.append(records.memo_write(token_key, memo))
+    return writes, Verdict(Outcome.DONE, stamp, answers)
+
+
+def resolution_of(attempt: Attempt, record: Callable[[bytes], bytes | None]) -> int:
+    """As the primary knows it. A commit is forgotten once no lock is left that could ask for it."""
+    key = DECISION + attempt.primary + attempt.id
+    stored = record(key)
+    if stored is not None:
+        return records.read_decision(key, stored).commit_time
+    return ABORTED if is_aborted(attempt, record) else UNDECIDED
+
+
+def abort(attempt: Attempt, write_view: WriteView) -> tuple[list[StoredWrite], int]:
+    """Abort an attempt unless it is decided. The writes, and its resolution."""
+    resolution = resolution_of(attempt, write_view.record)
+    if resolution != UNDECIDED:
+        return [], resolution
+    return [records.memo_write(MEMO + attempt.primary + attempt.id, Memo(_end(attempt)))], ABORTED
+
+
+def is_aborted(attempt: Attempt, record: Callable[[bytes], bytes | None]) -> bool:
+    return record(MEMO + attempt.primary + attempt.id) is not None
+
+
+def is_late(attempt: Attempt, stamp: int) -> bool:
+    """Whether its abort may be forgotten. A partition's stamps never fall, so this stays true."""
+    return stamp > _end(attempt)
+
+
+def finish(table: Table, lock: Lock, resolution: int, write_view: WriteView) -> list[StoredWrite]:
+    """The end of one lock, as one write. The clock must have observed a commit time.
+
+    What follows from the item is worked out only now: the table may have got an index meanwhile.
+    """
+    unlocked = [records.removal(LOCK + lock.item_key)]
+    if resolution == ABORTED or lock.effect is Effect.NONE:
+        return unlocked
+    if table.is_plain and lock.effect is Effect.PUT:
+        stored = item_format.encode(lock.item_key, lock.image, lock.size, write_view.stamp())
+        return [("items", lock.item_key, stored), *unlocked]
+    request: WriteRequest
+    if lock.effect is Effect.PUT:
+        request = PutItem(table.name, orjson.loads(lock.image), lock.size)
+    else:
+        request = DeleteItem(table.name, keys.stored_key_attributes(table, None, lock.item_key))
+    of = write_view.view
+    view = View(of.item, of.index, of.partition_id, of.feeds_indexes, resolution, True, of.record)
+    return _writes_of(evaluate_write(table, request, view, write_view.stamp())) + unlocked
+
+
+def remembered(key: bytes, write_view: WriteView) -> Memo | None:
+    """The answer that is kept under this key, unless its time is over."""
+    stored = write_view.record(key)
+    memo = None if stored is None else records.read_memo(key, stored)
+    return memo if memo is not None and write_view.now <= memo.until else None
+
+
+def write_and_remember(
+    table: Table, request: WriteRequest, key: bytes, write_view: WriteView
+) -> tuple[list[StoredWrite], bytes]:
+    """A single write whose answer is kept under `key`, as one write. Raises DynamoDBError."""
+    evaluate = (
+        evaluate_write if write_view.meter_of is None else write_view.meter_of(table).evaluate
+    )
+    evaluation = evaluate(table, request, write_view.view, write_view.stamp())
+    memo = Memo(write_view.now + TOKEN_SPAN, answer=evaluation.answer)
+    return [*_writes_of(evaluation), records.memo_write(key, memo)], evaluation.answer
+
+
+def _end(attempt: Attempt) -> int:
+    return int.from_bytes(attempt.id[:8], "big") + ATTEMPT_SPAN
+
+
+def _writes_of(evaluation: Evaluation) -> list[StoredWrite]:
+    if evaluation.unchanged:
+        return []
+    return [("items", evaluation.key, evaluation.value), *evaluation.beside]
+
+
+def _lock(evaluation: Evaluation, attempt: Attempt, stamp: int) -> Lock:
+    key, value = evaluation.key, evaluation.value
+    if evaluation.unchanged:
+        return Lock(key, attempt, stamp, Effect.NONE)
+    if value is None:
+        return Lock(key, attempt, stamp, Effect.DELETE)
+    return Lock(key, attempt, stamp, Effect.PUT, *item_format.payload_and_size(key, value))
+
+
+def _token_in_use(attempt: Attempt, twin: Attempt) -> DynamoDBError:
+    if twin.fingerprint == attempt.fingerprint:
+        return TransactionInProgressException(IN_PROGRESS)
+    return IdempotentParameterMismatchException(MISMATCH)

@@ -1,0 +1,137 @@
+"""An account at one moment: what IAM's API has made, merged with what is declared.
+
+Invariants: a snapshot never changes, so what is derived from it is kept with it. A name belongs
+to what the API made, if both want it. What is declared names only what is declared, so the API
+cannot change it by a detour.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import Any, Final, TypeVar, cast
+
+from stator_core.features.access.accounts.built_in import built_in
+from stator_core.features.access.accounts.by_name import ByName
+from stator_core.features.access.accounts.entities import (
+    BUILT_IN,
+    KINDS,
+    Entity,
+    Group,
+    Key,
+    ManagedPolicy,
+    Members,
+    Provider,
+    Role,
+    User,
+    entity_of,
+)
+from stator_core.features.access.accounts.principals import principal_of
+from stator_core.model.policies.principal import Principal
+
+FORMAT: Final = 1
+BYTES_MAX: Final = 4 * 1024 * 1024  # of the JSON of what the API made, and of what is declared
+
+E = TypeVar("E", bound=Entity)
+Change = tuple[str, str, Entity | None]  # a kind, a name, and what has that name now
+
+
+@dataclass(frozen=True, eq=False)
+class Account:
+    """`number`: its 12 digits. `version` differs between snapshots. `secret` encrypts sessions."""
+
+    number: str
+    version: str = ""
+    secret: bytes = field(default=b"", repr=False)
+    users: ByName[User] = field(default_factory=ByName)
+    groups: ByName[Group] = field(default_factory=ByName)
+    roles: ByName[Role] = field(default_factory=ByName)
+    policies: ByName[ManagedPolicy] = field(default_factory=ByName)
+    keys: ByName[Key] = field(default_factory=ByName)
+    providers: ByName[Provider] = field(default_factory=ByName)
+
+    @classmethod
+    def of(
+        cls,
+        number: str,
+        made: Iterable[Entity] = (),
+        declared: Iterable[Entity] = (),
+        version: str = "",
+        secret: bytes = b"",
+    ) -> Account:
+        # The first of a name is put last.
+        changes = [(each.KIND, each.name, each) for each in (*made, *declared)][::-1]
+        return cls(number, secret=secret).changed(changes, version)
+
+    @classmethod
+    def from_members(cls, members: Members) -> Account:
+        """Of `members()`. Raises KeyError, TypeError or ValueError."""
+        if members["format"] != FORMAT:
+            raise ValueError(f"it is of format {members['format']}, not {FORMAT}")
+        entities = (
+            entity_of(kind, name, each) for kind in KINDS for name, each in members[kind].items()
+        )
+        secret = bytes.fromhex(members["secret"])
+        return cls.of(members["number"], entities, (), members["version"], secret)
+
+    def changed(self, changes: Iterable[Change], version: str) -> Account:
+        """The next snapshot. It costs by the changes, not by the size of the account."""
+        by_kind: dict[str, list[tuple[str, Entity | None]]] = {}
+        for kind, name, entity in changes:
+            by_kind.setdefault(kind, []).append((name, entity))
+        parts: dict[str, Any] = {
+            kind: self._part(KINDS[kind]).changed(each) for kind, each in by_kind.items()
+        }
+        return replace(self, version=version, **parts)
+
+    def members(self) -> Members:
+        """Its JSON, with all secrets."""
+        head = {"number": self.number, "version": self.version, "secret": self.secret.hex()}
+        parts = {
+            kind: {each.name: each.members() for each in self.every(of)}
+            for kind, of in KINDS.items()
+        }
+        return {"format": FORMAT, **head, **parts}
+
+    def every(self, kind: type[E]) -> Iterable[E]:
+        return self._part(kind).every()
+
+    def entities(self) -> Iterator[Entity]:
+        return (each for kind in KINDS.values() for each in self.every(kind))
+
+    def find(self, kind: type[E], name: str) -> E | None:
+        """By its name in any case, as IAM does."""
+        found = self._part(kind).in_any_case(name)
+        if found is None and kind is ManagedPolicy:
+            return cast("E | None", built_in().in_any_case(name))
+        return found
+
+    def at(self, kind: type[E], arn: str) -> E | None:
+        """By its ARN, path included."""
+        name = arn.partition("/")[2] if kind is Provider else arn.rpartition("/")[2]
+        found = self.find(kind, BUILT_IN + name if arn.startswith("arn:aws:iam::aws:") else name)
+        return found if found is not None and found.arn(self.number) == arn else None
+
+    def named_by(self, entity: Entity, kind: type[E], name: str) -> E | None:
+        """What that name in an entity stands for."""
+        found = self.find(kind, name)
+        return None if found is None or entity.is_declared > found.is_declared else found
+
+    def user_of(self, key: Key) -> User | None:
+        user = self.named_by(key, User, key.user)
+        return user if user is not None and user.id == key.user_id else None
+
+    def principal_of(self, who: User | Role) -> Principal:
+        """The same object each time. A role's has no session's name yet: see `principals.py`."""
+        principal = self._principals.get(who.id)
+        if principal is None:
+            principal = self._principals[who.id] = principal_of(self, who)
+        return principal
+
+    @cached_property
+    def _principals(self) -> dict[str, Principal]:
+        return {}
+
+    def _part(self, kind: type[E]) -> ByName[E]:
+        return cast("ByName[E]", getattr(self, kind.KIND))

@@ -1,0 +1,74 @@
+"""Classifies a request for the audit: its kind, its tables, and whether it is recorded."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Any, Final
+
+from stator_core.features.access.audit import statements
+from stator_core.requests.references import members
+from stator_core.services import STS
+
+Body = dict[str, Any]
+
+OF_STREAMS: Final = frozenset(("GetRecords", "GetShardIterator"))
+READS: Final = OF_STREAMS | {"GetItem", "BatchGetItem", "TransactGetItems", "Query", "Scan"}
+WRITES: Final = frozenset(
+    ("PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems")
+)
+STATEMENTS: Final = frozenset(("ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction"))
+DATA: Final = READS | WRITES | STATEMENTS
+
+_LOOKS: Final = re.compile(rf"{STS}:|(?:[\w-]+:|Stator)?(?:Describe|List|Get|Simulate|Estimate)")
+_TABLE: Final = re.compile(r"(?:(?:arn:[^/]*:)?table/)?([\w.-]{1,255})(?:/.*)?", re.ASCII)
+
+
+@dataclass(frozen=True, slots=True)
+class EventSelector:
+    """Which acts on data are recorded. Without `tables`, those on every table."""
+
+    kinds: frozenset[str] = frozenset()  # of "reads", "writes" and "refusals"
+    tables: frozenset[str] = frozenset()
+
+    def passed_over(self) -> frozenset[str]:
+        """The operations that are never recorded, however they end."""
+        if "refusals" in self.kinds:
+            return frozenset()
+        reads = READS | STATEMENTS if "reads" in self.kinds else frozenset()
+        writes = WRITES | STATEMENTS if "writes" in self.kinds else frozenset()
+        return DATA - reads - writes
+
+    def takes(self, operation: str, body: Body, *, is_refused: bool) -> bool:
+        if operation not in DATA:
+            return True
+        if not (is_refused and "refusals" in self.kinds):
+            if self.kinds <= {"refusals"}:
+                return False
+            if ("reads" if only_reads(operation, body) else "writes") not in self.kinds:
+                return False
+        return not self.tables or not self.tables.isdisjoint(tables_of(operation, body))
+
+
+def only_reads(operation: str, body: Body) -> bool:
+    """STS changes nothing that is kept, so it reads, as it does for CloudTrail."""
+    if operation in STATEMENTS:
+        return all(each.only_reads for each in _statements(operation, body))
+    return operation in READS or _LOOKS.match(operation) is not None
+
+
+def tables_of(operation: str, body: Body) -> list[str]:
+    """The names of the tables that it names, whether they exist or not."""
+    names = (table_named(each.text) for each in members.references(operation, body))
+    return [*{name: None for name in names if name}][: members.PARTS_MAX]
+
+
+def table_named(text: Any) -> str | None:
+    """By its name, or by the ARN of it or of something of it."""
+    match = _TABLE.fullmatch(text) if isinstance(text, str) else None
+    return match[1] if match else None
+
+
+def _statements(operation: str, body: Body) -> list[statements.Seen]:
+    parts = members.statements(operation, body)
+    return [statements.seen(part.get("Statement")) for part in parts]

@@ -1,0 +1,162 @@
+"""The permissions of backups, restores, exports and imports, which are found by exact ARNs."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_core.features.access.authorization.required import (
+    ON_ITEMS,
+    Body,
+    Permission,
+    Reader,
+    TableLookup,
+    implied,
+)
+from stator_core.features.access.authorization.tables import (
+    on_all,
+    on_named,
+    on_named_or_each,
+    table_name,
+)
+from stator_core.features.backups.requests import backup, recovery, restore
+from stator_core.features.backups.transfers import export_table, import_table, lookups
+from stator_core.features.backups.transfers.members import table_name_in
+from stator_core.model.tables.arn import region_of
+from stator_core.requests.members.shapes import check
+
+
+def _on_backup(action: str) -> Reader:
+    return lambda body, _: [Permission(f"dynamodb:{action}", backup.parse_arn(body))]
+
+
+def _on_target(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    """Who restores must be allowed to read and write the new table, as at AWS."""
+    name = body["TargetTableName"]
+    return [need for action in ON_ITEMS for need in table_lookup.on_new_table(action, name)]
+
+
+def _from_backup(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    action, arn = "RestoreTableFromBackup", restore.parse_from_backup(body)
+    new = implied(*table_lookup.on_new_table(action, body["TargetTableName"]))
+    return [Permission(f"dynamodb:{action}", arn), *_on_target(body, table_lookup), *new]
+
+
+def _to_point(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    action, arn = "RestoreTableToPointInTime", body.get("SourceTableArn")
+    name, _ = restore.parse_to_point(body, table_lookup.account, table_lookup.signed)
+    if table_lookup.has_regions and arn is not None and table_lookup.is_foreign(arn):
+        return [
+            *_on_target(body, table_lookup),
+            table_lookup.on_replica(action, name, region_of(arn)),
+        ]
+    return [*_on_target(body, table_lookup), table_lookup.on_table(action, name)]
+
+
+def _own_restore(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    """A table that is gone, or another cluster's, has no ARN here by which to deny it."""
+    if body.get("BackupArn") is not None:
+        return _also("StatorRestore", _from_backup)(body, table_lookup)
+    needs = _also("StatorRestore", _to_point)(body, table_lookup)
+    return [*needs, Permission("dynamodb:StatorRestore", "*")]
+
+
+def _also(operation: str, read: Reader) -> Reader:
+    """One of Stator's that is evaluated as AWS's: a Deny of its own name stops it too."""
+
+    def needs_of(body: Body, table_lookup: TableLookup) -> list[Permission]:
+        needs = read(body, table_lookup)
+        own = {need.resource: need.of_action(f"dynamodb:{operation}") for need in needs}
+        return needs + implied(*own.values())
+
+    return needs_of
+
+
+def _list_backups(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    name = "*" if body.get("TableName") is None else table_name(body)
+    return [Permission("dynamodb:ListBackups", f"{table_lookup.arn(name)}/backup/*")]
+
+
+def _export(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    asked = export_table.parse(body)
+    name = table_name_in(asked["TableArn"], table_lookup.account)
+    prefix = asked.get("S3Prefix")
+    folder = f"{prefix.removesuffix('/')}/AWSDynamoDB/" if prefix else "AWSDynamoDB/"
+    writing = _in_bucket("PutObject", asked["S3Bucket"], folder)
+    return [table_lookup.on_table("ExportTableToPointInTime", name), writing]
+
+
+def _import(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    asked = import_table.parse(body)
+    source = asked["S3BucketSource"]
+    reading = _in_bucket("GetObject", source["S3Bucket"], source.get("S3KeyPrefix", ""))
+    return [
+        *table_lookup.on_new_table("ImportTable", table_name(asked[import_table.TABLE])),
+        reading,
+    ]
+
+
+def _in_bucket(action: str, bucket: str, prefix: str) -> Permission:
+    """The server's own key reads and writes buckets. Its job checks each object: `requester.py`."""
+    return Permission(f"s3:{action}", f"arn:aws:s3:::{bucket}/{prefix}*")
+
+
+def _on_job(kind: str) -> Reader:
+    action = f"dynamodb:Describe{kind.title()}"
+    return lambda body, table_lookup: [
+        Permission(action, lookups.described_arn(body, kind, table_lookup.account))
+    ]
+
+
+def _cancel(kind: str, like: str) -> Reader:
+    """It is evaluated on the job's table, `like` one of AWS's actions."""
+
+    def read(body: Body, table_lookup: TableLookup) -> list[Permission]:
+        arn = lookups.described_arn(body, kind, table_lookup.account)
+        return [
+            table_lookup.on_table(like, arn.split("/")[1]),
+            *implied(Permission(f"dynamodb:{like}", arn)),
+        ]
+
+    return _also(f"StatorCancel{kind.title()}", read)
+
+
+def _list_jobs(action: str) -> Reader:
+    def read(body: Body, table_lookup: TableLookup) -> list[Permission]:
+        check(body, lookups.LIST_EXPORTS if action == "ListExports" else lookups.LIST_IMPORTS)
+        if "TableArn" not in body:
+            return [Permission(f"dynamodb:{action}", "*")]
+        return [
+            table_lookup.on_table(action, table_name_in(body["TableArn"], table_lookup.account))
+        ]
+
+    return read
+
+
+_CREATE: Final = on_named("CreateBackup", lambda body: backup.parse_create(body)[0])
+READERS: Final[dict[str, Reader]] = {
+    "CreateBackup": _CREATE,
+    "DescribeBackup": _on_backup("DescribeBackup"),
+    "DeleteBackup": _on_backup("DeleteBackup"),
+    "ListBackups": _list_backups,
+    "DescribeContinuousBackups": on_named("DescribeContinuousBackups", recovery.parse_describe),
+    "UpdateContinuousBackups": on_named(
+        "UpdateContinuousBackups", lambda body: recovery.parse_update(body)[0]
+    ),
+    "RestoreTableFromBackup": _from_backup,
+    "RestoreTableToPointInTime": _to_point,
+    "ExportTableToPointInTime": _export,
+    "DescribeExport": _on_job("export"),
+    "ListExports": _list_jobs("ListExports"),
+    "ImportTable": _import,
+    "DescribeImport": _on_job("import"),
+    "ListImports": _list_jobs("ListImports"),
+    "StatorCreateBackup": _also("StatorCreateBackup", _CREATE),
+    "StatorRestore": _own_restore,
+    "StatorCancelRestore": _also("StatorCancelRestore", on_named("DeleteTable")),
+    "StatorCancelExport": _cancel("export", "ExportTableToPointInTime"),
+    "StatorCancelImport": _cancel("import", "DeleteTable"),
+    "StatorCancelRehearsal": _also("StatorCancelRehearsal", on_named("StatorRehearse")),
+    "StatorRehearse": on_named("StatorRehearse"),
+    "StatorDescribeArchive": on_all("StatorDescribeArchive"),
+    "StatorListArchive": on_named_or_each("StatorListArchive"),
+}

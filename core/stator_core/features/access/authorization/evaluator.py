@@ -1,0 +1,137 @@
+"""Evaluates a required permission against policies, with one cached plan for all like it.
+
+Invariants: a plan is found by everything that it was made of, so none outlives a change; a key that
+cannot be known refuses whom it could matter to; only a resource policy's Deny binds an
+administrator, and none keeps them from deleting it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import lru_cache
+from typing import Final
+
+from stator_core.errors import AccessDeniedException, ValidationException
+from stator_core.features.access.accounts.account import Account
+from stator_core.features.access.accounts.entities import Role, User
+from stator_core.features.access.authorization.required import Permission, Tags
+from stator_core.model.policies import context as keys
+from stator_core.model.policies import ineffective
+from stator_core.model.policies.context import Context
+from stator_core.model.policies.decisions import IN_DOUBT, AccessRequest, Decision, decide
+from stator_core.model.policies.documents import parse
+from stator_core.model.policies.plans import Plan, plan
+from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
+from stator_core.model.policies.principal import Principal, PrincipalType
+from stator_core.requests.tables.members import INVALID
+
+SHUTS_OUT: Final = (
+    "The new resource policy will not allow you to update the resource policy in the future."
+)
+_OF_SCHEMA: Final = frozenset((keys.LEADING_KEYS, keys.ATTRIBUTES, keys.FULL_TABLE_SCAN))
+_UNKNOWN: Final = Decision(
+    False, "because its policies ask about a table that only the other Region knows"
+)
+_NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*"}}'
+
+
+@lru_cache(maxsize=1_024)
+def stored_policy(text: str) -> Policy:
+    """One that only a later release can read refuses everybody."""
+    try:
+        return parse(text, Kind.RESOURCE, stored=True)
+    except PolicyRefused:
+        return parse(_NOBODY, Kind.RESOURCE)
+
+
+class Evaluator:
+    def __init__(self, plans_max: int) -> None:
+        self._plans_max = plans_max
+        self.plans: dict[tuple[Principal, str, str, Tags, str | None], Plan] = {}
+
+    def plan_of(self, principal: Principal, need: Permission) -> Plan:
+        name = principal, need.action, need.resource, need.tags, need.policy
+        made = self.plans.get(name)
+        if made is None:
+            if len(self.plans) >= self._plans_max:
+                del self.plans[next(iter(self.plans))]
+            policy = None if need.policy is None else stored_policy(need.policy)
+            fixed = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
+            made = self.plans[name] = plan(principal, need.action, need.resource, policy, fixed)
+        return made
+
+    def refusal(
+        self, principal: Principal, need: Permission, setting: Context
+    ) -> AccessDeniedException | None:
+        """`setting` has the keys of the connection, the Region and the time."""
+        is_root = principal.type is PrincipalType.ROOT and principal.session_policies is None
+        if is_root and (need.policy is None or need.action == "dynamodb:DeleteResourcePolicy"):
+            return None
+        if need.is_implied:
+            return self._denial(principal, need, setting)
+        made = self.plan_of(principal, need)
+        if made.always:
+            return None
+        context = {**setting, **need.keys}
+        if not need.is_known and _asks_the_unknown(made, need):
+            decision = _UNKNOWN
+        elif made.allows(context):
+            return None
+        elif (decision := made.decision(context)).allowed:
+            decision = IN_DOUBT
+        elif is_root and not decision.denied and decision is not IN_DOUBT:
+            return None  # A table keeps its ARN where the server is started with another account.
+        if need.table is None and need.owner not in ("", principal.account):
+            return AccessDeniedException("Access is denied")  # There is no other account here.
+        return AccessDeniedException(decision.message(principal, made.ask))
+
+    def _denial(
+        self, principal: Principal, need: Permission, setting: Context
+    ) -> AccessDeniedException | None:
+        """A policy in another Region names the caller's account by that Region's number."""
+        if not need.is_known and _asks_the_unknown(self.plan_of(principal, need), need):
+            return None
+        tags = keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))
+        ask = AccessRequest(need.action, need.resource, {**setting, **tags, **need.keys})
+        policy = None if need.policy is None else stored_policy(need.policy)
+        decision = decide(replace(principal, account=need.owner or principal.account), ask, policy)
+        if decision.denied or decision is IN_DOUBT:
+            return AccessDeniedException(decision.message(principal, ask))
+        return None
+
+
+def _asks_the_unknown(made: Plan, need: Permission) -> bool:
+    lacks_schema = need.table is None and keys.ATTRIBUTES in need.keys
+    return any(
+        key.startswith(keys.RESOURCE_TAG) or (lacks_schema and key in _OF_SCHEMA)
+        for key in made.needs
+    )
+
+
+def check_principals(document: str, account: Account) -> None:
+    """Raises ValidationException if a policy names a user or role that this account lacks."""
+    head = f"arn:aws:iam::{account.number}:"
+    for arn in stored_policy(document).principal_arns:
+        kind = {"user": User, "role": Role}.get(arn.removeprefix(head).partition("/")[0])
+        if kind is not None and account.at(kind, arn) is None:
+            raise ValidationException(f"{INVALID}Invalid principal in policy document.")
+
+
+def check_effective(document: str, arn: str, account: str) -> None:
+    """Raises ValidationException for a Deny that cannot apply to the table or stream of `arn`."""
+    try:
+        ineffective.check(stored_policy(document), account, arn)
+    except PolicyRefused as refused:
+        raise ValidationException(f"{INVALID}Invalid policy document: {refused}") from None
+
+
+def check_not_shut_out(
+    principal: Principal, need: Permission, document: str, setting: Context
+) -> None:
+    """Raises ValidationException if this PutResourcePolicy could not be made under its policy."""
+    context = {**setting, **keys.tag_keys(keys.RESOURCE_TAG, dict(need.tags))}
+    decision = decide(
+        principal, AccessRequest(need.action, need.resource, context), stored_policy(document)
+    )
+    if decision.denied or not (decision.allowed or principal.type is PrincipalType.ROOT):
+        raise ValidationException(INVALID + SHUTS_OUT)

@@ -1,0 +1,53 @@
+"""Picks the Region to authorize a request in, where all Regions are one and it finds no table.
+
+A client can then sign for any Region and reach the same, so the signature must not decide.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from stator_core.features.access.authorization.required import Permission
+from stator_core.model.policies import wildcards
+from stator_core.model.policies.context import REQUESTED_REGION
+from stator_core.model.policies.decisions import statements
+from stator_core.model.policies.policy import Statement
+from stator_core.model.policies.principal import Principal
+from stator_core.model.policies.wildcards import Pattern, Wild
+
+
+def evaluated_in(principal: Principal, own: str, signed: str) -> str:
+    """The server's own, unless the caller's policies were written for the one that is signed."""
+    for match in statements(principal, None) if signed != own else ():
+        conditions = (it for it in match.statement.conditions if it.key == REQUESTED_REGION)
+        asked = [one for it in conditions for one in wildcards.filled(it.templates, {})]
+        for matches in map(wildcards.matcher, (*_regions(match.statement), *asked)):
+            if matches(signed) and not matches(own):
+                return signed
+    return own
+
+
+def denied_in(principal: Principal) -> list[str]:
+    """The Regions that the resources of a Deny name. The request is evaluated in these too."""
+    found = (
+        "".join("" if it is Wild.ANY else "x" if it is Wild.ONE else it for it in pattern)
+        for match in statements(principal, None)
+        if not match.statement.allows
+        and not (match.statement.resources and match.statement.resources.negated)
+        for pattern in _regions(match.statement)
+    )
+    return [*dict.fromkeys(filter(None, found))]
+
+
+def renamed(needs: list[Permission], there: list[Permission], region: str) -> list[Permission]:
+    """What a request in `region` would need in another, and does not yet: for a Deny to stop."""
+    named = {it.resource for it in needs}
+    others = (it for it in there if it.resource not in named)
+    return [replace(it, is_implied=True, requested_region=region) for it in others]
+
+
+def _regions(statement: Statement) -> Iterator[Pattern]:
+    for template in statement.resources.templates if statement.resources else ():
+        if (fields := wildcards.arn_fields(wildcards.widened(template))) and fields[3]:
+            yield fields[3]

@@ -1,0 +1,48 @@
+"""Maps each operation to the reader of its permissions. A new operation must be added here.
+
+One that is missing is refused to all but administrators, and test_every_operation.py fails.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_core.features.access.accounts import actions
+from stator_core.features.access.accounts.account import Account
+from stator_core.features.access.authorization import (
+    backups,
+    items,
+    replicas,
+    services,
+    statements,
+    tables,
+)
+from stator_core.features.access.authorization.required import Body, Permission, Reader
+from stator_core.services import STS, named
+
+# A role's trust policy decides these, where sessions are granted. The others need no permission.
+_OF_SESSIONS: Final = named(
+    STS, "AssumeRole", "AssumeRoleWithWebIdentity", "GetCallerIdentity", "GetSessionToken"
+)
+READERS: Final[dict[str, Reader]] = {
+    **items.READERS,
+    **statements.READERS,
+    **tables.READERS,
+    **replicas.READERS,
+    **backups.READERS,
+    **services.READERS,
+    **dict.fromkeys(_OF_SESSIONS, lambda _body, _table_lookup: []),
+}
+OF_THE_ACCOUNT: Final = frozenset(actions.OPERATIONS)
+
+
+def permissions_in_account(
+    operation: str, body: Body, account: Account, access_key: str
+) -> list[Permission]:
+    """Of one of IAM's operations, whose resources are the account's entities."""
+    return [
+        Permission(
+            ask.action, ask.resource, {k: v for k, v in ask.context.items() if v is not None}
+        )
+        for ask in actions.access_requests_of(operation, body, account, access_key)
+    ]

@@ -1,0 +1,136 @@
+"""The permissions that a request requires on a global table's replicas in other Regions.
+
+A Region that the request names must allow it. Any other that it changes must only not deny it.
+AWS: Developer Guide, "Using IAM with global tables".
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from stator_core.features.access.authorization.required import (
+    ON_ITEMS,
+    Body,
+    Permission,
+    Reader,
+    TableLookup,
+    implied,
+)
+from stator_core.features.capacity.scaling import replica_requests
+from stator_core.features.global_tables import legacy_requests as legacy
+from stator_core.requests.tables import time_to_live, update_table
+from stator_core.requests.tables.replica_updates import ReplicaUpdate
+
+# The members of UpdateTable whose changes hold in every Region.
+_SHARED: Final = frozenset(
+    (
+        *("BillingMode", "ProvisionedThroughput", "OnDemandThroughput"),
+        *("GlobalSecondaryIndexUpdates", "SSESpecification", "TableClass"),
+    )
+)
+
+
+def _adding(
+    name: str, regions: list[str], table_lookup: TableLookup, of_sources: tuple[str, ...] = ()
+) -> list[Permission]:
+    """A new replica is written and read by whoever may write and read another."""
+    actions = ("CreateTable", "CreateTableReplica", *ON_ITEMS)
+    needs = [table_lookup.on_replica(action, name, each) for each in regions for action in actions]
+    for action in ("CreateTableReplica", *of_sources) if regions else ():
+        needs += [table_lookup.on_table(action, name), *table_lookup.on_peers(action, name)]
+    return implied(*needs)
+
+
+def _joining(name: str, regions: list[str], table_lookup: TableLookup) -> list[Permission]:
+    """Tables that exist become one, so it must not matter which of them is asked."""
+    return _adding(name, regions, table_lookup, ON_ITEMS)
+
+
+def _of_replica_update(
+    name: str, asked: ReplicaUpdate, table_lookup: TableLookup
+) -> list[Permission]:
+    if asked.kind not in ("Create", "Delete"):
+        return [table_lookup.on_replica("UpdateTable", name, each) for each in asked.regions]
+    needs = [
+        table_lookup.on_replica(f"{asked.kind}TableReplica", name, each) for each in asked.regions
+    ]
+    if asked.witness is not None:
+        needs.append(
+            table_lookup.on_replica(f"{asked.kind}GlobalTableWitness", name, asked.witness)
+        )
+    if asked.kind == "Create":
+        return needs + _adding(name, [*asked.regions], table_lookup)
+    return needs + implied(
+        *(table_lookup.on_replica("DeleteTable", name, it) for it in asked.regions)
+    )
+
+
+def _update_table(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    request = update_table.parse(body)
+    name = request.table_name
+    needs = [table_lookup.on_table("UpdateTable", name)]
+    if request.replicas is not None:
+        return needs + _of_replica_update(name, request.replicas, table_lookup)
+    return needs + table_lookup.on_peers("UpdateTable", name) if _SHARED & body.keys() else needs
+
+
+def _update_time_to_live(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    action, name = "UpdateTimeToLive", time_to_live.parse_update_time_to_live(body).table_name
+    return [table_lookup.on_table(action, name), *table_lookup.on_peers(action, name)]
+
+
+def _update_scaling(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    action = "UpdateTableReplicaAutoScaling"
+    name = replica_requests.table_name(body, replica_requests.UPDATE)
+    named = [each["RegionName"] for each in body.get("ReplicaUpdates", ())]
+    needs = [
+        table_lookup.on_table(action, name),
+        *(table_lookup.on_replica(action, name, it) for it in named),
+    ]
+    is_shared = body.keys() & {replica_requests.WRITES, replica_requests.INDEXES}
+    return needs + table_lookup.on_peers(action, name) if is_shared else needs
+
+
+def _global_table(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    legacy.check_members(operation, body)
+    name = body[legacy.NAME]
+    partition = table_lookup.arn(name).split(":")[1]
+    arn = f"arn:{partition}:dynamodb::{table_lookup.account}:global-table/{name}"
+    needs = [Permission(f"dynamodb:{operation}", arn)]
+    if operation.startswith("Describe"):
+        return needs
+    needs.append(table_lookup.on_table(operation, name))
+    if operation == "CreateGlobalTable":
+        named = [it["RegionName"] for it in body["ReplicationGroup"] if "RegionName" in it]
+        more = _joining(name, [each for each in named if each != table_lookup.region], table_lookup)
+    elif operation == "UpdateGlobalTable":
+        added, removed = legacy.regions_of(body, "Create"), legacy.regions_of(body, "Delete")
+        leaving = implied(
+            *(table_lookup.on_replica("DeleteTableReplica", name, it) for it in removed)
+        )
+        named, more = added + removed, _joining(name, added, table_lookup) + leaving
+    else:
+        named = [each["RegionName"] for each in body.get("ReplicaSettingsUpdate", ())]
+        is_shared = body.keys() - {legacy.NAME, "ReplicaSettingsUpdate"}
+        more = table_lookup.on_peers(operation, name) if is_shared else []
+    return needs + [table_lookup.on_replica(operation, name, each) for each in named] + more
+
+
+def of_steering(name: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    """Of StatorUpdateReplication. Giving up a Region of a strong table deletes both others."""
+    table, is_given_up = table_lookup.find(name), body.get("Action") == "GIVE_UP"
+    actions = ("StatorUpdateReplication", "DeleteTableReplica")[: 1 + is_given_up]
+    needs = [need for action in actions for need in table_lookup.on_peers(action, name)]
+    if body.get("Action") == "COMPARE" or (is_given_up and table is not None and table.strong):
+        return needs
+    return [need for need in needs if need.region == body.get("RegionName")]
+
+
+READERS: Final[dict[str, Reader]] = {
+    **{name: partial(_global_table, name) for name in legacy.MEMBERS},
+    "ListGlobalTables": lambda _body, _table_lookup: [Permission("dynamodb:ListGlobalTables", "*")],
+    "UpdateTable": _update_table,
+    "UpdateTimeToLive": _update_time_to_live,
+    "UpdateTableReplicaAutoScaling": _update_scaling,
+}

@@ -1,0 +1,192 @@
+"""A permission that a request requires, and the table lookup that names its resource.
+
+Invariant: a table that exists is evaluated by its own ARN, whatever Region or account the request
+writes, because that table is the one that will be reached.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import Any, Final, NamedTuple, TypeAlias
+
+import orjson
+
+from stator_core.errors import ResourceNotFoundException
+from stator_core.model.policies.context import REQUEST_TAG, TAG_KEYS, Value, tag_keys
+from stator_core.model.tables.arn import index_arn, table_arn
+from stator_core.model.tables.table import Table
+from stator_core.model.values.item import AttributeValue
+from stator_core.requests.members.constraints import table_name_of
+from stator_core.requests.partiql.plans import Plans
+from stator_core.requests.references.resolver import is_foreign
+
+Body: TypeAlias = dict[str, Any]
+Keys: TypeAlias = dict[str, Value]
+Tags: TypeAlias = tuple[tuple[str, str], ...]
+
+TABLE, TARGET, ALARM = "table", "target", "alarm"  # the kinds that can be looked up
+EVERY: Final = "*"  # as the name of a table
+# What amounts to reading and writing all items of a table.
+ON_ITEMS: Final = (
+    "Scan", "Query", "GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem",
+)  # fmt: skip
+
+
+class Lookup(NamedTuple):
+    """A resource that the gateway does not know: see `lookups.py`. `region` may be empty."""
+
+    region: str
+    kind: str
+    name: str
+
+
+@dataclass(slots=True)
+class Permission:
+    """`tags` and `policy` are the resource's, and `table` is the one that it is of, if known.
+
+    `member` is the number of its statement, where each is refused by itself. One that `is_implied`
+    needs no Allow: only a Deny stops it. Of a resource that is not `is_known` the tags are missing.
+    """
+
+    action: str
+    resource: str
+    keys: Keys = field(default_factory=dict)
+    tags: Tags = ()
+    policy: str | None = None
+    table: Table | None = None
+    member: int = 0
+    is_implied: bool = False
+    is_known: bool = True
+    lookup: Lookup | None = None
+    requested_region: str = ""  # where it is not that of the resource
+
+    @property
+    def region(self) -> str:
+        """That of the resource; empty if it has none."""
+        fields = self.resource.split(":", 4)
+        return fields[3] if len(fields) > 3 else ""
+
+    @property
+    def owner(self) -> str:
+        """The resource's account; empty if it has none."""
+        fields = self.resource.split(":", 5)
+        return fields[4] if len(fields) > 5 and fields[4].isdecimal() else ""
+
+    def having(self, key: str, value: Value) -> Permission:
+        return replace(self, keys={**self.keys, key: value})
+
+    def of_action(self, action: str) -> Permission:
+        return replace(self, action=action)
+
+
+@dataclass(eq=False)
+class TableLookup:
+    """Finds tables for a request that is evaluated in `region`, and was `signed` for a Region.
+
+    `is_remote`: they are another Region's. Of those only the keys of replicas are known here.
+    """
+
+    find: Callable[[str], Table | None]
+    names: Callable[[], Iterable[str]]
+    account: str
+    region: str
+    signed: str
+    has_regions: bool = False
+    is_remote: bool = False
+
+    @cached_property
+    def plans(self) -> Plans:
+        return Plans(self._serving)
+
+    def arn(self, name: str) -> str:
+        """That which the table has, or would get."""
+        table = self.find(name)
+        return table_arn(self.region, self.account, name) if table is None else table.arn
+
+    def on_table(
+        self, action: str, name: str, keys: Keys | None = None, index: str | None = None
+    ) -> Permission:
+        """A table's tags and policy speak for its indexes too."""
+        table, arn = self.find(name), self.arn(name)
+        resource = arn if index is None else index_arn(arn, index)
+        need = Permission(f"dynamodb:{action}", resource, keys or {}, is_known=not self.is_remote)
+        if table is not None:
+            need.table, need.tags, need.policy = table, table.tags, table.policy_text(None)
+        return need
+
+    def on_stream(self, action: str, arn: str, keys: Keys | None = None) -> Permission:
+        """`arn` is a stream's. Conditions see no tags of it."""
+        of_table, _, label = arn.partition("/stream/")
+        table = self.find(of_table.rpartition("/")[2])
+        policy = None if table is None else table.policy_text(label)
+        return Permission(f"dynamodb:{action}", arn, keys or {}, (), policy, table)
+
+    def on_new_table(self, action: str, name: str, keys: Keys | None = None) -> list[Permission]:
+        """It gets the Region of the signature, so that must be allowed too."""
+        regions = dict.fromkeys((self.region, self.signed))
+        arns = (table_arn(each, self.account, name) for each in regions)
+        return [Permission(f"dynamodb:{action}", arn, keys or {}) for arn in arns]
+
+    def on_each_table(self, action: str) -> list[Permission]:
+        if self.is_remote:
+            return [self.looked_up(Permission(f"dynamodb:{action}", self.arn(EVERY)), TABLE, EVERY)]
+        return [self.on_table(action, name) for name in self.names()]
+
+    def on_replica(self, action: str, name: str, region: str) -> Permission:
+        """On the table of this name in any Region, whether it is a replica yet or not."""
+        if self.has_regions and region == self.region:
+            return self.on_table(action, name)
+        need = Permission(f"dynamodb:{action}", table_arn(region, self.account, name))
+        return self.looked_up(need, TABLE, name, region) if self.has_regions else need
+
+    def on_peers(self, action: str, name: str) -> list[Permission]:
+        """Implied, on the other replicas of a global table."""
+        table = self.find(name)
+        peers = table.replication.peers if table and table.replication else ()
+        return implied(*(self.on_replica(action, name, each.region) for each in peers))
+
+    def looked_up(
+        self, need: Permission, kind: str, name: str, region: str | None = None
+    ) -> Permission:
+        region = region or (self.region if self.has_regions else "")
+        return replace(need, is_known=False, lookup=Lookup(region, kind, name))
+
+    def is_foreign(self, arn: str) -> bool:
+        return is_foreign(self.find, self.signed, arn)
+
+    def _serving(self, name: str) -> Table:
+        table = self.find(table_name_of(name))
+        if table is None:
+            raise ResourceNotFoundException("Requested resource not found")
+        return table
+
+
+Reader: TypeAlias = Callable[
+    [Body, TableLookup], list[Permission]
+]  # raises the parser's DynamoDBError
+
+
+def implied(*needs: Permission) -> list[Permission]:
+    return [replace(need, is_implied=True) for need in needs]
+
+
+def key_texts(*values: AttributeValue | None) -> tuple[str, ...]:
+    """Canonical values as LeadingKeys. What is missing or no key is refused later, for that."""
+    texts = (each.get("S", each.get("N", each.get("B"))) for each in values if each)
+    return tuple({text: None for text in texts if text is not None})
+
+
+def request_tags(tags: Tags) -> Keys:
+    """The keys of a request that sets these tags."""
+    return tag_keys(REQUEST_TAG, dict(tags)) | {TAG_KEYS: tuple(dict(tags))}
+
+
+def copied(body: Body) -> Body:
+    """For a parser that would wipe out how values were written, which the next one must see."""
+    try:
+        copy: Body = orjson.loads(orjson.dumps(body))
+    except orjson.JSONEncodeError:  # Deeper than any value may be.
+        return body
+    return copy

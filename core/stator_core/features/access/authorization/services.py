@@ -1,0 +1,121 @@
+"""The permissions of the operations of CloudWatch, auto scaling and KMS.
+
+A gateway does not know alarms and scalable targets, so their ARNs and tags are looked up.
+AWS: Service Authorization Reference, for each of the two services.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from stator_core.features.access.authorization.required import (
+    ALARM,
+    TARGET,
+    Body,
+    Keys,
+    Permission,
+    Reader,
+    TableLookup,
+    implied,
+    request_tags,
+)
+from stator_core.features.capacity.scaling import members as scaling
+from stator_core.features.monitoring.cloudwatch import members as monitoring
+from stator_core.model.policies.context import (
+    ALARM_ACTIONS,
+    SCALABLE_DIMENSION,
+    SERVICE_NAMESPACE,
+    TAG_KEYS,
+)
+from stator_core.model.tables import encryption
+from stator_core.model.tables.arn import kms_key_arn
+from stator_core.services import KMS, MONITORING, SCALING
+
+_LIKE_DELETION: Final = ("EnableInsightRules", "DisableInsightRules")  # in their members
+
+
+def _monitoring(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    known = monitoring.checked(
+        "DeleteInsightRules" if operation in _LIKE_DELETION else operation, body
+    )
+    action, keys = f"cloudwatch:{operation}", _tag_keys(known)
+    if actions := tuple(each for name in monitoring.ACTIONS for each in known.get(name, ())):
+        keys[ALARM_ACTIONS] = actions
+    partition = table_lookup.arn("*").split(":")[1]
+    head = f"arn:{partition}:cloudwatch:{table_lookup.region}:{table_lookup.account}:"
+    alarms, rules = (_names(known, member) for member in ("AlarmName", "RuleName"))
+    if "ResourceARN" in known:
+        alarms.append(known["ResourceARN"].partition(":alarm:")[2])
+    needs = [
+        *(
+            table_lookup.looked_up(Permission(action, f"{head}alarm:{it}", keys), ALARM, it)
+            for it in alarms
+        ),
+        *(Permission(action, f"{head}insight-rule/{each}", keys) for each in rules),
+    ]
+    return _with_tagging(needs, "cloudwatch", known) or [Permission(action, "*")]
+
+
+def _scaling(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    """Who sets how units change must be allowed to change them."""
+    scaling.check_members(operation, body)
+    action, members = f"{SCALING}:{operation}", scaling.MEMBERS[operation]
+    known = {name: body[name] for name in members if name in body}
+    keys = _tag_keys(known)
+    if "ServiceNamespace" in known:
+        keys[SERVICE_NAMESPACE] = known["ServiceNamespace"]
+    if "ScalableDimension" in known:
+        keys[SCALABLE_DIMENSION] = known["ScalableDimension"]
+    if operation.startswith("Describe"):
+        return [Permission(action, "*", keys)]
+    new = f"arn:aws:{SCALING}:{table_lookup.region}:{table_lookup.account}:scalable-target/*"
+    if "ResourceARN" in known:
+        return [table_lookup.looked_up(Permission(action, new, keys), TARGET, known["ResourceARN"])]
+    key = scaling.key_of(body)
+    on_target = table_lookup.looked_up(Permission(action, new, keys), TARGET, key.text)
+    shared = table_lookup.on_peers("UpdateTable", key.table) if key.direction == "write" else []
+    needs = _with_tagging([on_target], SCALING, known)
+    return [*needs, table_lookup.on_table("UpdateTable", key.table), *shared]
+
+
+def _describe_key(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    """An alias, an identifier and an ARN of any Region all reach the key of that name here."""
+    place = table_lookup.arn("*")
+    name = encryption.name_of_key(place, encryption.asked_key(body))
+    managed = kms_key_arn(place, None)
+    return [
+        Permission(
+            f"{KMS}:DescribeKey", f"{managed.rpartition('/')[0]}/{name}" if name else managed
+        )
+    ]
+
+
+def _names(known: Body, member: str) -> list[str]:
+    return [known[member]] if member in known else list(known.get(f"{member}s", ()))
+
+
+def _tag_keys(known: Body) -> Keys:
+    """Auto scaling has its tags as a map, and CloudWatch as a list."""
+    if "TagKeys" in known:
+        return {TAG_KEYS: tuple(known["TagKeys"])}
+    tags = known.get("Tags") or {}
+    if isinstance(tags, list):
+        tags = {each["Key"]: each["Value"] for each in tags}
+    return request_tags(tuple(tags.items()))
+
+
+def _with_tagging(needs: list[Permission], service: str, known: Body) -> list[Permission]:
+    """Tags that come with a new resource are tags like any."""
+    tagging = (need.of_action(f"{service}:TagResource") for need in needs)
+    return needs + implied(*tagging) if known.get("Tags") else needs
+
+
+READERS: Final[dict[str, Reader]] = {
+    **{
+        f"{MONITORING}:{name}": partial(_monitoring, name)
+        for name in (*monitoring.OPERATIONS, *_LIKE_DELETION)
+    },
+    **{f"{SCALING}:{name}": partial(_scaling, name) for name in scaling.MEMBERS},
+    f"{KMS}:DescribeKey": _describe_key,
+}

@@ -1,0 +1,179 @@
+"""STS's requests: their members against the constraints, and AWS's errors.
+
+AWS: Security Token Service API Reference. A ValidationException is shown as `ValidationError`.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from stator_core.errors import AccessDeniedException, ValidationException
+from stator_core.features.access.sessions.session import Terms
+from stator_core.limits import TAG_KEY_CHARACTERS_MAX, TAG_VALUE_CHARACTERS_MAX
+from stator_core.requests.members.constraints import Violations, length_at_least, length_at_most
+from stator_core.requests.members.shapes import (
+    INTEGER,
+    STRING,
+    STRING_LIST,
+    List,
+    Shape,
+    Structure,
+    check,
+)
+from stator_core.services import ServiceError
+
+Members = dict[str, Any]
+
+SECONDS_MIN: Final = 900
+ROLE_SECONDS: Final = 3_600  # by default, and at most for a session that a role's session begins
+ROLE_SECONDS_MAX: Final = 43_200
+KEY_SECONDS: Final = 43_200
+KEY_SECONDS_MAX: Final = 129_600
+TAGS_MAX: Final = 50
+POLICY_ARNS_MAX: Final = 10
+TOKEN_CHARACTERS_MAX: Final = 20_000
+
+# By member: least and most characters, and the pattern.
+_TEXTS: Final = {
+    "RoleArn": (20, 2_048, ""),
+    "RoleSessionName": (2, 64, r"[\w+=,.@-]*"),
+    "Policy": (1, 2_048, r"[\u0009\u000A\u000D\u0020-\u00FF]+"),
+    "ExternalId": (2, 1_224, r"[\w+=,.@:\/-]*"),
+    "SourceIdentity": (2, 256, r"[\w+=,.@-]*"),
+}
+_TAG_PATTERN: Final = r"[\p{L}\p{Z}\p{N}_.:/=+\-@]"
+_TAG: Final = re.compile(r"(?:[\w.:/=+\-@]|[^\S\x00-\x1f])*")
+_ROLE: Final[dict[str, Shape]] = {
+    **dict.fromkeys(("RoleArn", "RoleSessionName", "Policy"), STRING),
+    "PolicyArns": List(Structure("PolicyDescriptorType", {"arn": STRING})),
+    "DurationSeconds": INTEGER,
+}
+_ASSUME_ROLE: Final = Structure(
+    "AssumeRoleRequest",
+    {
+        **_ROLE,
+        **dict.fromkeys(("ExternalId", "SourceIdentity"), STRING),
+        "Tags": List(Structure("Tag", {"Key": STRING, "Value": STRING})),
+        "TransitiveTagKeys": STRING_LIST,
+    },
+)
+_WEB: Final = Structure("AssumeRoleWithWebIdentityRequest", {**_ROLE, "WebIdentityToken": STRING})
+_KEY: Final = Structure("GetSessionTokenRequest", {"DurationSeconds": INTEGER})
+
+
+@dataclass(frozen=True, slots=True)
+class RoleRequest:
+    role_arn: str
+    name: str
+    seconds: int = ROLE_SECONDS
+    terms: Terms = field(default_factory=Terms)
+    external_id: str = ""
+    source_identity: str = ""
+
+
+def assume_role(body: Members) -> RoleRequest:
+    """Raises DynamoDBError."""
+    known, violations = _known(body, _ASSUME_ROLE), Violations()
+    for name in ("Tags", "TransitiveTagKeys"):
+        if len(known.get(name, ())) > TAGS_MAX:
+            violations.add_without_value(_path(name), length_at_most(TAGS_MAX))
+    for number, tag in enumerate(known.get("Tags", ())[:TAGS_MAX], 1):
+        for name, least, most in (
+            ("Key", 1, TAG_KEY_CHARACTERS_MAX),
+            ("Value", 0, TAG_VALUE_CHARACTERS_MAX),
+        ):
+            path, text = f"tags.{number}.member.{_path(name)}", (tag or {}).get(name)
+            violations.require(path, text)
+            violations.length(path, text, least, most)
+            if text and len(text) <= most and not _TAG.fullmatch(text):
+                pattern = _TAG_PATTERN + "*+"[least]
+                violations.add(path, text, f"satisfy regular expression pattern: {pattern}")
+    request = _role_request(known, violations)
+    _refuse_codes(body)
+    return request
+
+
+def assume_role_with_web_identity(body: Members) -> tuple[RoleRequest, str]:
+    """The request and its token. Raises DynamoDBError, which never repeats the token."""
+    known, violations = _known(body, _WEB), Violations()
+    token = known.get("WebIdentityToken")
+    violations.require("webIdentityToken", token)
+    if token is not None and not 4 <= len(token) <= TOKEN_CHARACTERS_MAX:
+        rule = length_at_least(4) if len(token) < 4 else length_at_most(TOKEN_CHARACTERS_MAX)
+        violations.add_without_value("webIdentityToken", rule)
+    return _role_request(known, violations), str(token)
+
+
+def get_session_token(body: Members) -> int:
+    """The seconds that it is to last. Raises DynamoDBError."""
+    seconds: int = _known(body, _KEY).get("DurationSeconds", KEY_SECONDS)
+    violations = Violations()
+    violations.range("durationSeconds", seconds, SECONDS_MIN, KEY_SECONDS_MAX)
+    violations.raise_any()
+    _refuse_codes(body)
+    return seconds
+
+
+def invalid_value(message: str) -> ServiceError:
+    return ServiceError("InvalidParameterValue", message)
+
+
+def _known(body: Members, shape: Structure) -> Members:
+    check(body, shape)
+    return {name: body[name] for name in shape.members if name in body}
+
+
+def _role_request(known: Members, violations: Violations) -> RoleRequest:
+    for name in ("RoleArn", "RoleSessionName"):
+        violations.require(_path(name), known.get(name))
+    for name, (least, most, pattern) in _TEXTS.items():
+        text = known.get(name)
+        violations.length(_path(name), text, least, most)
+        if pattern and text and len(text) <= most and not re.fullmatch(pattern, text, re.ASCII):
+            violations.add(_path(name), text, f"satisfy regular expression pattern: {pattern}")
+    seconds = known.get("DurationSeconds", ROLE_SECONDS)
+    violations.range("durationSeconds", seconds, SECONDS_MIN, ROLE_SECONDS_MAX)
+    violations.raise_any()
+    return RoleRequest(
+        known["RoleArn"],
+        known["RoleSessionName"],
+        seconds,
+        _terms(known),
+        known.get("ExternalId", ""),
+        known.get("SourceIdentity", ""),
+    )
+
+
+def _terms(known: Members) -> Terms:
+    arns = tuple((each or {}).get("arn", "") for each in known.get("PolicyArns", ()))
+    if len(arns) > POLICY_ARNS_MAX:
+        raise ValidationException(f"A session takes at most {POLICY_ARNS_MAX} managed policies.")
+    tags = tuple((tag["Key"], tag["Value"]) for tag in known.get("Tags", ()))
+    keys = {key.lower() for key, _ in tags}
+    if len(keys) < len(tags):
+        raise invalid_value(
+            "Duplicate tag keys found. Please note that Tag keys are case insensitive."
+        )
+    if any(key.startswith("aws:") for key in keys):
+        raise invalid_value("Tag keys beginning with aws: are reserved for system use.")
+    transitive = tuple(key or "" for key in known.get("TransitiveTagKeys", ()))
+    if not keys.issuperset(key.lower() for key in transitive):
+        raise invalid_value(
+            "The specified transitive tag key must be included in the requested tags."
+        )
+    return Terms(known.get("Policy", ""), arns, tags, transitive)
+
+
+def _refuse_codes(body: Members) -> None:
+    """Nobody has a device here, so every code is wrong."""
+    if "SerialNumber" in body or "TokenCode" in body:
+        raise AccessDeniedException(
+            "MultiFactorAuthentication failed, unable to validate MFA code. "
+            "Stator has no MFA devices."
+        )
+
+
+def _path(member: str) -> str:
+    return member[0].lower() + member[1:]

@@ -1,0 +1,203 @@
+"""The names and formats of archive objects, version 1, before compression and encryption.
+
+Golden bytes in tests/core/features/backups/archive/test_objects.py pin the layout: DO NOT CHANGE
+IT, make a version 2.
+
+    lines/LINE                          a `Timeline`
+    pins/OWNER/NAME                     a `RetainedPoint`
+    claims/OWNER/RUN-COUNT              empty: an archive manager of this owner runs
+    data/LINE/changes/PARTITION-AFTER   a segment: its `Cover`s, and records of the feed
+    data/LINE/bases/BEGAN-ENDED         a base: its `Slice`s. Written when they all are there
+    data/LINE/slices/BEGAN/NAME         stored items, in the order of their keys
+
+    checksum u64 | version u8 | head length u32 | head, JSON | entries
+    entry   key length u32 | value length u32 | key | value
+
+Numbers in names are 16 hexadecimal digits. The checksum is xxh3_64 over the name and what follows
+it. Every reader raises NotRestorable for bytes that were not written under that name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from struct import Struct
+from typing import Any, Final, NamedTuple
+
+import orjson
+from xxhash import xxh3_64
+
+from stator_core.engine.partitions.archive_coverage import Cover
+from stator_core.features.backups.archive.timelines import (
+    Moment,
+    NotRestorable,
+    RetainedPoint,
+    Timeline,
+)
+from stator_core.model.tables import table
+
+VERSION: Final = 1
+TIMELINES: Final = "lines/"
+RETAINED_POINTS: Final = "pins/"
+_CHECKSUM_BYTES: Final = 8
+_HEAD = Struct(">BI")
+_ENTRY = Struct(">II")
+
+Entry = tuple[bytes, bytes]  # a stored key and its value
+
+
+class Slice(NamedTuple):
+    """The items with keys in [start, end), as they were at some stamp of their base's time."""
+
+    name: str
+    start: bytes
+    end: bytes
+    items: int
+    size: int
+
+
+def claims_of(owner: str) -> str:
+    return f"claims/{owner}/"
+
+
+def claim_name(owner: str, run: int, count: int) -> str:
+    return f"{claims_of(owner)}{run:016x}-{count:016x}"
+
+
+def data_of(timeline: str) -> str:
+    return f"data/{timeline}/"
+
+
+def segments_of(timeline: str) -> str:
+    return f"{data_of(timeline)}changes/"
+
+
+def bases_of(timeline: str) -> str:
+    return f"{data_of(timeline)}bases/"
+
+
+def all_slices_of(timeline: str) -> str:
+    return f"{data_of(timeline)}slices/"
+
+
+def slices_of(timeline: str, began: int) -> str:
+    return f"{all_slices_of(timeline)}{began:016x}/"
+
+
+def segment_name(timeline: str, partition_id: int, after: int) -> str:
+    """Two archivers that go on from one stamp choose one name, and only one can create it."""
+    return f"{segments_of(timeline)}{partition_id:016x}-{after:016x}"
+
+
+def base_name(timeline: str, began: int, ended: int) -> str:
+    return f"{bases_of(timeline)}{began:016x}-{ended:016x}"
+
+
+def retained_point_name(point: RetainedPoint) -> str:
+    return f"{RETAINED_POINTS}{point.moment.line.partition('/')[0]}/{point.name}"
+
+
+def numbers_in(names: Iterable[str]) -> list[tuple[int, int]]:
+    """The two numbers of segments or of bases, in order. Other files are passed over."""
+    numbers = []
+    for name in names:
+        first, _, second = name.rpartition("/")[2].partition("-")
+        if len(first) == len(second) == 16 and not (first + second).strip("0123456789abcdef"):
+            numbers.append((int(first, 16), int(second, 16)))
+    return sorted(numbers)
+
+
+def encode_segment(name: str, covers: Sequence[Cover], records: Iterable[Entry]) -> bytes:
+    """The partition's next segment is after the greatest `until` of the covers."""
+    return _encode(name, [[f"{number:x}" for number in cover] for cover in covers], records)
+
+
+def read_segment(name: str, stored: bytes) -> tuple[list[Cover], Iterator[Entry]]:
+    head, records = _read(name, stored)
+    return [Cover(*(int(number, 16) for number in cover)) for cover in head], records
+
+
+def encode_slice(name: str, items: Iterable[Entry]) -> bytes:
+    return _encode(name, None, items)
+
+
+def read_slice(name: str, stored: bytes) -> Iterator[Entry]:
+    return _read(name, stored)[1]
+
+
+def encode_base(name: str, slices: Sequence[Slice]) -> bytes:
+    """The slices follow each other, and cover the table's keys."""
+    return _encode(name, [(of, start.hex(), end.hex(), *rest) for of, start, end, *rest in slices])
+
+
+def read_base(name: str, stored: bytes) -> list[Slice]:
+    return [
+        Slice(of, bytes.fromhex(start), bytes.fromhex(end), items, size)
+        for of, start, end, items, size in _read(name, stored)[0]
+    ]
+
+
+def encode_timeline(timeline: Timeline) -> bytes:
+    head = {
+        "table": table.to_json(timeline.table),
+        "earliest": timeline.earliest,
+        "days": timeline.days,
+    }
+    return _encode(TIMELINES + timeline.name, head)
+
+
+def read_timeline(name: str, stored: bytes) -> Timeline:
+    head, _ = _read(name, stored)
+    return Timeline(
+        name[len(TIMELINES) :], table.from_json(head["table"]), head["earliest"], head["days"]
+    )
+
+
+def encode_retained_point(point: RetainedPoint) -> bytes:
+    head = {
+        "name": point.name,
+        "since": point.since,
+        "note": point.note,
+        "whole_at": point.whole_at,
+    }
+    more = {"moment": list(point.moment), "table": table.to_json(point.table)}
+    return _encode(retained_point_name(point), {**head, **more})
+
+
+def read_retained_point(name: str, stored: bytes) -> RetainedPoint:
+    head, _ = _read(name, stored)
+    moment, of = Moment(*head["moment"]), table.from_json(head["table"])
+    return RetainedPoint(head["name"], moment, head["since"], of, head["note"], head["whole_at"])
+
+
+def _encode(name: str, head: object, entries: Iterable[Entry] = ()) -> bytes:
+    text, pack = orjson.dumps(head), _ENTRY.pack
+    parts = [_HEAD.pack(VERSION, len(text)), text]
+    for key, value in entries:
+        parts += (pack(len(key), len(value)), key, value)
+    content = b"".join(parts)
+    return _checksum(name, content) + content
+
+
+def _checksum(name: str, content: bytes) -> bytes:
+    checksum = xxh3_64(name.encode())
+    checksum.update(content)  # Megabytes: they are not copied for it.
+    return checksum.digest()
+
+
+def _read(name: str, stored: bytes) -> tuple[Any, Iterator[Entry]]:
+    content = stored[_CHECKSUM_BYTES:]
+    if _checksum(name, content) != stored[:_CHECKSUM_BYTES]:
+        raise NotRestorable(f"{name} is damaged: its checksum does not match")
+    version, head_bytes = _HEAD.unpack_from(content)
+    if version != VERSION:
+        raise NotRestorable(f"{name} has format version {version}, this code reads {VERSION}")
+    end = _HEAD.size + head_bytes
+    return orjson.loads(content[_HEAD.size : end]), _entries(content, end)
+
+
+def _entries(content: bytes, position: int) -> Iterator[Entry]:
+    while position < len(content):
+        key_bytes, value_bytes = _ENTRY.unpack_from(content, position)
+        value_at = position + _ENTRY.size + key_bytes
+        position = value_at + value_bytes
+        yield content[value_at - key_bytes : value_at], content[value_at:position]

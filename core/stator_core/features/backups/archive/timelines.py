@@ -1,0 +1,57 @@
+"""Timelines, moments in them, and retained points. All times are stamps of `clock.py`.
+
+A timeline is named `OWNER/NAME`. The owner is drawn by the cluster that writes it, so two clusters
+in one bucket never write, or remove, each other's objects.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from stator_core.model.tables.table import Table
+
+
+class Moment(NamedTuple):
+    """A table with all changes up to and including this stamp."""
+
+    line: str
+    stamp: int
+
+
+class Window(NamedTuple):
+    """The first and the last stamp that can be restored."""
+
+    line: str
+    earliest: int
+    latest: int
+    days: int
+
+
+@dataclass(frozen=True, slots=True)
+class Timeline:
+    """`table` as it was last. The window begins at `earliest`. `days` 0: retained points only."""
+
+    name: str
+    table: Table
+    earliest: int
+    days: int
+
+
+@dataclass(frozen=True, slots=True)
+class RetainedPoint:
+    """Keeps a moment, and all back to `since`. `note` is its maker's JSON.
+
+    `whole_at`: the store has all that it needs, which ends at this stamp. 0: not yet.
+    """
+
+    name: str
+    moment: Moment
+    since: int
+    table: Table
+    note: dict[str, Any] = field(default_factory=dict)
+    whole_at: int = 0
+
+
+class NotRestorable(Exception):
+    """The archive cannot give this moment. The text says why, and names the object."""

@@ -1,0 +1,43 @@
+"""The members that backup requests share: their table, their times, their errors."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Any
+
+from stator_core.errors import TableNotFoundException, ValidationException
+from stator_core.model.tables.table import Table
+
+Members = dict[str, Any]
+LAST_SECOND = 253_402_300_799  # of the year 9999
+
+
+def invalid(text: str) -> ValidationException:
+    return ValidationException(f"Invalid Request: {text}")
+
+
+def not_found(name: str) -> TableNotFoundException:
+    return TableNotFoundException(f"Table not found: {name}")
+
+
+def source_table(tables: Mapping[str, Table], name: str) -> Table:
+    table = tables.get(name)
+    if table is None or table.is_witness or table.shown_status == "CREATING":
+        raise not_found(name)
+    return table
+
+
+def only(members: Members, *names: str) -> Members:
+    return {name: members[name] for name in names if name in members}
+
+
+def in_milliseconds(seconds: float) -> int:
+    """Of any number that a client may send as a time."""
+    return round(min(max(seconds, 0), LAST_SECOND) * 1000)
+
+
+def shown_time(seconds: float) -> str:
+    """As in the text of an error (UNCONFIRMED)."""
+    whole, rest = divmod(in_milliseconds(seconds), 1000)
+    return f"{datetime.fromtimestamp(whole, UTC):%Y-%m-%dT%H:%M:%S}.{rest:03d}Z"

@@ -1,0 +1,1 @@
+"""Capacity: auto scaling, cost estimates, and the quotas of `--strict`."""

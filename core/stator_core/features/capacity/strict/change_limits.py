@@ -1,0 +1,121 @@
+"""How often a table's class, encryption, billing mode and deletion protection may change.
+
+In: a table before and after an UpdateTable. Out: the table with the change in its `history`, or the
+refusal. AWS: Service, account, and table quotas. Invariant: the history has no more entries than
+the rules still look at, seven of a kind at most.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Final
+
+from stator_core.errors import LimitExceededException, ThrottlingException
+from stator_core.model.tables.table import Table
+from stator_core.requests.tables.settings import STANDARD
+
+DAY_SECONDS: Final = 86_400
+CLASS_CHANGES_MAX: Final = 2
+CLASS_DAYS: Final = 30
+ON_DEMAND_SWITCHES_MAX: Final = 4  # in a day
+ENCRYPTION_CHANGES_AT_ONCE_MAX: Final = 4  # in the day that the first of them begins
+ENCRYPTION_PAUSE_SECONDS: Final = 21_600  # before each further one
+PROTECTION_PAUSE_SECONDS: Final = 15
+EXCEEDED: Final = "Subscriber limit exceeded: "
+
+
+@dataclass(frozen=True, slots=True)
+class ChangeLimit:
+    is_changed: Callable[[Table, Table], bool]
+    # Of the table's name, the earlier times and now: those that still count. Raises the refusal.
+    counted: Callable[[str, list[float], float], list[float]]
+
+
+def noted(before: Table, after: Table, now: float) -> Table:
+    """`after`, with what has changed in its history. Raises DynamoDBError."""
+    history = after.history
+    for kind, pace in _PACES.items():
+        if pace.is_changed(before, after):
+            times = pace.counted(after.name, [at for of, at in history if of == kind], now)
+            others = (entry for entry in history if entry[0] != kind)
+            history = (*others, *((kind, at) for at in (*times, now)))
+    return after.changed(history=history)
+
+
+def _of_class(_name: str, times: list[float], now: float) -> list[float]:
+    times = [at for at in times if now - at < CLASS_DAYS * DAY_SECONDS]
+    if len(times) >= CLASS_CHANGES_MAX:
+        raise LimitExceededException(
+            f"{EXCEEDED}Updates to TableClass are limited to {CLASS_CHANGES_MAX} times in "
+            f"{CLASS_DAYS} day(s)."
+        )
+    return times
+
+
+def _of_on_demand(_name: str, times: list[float], now: float) -> list[float]:
+    times = [at for at in times if now - at < DAY_SECONDS]
+    if len(times) >= ON_DEMAND_SWITCHES_MAX:
+        raise LimitExceededException(
+            f"{EXCEEDED}Update to PayPerRequest mode are limited to {ON_DEMAND_SWITCHES_MAX} times "
+            f"in 1 day(s). Last update at {_spoken(times[-1])}. Next update can be made at "
+            f"{_spoken(times[0] + DAY_SECONDS)}."
+        )
+    return times
+
+
+def _of_encryption(_name: str, times: list[float], now: float) -> list[float]:
+    if not times or now >= (end := times[0] + DAY_SECONDS):
+        return []
+    free = min(end, times[-1] + ENCRYPTION_PAUSE_SECONDS)
+    if len(times) >= ENCRYPTION_CHANGES_AT_ONCE_MAX and now < free:
+        raise LimitExceededException(
+            f"{EXCEEDED}Encryption mode changes are limited in the 24h window ending at "
+            f"{_iso(end)}. After the first {ENCRYPTION_CHANGES_AT_ONCE_MAX} change, each "
+            "subsequent change in the same window can be performed at most once every "
+            f"{ENCRYPTION_PAUSE_SECONDS} seconds. Number of updates today: {len(times)}. Last "
+            f"change at {_iso(times[-1])}. Next changes can be made at {_iso(free)}."
+        )
+    return times
+
+
+def _of_protection(name: str, times: list[float], now: float) -> list[float]:
+    if times and now < (free := times[-1] + PROTECTION_PAUSE_SECONDS):
+        raise ThrottlingException(  # The text is captured; the exception is UNCONFIRMED.
+            f"Deletion protection setting for table {name} modified within the previous "
+            f"{PROTECTION_PAUSE_SECONDS * 1000} milliseconds. Please try again after {_iso(free)}"
+        )
+    return []
+
+
+def _changes_encryption(before: Table, after: Table) -> bool:
+    """Naming the present key again counts too."""
+    has_begun = before.change_under_way != after.change_under_way == "ENCRYPTION"
+    return has_begun or before.sse != after.sse
+
+
+# The keys are stored.
+_PACES: Final = {
+    "class": ChangeLimit(
+        lambda a, b: (a.table_class or STANDARD) != (b.table_class or STANDARD), _of_class
+    ),
+    "on-demand": ChangeLimit(
+        lambda a, b: a.billing_mode != b.billing_mode == "PAY_PER_REQUEST", _of_on_demand
+    ),
+    "encryption": ChangeLimit(_changes_encryption, _of_encryption),
+    "protection": ChangeLimit(
+        lambda a, b: a.deletion_protection != b.deletion_protection, _of_protection
+    ),
+}
+
+
+def _spoken(seconds: float) -> str:
+    """`Sat Feb 23 03:07:45 UTC 2019`."""
+    return f"{datetime.fromtimestamp(seconds, UTC):%a %b %d %H:%M:%S UTC %Y}"
+
+
+def _iso(seconds: float) -> str:
+    """`2026-10-09T23:23:37.938Z`."""
+    moment = datetime.fromtimestamp(seconds, UTC).replace(tzinfo=None)
+    return moment.isoformat(timespec="milliseconds") + "Z"

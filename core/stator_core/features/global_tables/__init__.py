@@ -1,0 +1,1 @@
+"""Global tables: the agreement on replicas, batches of items, and strong tables' log."""

@@ -1,0 +1,126 @@
+"""The wire format of a batch of writes for another Region, version 1.
+
+    version u8 | head length u16 | head, JSON | writes
+    write   stamp u64 | region u16 | replaced stamp u64 | replaced region u16 | digest u64
+            | key length u16 | item length u32 | key | item, JSON
+
+Integers are big-endian. A key lacks its table's identifier, which differs by Region. A deletion has
+no item. An *offer* has no items at all, and is answered with the numbers of the writes that would
+win. Regions of two releases exchange these: the head may get members, and nothing else may change.
+"""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+import orjson
+from xxhash import xxh3_64_intdigest
+
+from stator_core.clock import stamp_at
+from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.features.global_tables.membership.repair_rounds import TOMBSTONE_MILLISECONDS
+from stator_core.model.formats.change_format import Version
+from stator_core.model.keys.key_format import IDENTIFIER_BYTES, PREFIX_BYTES
+from stator_core.model.replicas.versions import NEVER_WRITTEN
+from stator_core.model.tables.replication import Replication
+from stator_core.model.tables.table import Table
+
+VERSION: Final = 1
+WRITES_MAX: Final = 512
+STAMP_MAX: Final = 2**63
+DELETION: Final = xxh3_64_intdigest(b"")
+_HEAD = struct.Struct(">BH")
+_WRITE = struct.Struct(">QHQHQHI")
+
+
+class Head(NamedTuple):
+    """The ids are TableIds. So a replica that was removed cannot reach its former peers."""
+
+    table: str
+    source_region: str
+    source_id: str
+    target_id: str
+    is_offer: bool = False
+    forgets_before: int = 0  # of the sender, which tells the age of its data; 0: unknown
+
+
+class Write(NamedTuple):
+    """`replaced` is the version that its writer saw. `digest` is of the item, and breaks ties."""
+
+    key: bytes
+    version: Version
+    replaced: Version
+    digest: int
+    item: bytes
+
+
+def write_of(key: bytes, version: Version, item: bytes, replaced: Version = NEVER_WRITTEN) -> Write:
+    """`key` is the stored one."""
+    return Write(key[IDENTIFIER_BYTES:], version, replaced, xxh3_64_intdigest(item), item)
+
+
+def stored_key(table: Table, write: Write) -> bytes:
+    return table.identifier.to_bytes(IDENTIFIER_BYTES, "big") + write.key
+
+
+def encode(head: Head, writes: Iterable[Write]) -> bytes:
+    text = orjson.dumps(head._asdict())
+    parts = [_HEAD.pack(VERSION, len(text)), text]
+    for key, version, replaced, digest, item in writes:
+        sent = b"" if head.is_offer else item
+        parts += (_WRITE.pack(*version, *replaced, digest, len(key), len(sent)), key, sent)
+    return b"".join(parts)
+
+
+def decode(data: bytes) -> tuple[Head, list[Write]]:
+    """Raises ValidationException."""
+    try:
+        return _decode(data)
+    except (struct.error, ValueError, KeyError, TypeError) as error:
+        raise ValidationException(f"This is no batch of replicated writes: {error}") from None
+
+
+def _decode(data: bytes) -> tuple[Head, list[Write]]:
+    version, head_bytes = _HEAD.unpack_from(data)
+    if version != VERSION:
+        raise ValueError(f"it has version {version}, and this Region reads {VERSION}")
+    at = _HEAD.size + head_bytes
+    members = orjson.loads(data[_HEAD.size : at])
+    head = Head(*(members[name] for name in Head._fields))
+    if list(map(type, head)) != [str, str, str, str, bool, int]:
+        raise ValueError("a member of its head has the wrong type")
+    writes: list[Write] = []
+    while at < len(data):
+        stamp, region, old_stamp, old_region, digest, key_bytes, size = _WRITE.unpack_from(data, at)
+        item_at = at + _WRITE.size + key_bytes
+        at = item_at + size
+        key, item = data[item_at - key_bytes : item_at], data[item_at:at]
+        if at > len(data) or key_bytes < PREFIX_BYTES - IDENTIFIER_BYTES or stamp > STAMP_MAX:
+            raise ValueError(f"write {len(writes) + 1} is damaged")
+        if not head.is_offer and xxh3_64_intdigest(item) != digest:
+            raise ValueError(f"write {len(writes) + 1} does not match its digest")
+        if len(writes) == WRITES_MAX:
+            raise ValueError(f"it has more than {WRITES_MAX} writes")
+        writes.append(Write(key, (stamp, region), (old_stamp, old_region), digest, item))
+    return head, writes
+
+
+def admitted(table: Table | None, head: Head) -> tuple[Table, Replication]:
+    """Raises ResourceNotFoundException unless this table takes from that sender now."""
+    if table is None or table.table_id != head.target_id or table.status.startswith("DELET"):
+        raise ResourceNotFoundException("The replica does not exist in this Region")
+    if table.replication is not None and table.strong is not None:
+        if (head.source_region, head.source_id) != (table.replication.region, table.strong.group):
+            raise ResourceNotFoundException("A strong table takes writes from its journal alone")
+        return table, table.replication
+    peer = table.replication.peer(head.source_region) if table.replication else None
+    if table.replication is None or peer is None or peer.table_id != head.source_id:
+        raise ResourceNotFoundException("This Region does not know the sender as a replica")
+    if peer.is_paused:
+        raise ResourceNotFoundException("This Region has paused the link")
+    oldest = table.replication.forgets_before - stamp_at(TOMBSTONE_MILLISECONDS)
+    if 0 < head.forgets_before < oldest:
+        raise ResourceNotFoundException("The sender's data is older than the deletions kept here")
+    return table, table.replication

@@ -1,0 +1,158 @@
+"""How replicas join and leave, and the descriptor that follows from their agreement.
+
+Invariants: only a member in DELETING loses its data; a replica that was made serves no client until
+it is filled; one that leaves offers all that it holds once more, and goes when every peer has it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Mapping
+from dataclasses import replace
+from typing import Any
+
+from stator_core.errors import ValidationException
+from stator_core.features.global_tables.membership import repair_rounds
+from stator_core.model.replicas import settings
+from stator_core.model.replicas.agreement import Agreement, Member, State
+from stator_core.model.tables.description import DAY_SECONDS, stream_label
+from stator_core.model.tables.replication import NO_MORE, Peer, Replication, region_number
+from stator_core.model.tables.table import StreamSpecification, Table
+
+# Why a table is a replica no more: `Table.parted`.
+ALONE, LEFT, GIVEN_UP, TOO_OLD = "Alone", "Left", "GivenUp", "TooOld"
+REGIONS_MAX = 16
+
+
+def founded(
+    table: Table, key: str, region: str, endpoint: str, now: float, state: State = State.ACTIVE
+) -> Agreement:
+    agreement, added = Agreement(key, {}), int(now * 1000)
+    agreement.add(Member(key, region, endpoint, table.table_id, "", False, added, state))
+    agreement.put("form", settings.form_of(table), now)
+    settings.note(agreement, {}, settings.settings_of(table), now)
+    return agreement
+
+
+def invite(agreement: Agreement, member: Member) -> None:
+    """Raises ValidationException."""
+    if agreement.is_strong:
+        raise ValidationException(NO_MORE)
+    if len(agreement.others()) + 1 >= REGIONS_MAX:
+        raise ValidationException(f"A global table can have at most {REGIONS_MAX} Regions")
+    for name in (each.region for each in agreement.everyone()):
+        if name != member.region and region_number(name) == region_number(member.region):
+            raise ValidationException(
+                f"Items cannot tell the Regions {name} and {member.region} apart, since their "
+                f"names have the same hash. Give {member.region} another name."
+            )
+    agreement.add(member)
+
+
+def check_no_source(agreement: Agreement, key: str, now: float) -> None:
+    for each in (agreement.me, *agreement.others()):
+        if each.is_made and each.source == key and now - each.added / 1000 < DAY_SECONDS:
+            raise ValidationException(
+                "Replica cannot be deleted because it has acted as a source region for new "
+                "replica(s) being added to the table in the last 24 hours."
+            )
+
+
+def advance(
+    agreement: Agreement, table: Table, received: Container[str], delivered: Container[str]
+) -> None:
+    """This member's next step. The keys are of those whose round to it, or from it, is over."""
+    me, partners = agreement.me, agreement.partners()
+    if me.state is State.FILLING and table.status == "ACTIVE":
+        sources = [each for each in partners if each.key == me.source] or partners
+        if all(it.key in received and (me.is_made or it.key in delivered) for it in sources):
+            agreement.move(me.key, State.FILLED)
+    elif me.state is State.FILLED and table.status == "ACTIVE":
+        agreement.move(me.key, State.ACTIVE)
+    elif me.state >= State.LEAVING and all(each.key in delivered for each in partners):
+        agreement.move(me.key, State.GONE)
+    for each in agreement.others():
+        if each.state is State.INVITED and agreement.is_gone(each.source):
+            agreement.move(each.key, State.GONE)
+
+
+def described(
+    table: Table, agreement: Agreement, endpoints: Mapping[str, str], now: float, why: str = ALONE
+) -> Table:
+    """The table under this agreement. `why` is kept where that ends its time as a replica."""
+    me, before = agreement.me, Agreement.of(table)
+    was = before.me.state if before else State.INVITED
+    if me.state is State.GONE or not agreement.others():
+        if State.DELETING in (was, me.state):
+            return table.changed(replication=None, status="DELETING")
+        if was is State.LEAVING:
+            why = LEFT
+        elif me.state is State.GONE and why == ALONE:
+            why = GIVEN_UP
+        return table.changed(replication=None, parted=table.parted and why)
+    table = with_stream(table, now)
+    if me.is_made and was < me.state == State.FILLED:
+        table = announced(table)
+    peers = [as_peer(table, each, endpoints, now) for each in agreement.partners()]
+    if me.state > was and me.state >= State.LEAVING:
+        peers = [repair_rounds.begun(each, now) for each in peers]
+    replication = Replication(
+        me.region,
+        tuple(peers),
+        repair_rounds.forgets_before(agreement, now),
+        agreement.stored(),
+        status=table_status(agreement),
+        is_closed=me.state is State.DELETING or (me.is_made and me.state < State.FILLED),
+        shown=shown_members(agreement),
+    )
+    return table.changed(replication=replication, parted=ALONE if peers else table.parted)
+
+
+def replica_status(agreement: Agreement, member: Member) -> str:
+    if member.state is State.ACTIVE:
+        return "UPDATING" if agreement.get(f"updating:{member.key}") else "ACTIVE"
+    return "CREATING" if member.state < State.ACTIVE else "DELETING"
+
+
+def with_stream(table: Table, now: float) -> Table:
+    if table.stream is not None:
+        return table
+    stream, label = StreamSpecification(True, settings.STREAM_VIEW), stream_label(now)
+    return announced(table.changed(stream=stream, latest_stream_label=label, stream_tags=()))
+
+
+def announced(table: Table) -> Table:
+    """It is ACTIVE again once every partition and gateway knows it like this."""
+    if table.status != "ACTIVE":
+        return table
+    return table.changed(status="UPDATING", change_under_way="STREAM")
+
+
+def as_peer(table: Table, member: Member, endpoints: Mapping[str, str], now: float) -> Peer:
+    peer = table.replication.peer(member.region) if table.replication else None
+    if peer is None or peer.table_id != member.table_id:
+        peer = repair_rounds.begun(Peer(member.region, member.endpoint, member.table_id), now)
+    return replace(peer, endpoint=endpoints.get(member.region, peer.endpoint))
+
+
+def table_status(agreement: Agreement) -> str | None:
+    me = agreement.me
+    if me.state is State.DELETING:
+        return "DELETING"
+    if me.is_made and me.state < State.ACTIVE:
+        return "CREATING"
+    fills = any(it.source == me.key and it.state < State.ACTIVE for it in agreement.others())
+    return "UPDATING" if fills or me.state is not State.ACTIVE else None
+
+
+def shown_members(agreement: Agreement) -> dict[str, Any]:
+    own = settings.desired_settings_of(agreement, agreement.own)
+    mode = {"GlobalTableSettingsReplicationMode": "ENABLED_WITH_OVERRIDES"}
+    replicas = [
+        {"RegionName": each.region, "ReplicaStatus": replica_status(agreement, each), **mode}
+        | settings.shown_differences(settings.desired_settings_of(agreement, each.key), own)
+        for each in agreement.partners()
+    ]
+    shown: dict[str, Any] = {"GlobalTableVersion": "2019.11.21", "Replicas": replicas, **mode}
+    if (is_unguarded := agreement.get(f"unguarded:{agreement.own}")) is not None:
+        shown["DisassociationProtectionEnabled"] = not is_unguarded
+    return shown

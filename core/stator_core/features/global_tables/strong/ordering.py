@@ -1,0 +1,38 @@
+"""The leader's conflict check of each request. It needs no items, so a witness can lead.
+
+Invariant: between the index that a write is based on and its own, no entry writes its item. So a
+write that is sent twice is taken once, and one that was turned back is never taken in that term.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+
+from stator_core.features.global_tables.strong.messages import Kind, LogRequest, request_bytes
+from stator_core.raft.raft import Raft
+
+REMEMBERED_KEYS_MAX = 20_000
+
+
+class Ordering:
+    """For one term. Any item may have been written up to `_floor`."""
+
+    def __init__(self, raft: Raft) -> None:
+        self.term = raft.term
+        self._raft = raft
+        self._floor = raft.last_index
+        self._written: OrderedDict[bytes, int] = OrderedDict()
+
+    def take(self, now: int, ask: LogRequest) -> int | None:
+        """The index that a write must be based on, if it is turned back. Raises Refusal."""
+        if ask.kind is Kind.READ:
+            self._raft.read_index(now, ask)
+            return None
+        last = self._written.get(ask.key, self._floor)
+        if ask.kind is Kind.WRITE and ask.based_on < last:
+            return last
+        self._written[ask.key] = self._raft.propose(now, request_bytes(ask))
+        self._written.move_to_end(ask.key)
+        if len(self._written) > REMEMBERED_KEYS_MAX:
+            _, self._floor = self._written.popitem(last=False)
+        return None

@@ -1,0 +1,83 @@
+"""The sketches of all processes, merged by minute, for a day and within a bound of memory.
+
+In: what key counters report, and when. Out: the sketches of a span of time. A setting is part of
+the key, so insights that are switched off and on again begin empty. Invariant: it holds no more
+than `bytes_max`; the oldest minutes go first.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator
+from typing import Final
+
+from stator_core.features.monitoring.insights.key_counter import (
+    Grain,
+    Measure,
+    SketchDelta,
+    Weights,
+)
+from stator_core.features.monitoring.insights.sketch import Sketch
+from stator_core.model.tables.table import Insight
+
+MINUTE: Final = 60
+KEPT_SECONDS: Final = 86_400
+BYTES_MAX: Final = 32 << 20
+# What Python takes beside a key's own bytes, and for a sketch without keys.
+KEY_BYTES: Final = 110
+SKETCH_BYTES: Final = 600
+
+Line = tuple[Insight, Measure, Grain]
+
+
+class History:
+    def __init__(self, bytes_max: int = BYTES_MAX) -> None:
+        self._bytes_max = bytes_max
+        self._lines: dict[Line, dict[int, Sketch[bytes]]] = {}
+        self._ages: deque[tuple[int, Line]] = deque()  # in the order of their making
+        self.bytes = 0
+
+    def take(self, delta: SketchDelta, now: float) -> None:
+        line, minute = (delta.insight, delta.measure, delta.grain), int(now // MINUTE) * MINUTE
+        minutes = self._lines.setdefault(line, {})
+        sketch = minutes.get(minute)
+        if sketch is None:
+            sketch = minutes[minute] = Sketch()
+            self._ages.append((minute, line))
+        else:
+            self.bytes -= _bytes_of(sketch)
+        sketch.merge(delta.sketch)
+        sketch.trim()
+        self.bytes += _bytes_of(sketch)
+        self.forget(now)
+
+    def forget(self, now: float) -> None:
+        """Drop what is too old, or too much."""
+        ages = self._ages
+        while ages and (self.bytes > self._bytes_max or ages[0][0] < now - KEPT_SECONDS):
+            minute, line = ages.popleft()
+            self.bytes -= _bytes_of(self._lines[line].pop(minute))
+            if not self._lines[line]:
+                del self._lines[line]
+
+    def minutes(
+        self, insight: Insight, weights: Weights, grain: Grain, start: float, end: float
+    ) -> Iterator[tuple[int, Sketch[bytes], float]]:
+        """The sketches of the minutes that overlap [start, end), each with its weight."""
+        for measure, weight in weights.items():
+            for minute, sketch in self._lines.get((insight, measure, grain), {}).items():
+                if start - MINUTE < minute < end:
+                    yield minute, sketch, weight
+
+    def over(
+        self, insight: Insight, weights: Weights, grain: Grain, start: float, end: float
+    ) -> Sketch[bytes]:
+        """The same as one sketch."""
+        whole: Sketch[bytes] = Sketch()
+        for _, sketch, weight in self.minutes(insight, weights, grain, start, end):
+            whole.merge(sketch, weight)
+        return whole
+
+
+def _bytes_of(sketch: Sketch[bytes]) -> int:
+    return SKETCH_BYTES + KEY_BYTES * len(sketch.counts) + sum(map(len, sketch.counts))

@@ -1,0 +1,1 @@
+"""The data model: values, keys, tables, expressions, policies, and the bytes that store them."""

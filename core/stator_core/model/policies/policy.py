@@ -1,0 +1,81 @@
+"""A parsed policy: its statements, ready to be evaluated. `documents.py` makes them."""
+
+from __future__ import annotations
+
+import enum
+from dataclasses import dataclass, field
+
+from stator_core.model.policies.checks import Condition, Resources
+from stator_core.model.policies.context import Context
+from stator_core.model.policies.wildcards import Matcher
+
+
+class Kind(enum.StrEnum):
+    """What a document is for. An identity policy may also serve as a boundary or in a session."""
+
+    IDENTITY = "identity"
+    BOUNDARY = "boundary"
+    SESSION = "session"
+    RESOURCE = "resource"
+    TRUST = "trust"
+
+
+class PolicyRefused(ValueError):
+    """A document that is no policy. `place` is a line and column, or a path to a member."""
+
+    def __init__(self, place: str, reason: str) -> None:
+        super().__init__(f"{place}: {reason}")
+        self.place = place
+        self.reason = reason
+
+
+class PolicyTooLarge(PolicyRefused):
+    """AWS answers this one with an error of its own."""
+
+
+@dataclass(frozen=True, slots=True)
+class Principals:
+    """A statement's Principal, or its NotPrincipal if `negated`. An account is its root's ARN."""
+
+    negated: bool
+    everyone: bool
+    aws: frozenset[str]
+    federated: frozenset[str]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Statement:
+    number: int  # from 1
+    sid: str
+    allows: bool
+    names_action: Matcher  # takes the action in small letters
+    resources: Resources | None  # a trust policy has none
+    principals: Principals | None  # only resource and trust policies have them
+    conditions: tuple[Condition, ...]
+    actions: tuple[str, ...] = ()  # as they are written; none for a NotAction
+
+    def applies(self, resource: str, context: Context) -> bool:
+        """Whether the resource and all conditions match."""
+        if self.resources is not None and not self.resources.cover(resource, context):
+            return False
+        return all(condition.holds(context) for condition in self.conditions)
+
+
+@dataclass(frozen=True, slots=True)
+class Policy:
+    """Two are equal if their kind and text are."""
+
+    kind: Kind
+    text: str
+    statements: tuple[Statement, ...] = field(compare=False, repr=False)
+
+    @property
+    def size(self) -> int:
+        """Characters without white space, as IAM's quotas count."""
+        return sum(map(len, self.text.split()))
+
+    @property
+    def principal_arns(self) -> frozenset[str]:
+        """The accounts, users, roles and sessions that it names."""
+        named = (one.principals.aws for one in self.statements if one.principals)
+        return frozenset().union(*named)

@@ -1,0 +1,402 @@
+"""The table descriptor: what CreateTable made and everything that follows from it.
+
+Made by `requests/tables/create_table.py`, changed by `requests/tables/update_table.py`, stored by
+the catalog as JSON (`to_json`, `from_json`; version 1), read by every item request. Descriptors are
+immutable: a change makes a new one. Invariant: an index that the descriptor names has an identifier
+that no other table or index ever had, so a key on disk says which definition wrote it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, fields, replace
+from typing import Any, Literal
+
+import orjson
+
+from stator_core.model.tables.replication import Replication, Strong, replication_of
+
+KeyType = Literal["S", "N", "B"]
+# What is changing in a table, apart from its indexes: `status.py` refuses changes by it.
+ChangeUnderWay = Literal["THROUGHPUT", "BILLING_MODE", "STREAM", "TABLE_CLASS", "ENCRYPTION"]
+DESCRIPTOR_VERSION = 1
+# A stream's tags are stored among its table's, behind this, which no client's key may begin with.
+# So a process that knows nothing of them reads the descriptor, and hands it on whole.
+STREAM_TAG = "aws:stream:"
+ARCHIVE_TAG = "aws:archive"  # likewise: "DAYS LINE", where the table feeds a line
+FILL_TAG = "aws:fill"  # likewise
+REPLICATION_TAG = "aws:replication"  # likewise
+PARTED_TAG = "aws:parted"  # likewise
+HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
+INSIGHTS_TAG = "aws:insights"  # likewise
+POLICIES_TAG = "aws:policies"  # likewise
+KEY_TAG = "aws:key"  # likewise
+ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
+
+
+@dataclass(frozen=True, slots=True)
+class KeyAttribute:
+    """One attribute of a key, with the type that AttributeDefinitions give it."""
+
+    name: str
+    type: KeyType
+
+
+@dataclass(frozen=True, slots=True)
+class KeySchema:
+    """The HASH attributes and the RANGE attributes of a table or an index, in order.
+
+    A table or a local index has one HASH and at most one RANGE attribute; a global index has up to
+    four of each.
+    """
+
+    hash: tuple[KeyAttribute, ...]
+    range: tuple[KeyAttribute, ...] = ()
+
+    @property
+    def attributes(self) -> tuple[KeyAttribute, ...]:
+        return self.hash + self.range
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        return tuple(attribute.name for attribute in self.hash + self.range)
+
+
+@dataclass(frozen=True, slots=True)
+class IndexProjection:
+    """What of an item an index entry holds, beside the keys of index and table."""
+
+    type: Literal["ALL", "KEYS_ONLY", "INCLUDE"]
+    non_key_attributes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Throughput:
+    """Provisioned units per second, and the times of their last changes (epoch seconds)."""
+
+    read_capacity_units: int = 0
+    write_capacity_units: int = 0
+    last_increase: float | None = None
+    last_decrease: float | None = None
+    decreases_today: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class OnDemandThroughput:
+    """Caps of an on-demand table or index; None where the caller set none."""
+
+    max_read_request_units: int | None = None
+    max_write_request_units: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Index:
+    """A secondary index. `identifier` stands in the keys of its entries."""
+
+    name: str
+    kind: Literal["LOCAL", "GLOBAL"]
+    identifier: int
+    key_schema: KeySchema
+    projection: IndexProjection
+    status: str = "ACTIVE"
+    backfilling: bool | None = None
+    throughput: Throughput = Throughput()
+    on_demand_throughput: OnDemandThroughput | None = None
+    warm_throughput: tuple[int, int] | None = None  # (read units, write units) per second
+
+    @property
+    def is_global(self) -> bool:
+        return self.kind == "GLOBAL"
+
+
+@dataclass(frozen=True, slots=True)
+class StreamSpecification:
+    enabled: bool
+    view_type: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class TimeToLive:
+    """The TTL setting. `status` is DynamoDB's; `modified` is the time of the last change."""
+
+    attribute_name: str
+    status: Literal["ENABLING", "ENABLED", "DISABLING", "DISABLED"]
+    modified: float
+
+
+@dataclass(frozen=True, slots=True)
+class Fill:
+    """A restore or an import gives a new table its items. It stays CREATING until `is_done`."""
+
+    restore_summary: dict[str, Any] | None = None
+    is_done: bool = False
+    partitions: int = 1  # that it and each global index begin with; 0: its size is not known yet
+
+
+@dataclass(frozen=True, slots=True)
+class Insight:
+    """Contributor insights are on for the table or global index of this identifier."""
+
+    identifier: int
+    mode: str
+    since: int  # milliseconds since 1970
+
+
+@dataclass(frozen=True, slots=True)
+class ResourcePolicy:
+    """A checked policy: of the table and its indexes, or of the stream of this label."""
+
+    document: str
+    revision: str
+    stream_label: str | None = None
+
+
+@dataclass(frozen=True)
+class Table:
+    """Everything known of a table but its items. Times are epoch seconds with a fraction of ms."""
+
+    name: str
+    identifier: int
+    table_id: str  # a UUID, as DescribeTable shows it
+    arn: str
+    key_schema: KeySchema
+    attribute_definitions: tuple[KeyAttribute, ...]
+    created: float
+    status: str = "CREATING"
+    local_indexes: tuple[Index, ...] = ()
+    global_indexes: tuple[Index, ...] = ()
+    billing_mode: str = "PROVISIONED"
+    # When the table last became PAY_PER_REQUEST; shown as BillingModeSummary. A table that was
+    # always PROVISIONED has none (as DynamoDB answers, captured 2026-10).
+    last_update_to_pay_per_request: float | None = None
+    throughput: Throughput = Throughput()
+    on_demand_throughput: OnDemandThroughput | None = None
+    # (read, write) units per second, once anything raised them over what the billing mode implies.
+    warm_throughput: tuple[int, int] | None = None
+    stream: StreamSpecification | None = None  # None: no stream, or one that was disabled
+    latest_stream_label: str | None = None  # outlives the stream, as DescribeTable shows it
+    table_class: str | None = None  # None: never set, shown as nothing
+    table_class_updated: float | None = None
+    deletion_protection: bool = False
+    sse: dict[str, Any] | None = None  # SSESpecification as given
+    # The key that `sse` has selected at a key source. None: it was not looked up at any. With
+    # None and "", the default key wraps its data keys.
+    key_name: str | None = None
+    time_to_live: TimeToLive | None = None
+    tags: tuple[tuple[str, str], ...] = ()
+    stream_tags: tuple[tuple[str, str], ...] = ()  # of the stream of `latest_stream_label`
+    resource_policy: str | None = None  # as earlier releases stored it, unchecked: never in force
+    policies: tuple[ResourcePolicy, ...] = ()
+    fill: Fill | None = None
+    change_under_way: ChangeUnderWay | None = None
+    archive_line: str | None = None  # the line of the archive that its changes go to
+    recovery_days: int = 0  # 0: no point-in-time recovery; a line is then fed only for a backup
+    replication: Replication | None = None  # None: no global table. One has a stream.
+    parted: str | None = None  # None: it never had another replica; else why it has none now
+    history: tuple[
+        tuple[str, float], ...
+    ] = ()  # the changes that `strict/change_limits.py` still counts
+    insights: tuple[Insight, ...] = ()  # may name an index that is gone
+
+    # Derived values, filled once: the hot path asks for them on every request.
+    indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
+    index_key_names: tuple[str, ...] = field(init=False, compare=False, repr=False)
+    key_attributes: tuple[KeyAttribute, ...] = field(init=False, compare=False, repr=False)
+    key_names: tuple[str, ...] = field(init=False, compare=False, repr=False)
+    hash_key: KeyAttribute = field(init=False, compare=False, repr=False)
+    range_key: KeyAttribute | None = field(init=False, compare=False, repr=False)
+    stream_view: str | None = field(init=False, compare=False, repr=False)  # None: no stream
+    # The attribute whose times the service deletes by; None: it deletes nothing.
+    expires_by: str | None = field(init=False, compare=False, repr=False)
+    is_plain: bool = field(init=False, compare=False, repr=False)  # nothing follows from a write
+    is_served: bool = field(init=False, compare=False, repr=False)  # clients reach its items
+    strong: Strong | None = field(init=False, compare=False, repr=False)
+
+    def __post_init__(self) -> None:
+        assert len(self.key_schema.hash) == 1
+        assert len(self.key_schema.range) <= 1
+        set_derived = object.__setattr__  # The class is frozen; these follow from the fields above.
+        set_derived(self, "indexes", self.local_indexes + self.global_indexes)
+        index_key_names = (name for index in self.indexes for name in index.key_schema.names)
+        set_derived(self, "index_key_names", tuple(index_key_names))
+        set_derived(self, "key_attributes", self.key_schema.attributes)
+        set_derived(self, "key_names", self.key_schema.names)
+        set_derived(self, "hash_key", self.key_schema.hash[0])
+        set_derived(self, "range_key", self.key_schema.range[0] if self.key_schema.range else None)
+        stream = self.stream
+        set_derived(self, "stream_view", stream.view_type if stream and stream.enabled else None)
+        ttl = self.time_to_live
+        in_force = ttl is not None and ttl.status in ("ENABLING", "ENABLED")
+        set_derived(self, "expires_by", ttl.attribute_name if ttl and in_force else None)
+        plain = not self.indexes and self.stream_view is None and self.expires_by is None
+        set_derived(self, "is_plain", plain and not (self.archive_line or self.replication))
+        is_closed = self.replication is not None and self.replication.is_closed
+        set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
+        set_derived(self, "strong", self.replication.strong if self.replication else None)
+
+    @property
+    def is_witness(self) -> bool:
+        """It holds a strong table's log and the name. To clients it does not exist."""
+        own = self.replication
+        return own is not None and own.strong is not None and own.strong.witness == own.region
+
+    @property
+    def shown_status(self) -> str:
+        """As clients know it."""
+        if self.replication is None or self.status == "DELETING":
+            return self.status
+        return self.replication.status or self.status
+
+    @property
+    def is_being_filled(self) -> bool:
+        return self.fill is not None and not self.fill.is_done
+
+    @property
+    def partitions_on_creation(self) -> int:
+        return 1 if self.fill is None else self.fill.partitions
+
+    def index(self, name: str) -> Index | None:
+        """The index of that name, or None."""
+        for index in self.indexes:
+            if index.name == name:
+                return index
+        return None
+
+    def insight(self, index: Index | None) -> Insight | None:
+        """The setting of a global index, or of the table itself; None: off."""
+        identifier = (index or self).identifier
+        return next((each for each in self.insights if each.identifier == identifier), None)
+
+    def policy_of(self, stream_label: str | None) -> ResourcePolicy | None:
+        """That of a stream, or with None the table's own."""
+        for each in self.policies:
+            if each.stream_label == stream_label:
+                return each
+        return None
+
+    def policy_text(self, stream_label: str | None) -> str | None:
+        policy = self.policy_of(stream_label)
+        return None if policy is None else policy.document
+
+    def changed(self, **changes: Any) -> Table:
+        """A copy with these fields changed."""
+        return replace(self, **changes)
+
+    def unarchived(self) -> Table:
+        """A copy that feeds no line."""
+        return replace(self, archive_line=None, recovery_days=0)
+
+
+_STORED = tuple(each.name for each in fields(Table) if each.init)
+
+
+def to_json(table: Table) -> dict[str, Any]:
+    """The stored form: the fields by name, with the descriptor version."""
+    # Every report of a busy replica has it: `dataclasses.asdict` would take four times as long.
+    written = orjson.dumps({name: getattr(table, name) for name in _STORED})
+    stored: dict[str, Any] = orjson.loads(written)
+    stored["tags"] += [[STREAM_TAG + key, value] for key, value in stored.pop("stream_tags")]
+    if (fill := stored.pop("fill")) is not None:
+        stored["tags"].append([FILL_TAG, orjson.dumps(fill).decode()])
+    if (replication := stored.pop("replication")) is not None:
+        if replication["strong"] is None:  # Older processes refuse a member that they do not know.
+            del replication["strong"]
+        stored["tags"].append([REPLICATION_TAG, orjson.dumps(replication).decode()])
+    if (parted := stored.pop("parted")) is not None:
+        stored["tags"].append([PARTED_TAG, parted])
+    if (key_name := stored.pop("key_name")) is not None:
+        stored["tags"].append([KEY_TAG, key_name])
+    if history := stored.pop("history"):
+        stored["tags"].append([HISTORY_TAG, orjson.dumps(history).decode()])
+    if insights := stored.pop("insights"):
+        stored["tags"].append([INSIGHTS_TAG, orjson.dumps(insights).decode()])
+    if policies := stored.pop("policies"):
+        stored["tags"].append([POLICIES_TAG, orjson.dumps(policies).decode()])
+    line, days = stored.pop("archive_line"), stored.pop("recovery_days")
+    if line is not None:
+        stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
+    stored["descriptor_version"] = DESCRIPTOR_VERSION
+    return stored
+
+
+def from_json(stored: dict[str, Any]) -> Table:
+    """Read what `to_json` wrote. Raises ValueError for a version that this code does not know."""
+    version = stored.get("descriptor_version")
+    if version != DESCRIPTOR_VERSION:
+        raise ValueError(
+            f"table descriptor version {version!r}, this code reads {DESCRIPTOR_VERSION}"
+        )
+    members = {name: value for name, value in stored.items() if name != "descriptor_version"}
+    members["key_schema"] = _key_schema(members["key_schema"])
+    members["attribute_definitions"] = tuple(
+        KeyAttribute(**attribute) for attribute in members["attribute_definitions"]
+    )
+    for name in ("local_indexes", "global_indexes"):
+        members[name] = tuple(_index(index) for index in members[name])
+    members["throughput"] = Throughput(**members["throughput"])
+    members["on_demand_throughput"] = _on_demand(members["on_demand_throughput"])
+    members["warm_throughput"] = _pair(members["warm_throughput"])
+    if members["stream"] is not None:
+        members["stream"] = StreamSpecification(**members["stream"])
+    if members["time_to_live"] is not None:
+        members["time_to_live"] = TimeToLive(**members["time_to_live"])
+    tags = [each for each in stored["tags"] if each[0] != ARCHIVE_TAG]
+    if len(tags) != len(stored["tags"]):
+        days, members["archive_line"] = dict(stored["tags"])[ARCHIVE_TAG].split(" ")
+        members["recovery_days"] = int(days)
+    if fill := dict(tags).get(FILL_TAG):
+        members["fill"] = Fill(**orjson.loads(fill))
+        tags = [each for each in tags if each[0] != FILL_TAG]
+    if replication := dict(tags).get(REPLICATION_TAG):
+        members["replication"] = replication_of(orjson.loads(replication))
+        tags = [each for each in tags if each[0] != REPLICATION_TAG]
+    if parted := dict(tags).get(PARTED_TAG):
+        members["parted"] = parted
+        tags = [each for each in tags if each[0] != PARTED_TAG]
+    if (key_name := dict(tags).get(KEY_TAG)) is not None:
+        members["key_name"] = key_name
+        tags = [each for each in tags if each[0] != KEY_TAG]
+    if history := dict(tags).get(HISTORY_TAG):
+        members["history"] = tuple((kind, time) for kind, time in orjson.loads(history))
+        tags = [each for each in tags if each[0] != HISTORY_TAG]
+    if insights := dict(tags).get(INSIGHTS_TAG):
+        members["insights"] = tuple(Insight(**each) for each in orjson.loads(insights))
+        tags = [each for each in tags if each[0] != INSIGHTS_TAG]
+    if policies := dict(tags).get(POLICIES_TAG):
+        members["policies"] = tuple(ResourcePolicy(**each) for each in orjson.loads(policies))
+        tags = [each for each in tags if each[0] != POLICIES_TAG]
+    members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
+    members["stream_tags"] = tuple(
+        (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)
+    )
+    return Table(**members)
+
+
+def _key_schema(stored: dict[str, Any]) -> KeySchema:
+    return KeySchema(
+        hash=tuple(KeyAttribute(**attribute) for attribute in stored["hash"]),
+        range=tuple(KeyAttribute(**attribute) for attribute in stored["range"]),
+    )
+
+
+def _index(stored: dict[str, Any]) -> Index:
+    projection = stored["projection"]
+    return Index(
+        **{
+            **stored,
+            "key_schema": _key_schema(stored["key_schema"]),
+            "projection": IndexProjection(
+                projection["type"], tuple(projection["non_key_attributes"])
+            ),
+            "throughput": Throughput(**stored["throughput"]),
+            "on_demand_throughput": _on_demand(stored["on_demand_throughput"]),
+            "warm_throughput": _pair(stored["warm_throughput"]),
+        }
+    )
+
+
+def _on_demand(stored: dict[str, Any] | None) -> OnDemandThroughput | None:
+    return None if stored is None else OnDemandThroughput(**stored)
+
+
+def _pair(stored: list[int] | None) -> tuple[int, int] | None:
+    return None if stored is None else (stored[0], stored[1])

@@ -1,0 +1,185 @@
+"""Refuses a request that names a table of another Region or account.
+
+With `--regions` every table in the catalog is this Region's. With `--strict` alone one catalog has
+the tables of all Regions, and each belongs to the Region of its ARN. Otherwise all Regions are one,
+and there is no resolver. Another Region's table is refused as if there were none.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+from stator_core import errors
+from stator_core.errors import DynamoDBError, ResourceNotFoundException, ValidationException
+from stator_core.model.feeds import stream
+from stator_core.model.tables import status
+from stator_core.model.tables.arn import region_of
+from stator_core.model.tables.table import Table
+from stator_core.requests.members.constraints import table_name_of
+from stator_core.requests.references import members
+from stator_core.requests.references.members import Body, Reference
+from stator_core.requests.transactions import transact_get_items, transact_write_items
+from stator_core.services import SCALING, ServiceError
+
+Find = Callable[[str], Table | None]
+
+# What these name is found by its whole ARN, and may outlive its table.
+_EXACT: Final = frozenset(("StreamArn", "BackupArn", "ExportArn", "ImportArn"))
+_RESTORES: Final = frozenset(
+    ("RestoreTableFromBackup", "RestoreTableToPointInTime", "StatorRestore")
+)
+_OF_BACKUPS: Final = ("CreateBackup", "DescribeContinuousBackups", "UpdateContinuousBackups")
+_OF_TAGS: Final = ("TagResource", "UntagResource", "ListTagsOfResource")
+_OF_ITEMS: Final = members.OF_ONE_TABLE | members.BATCHES | members.TRANSACTIONS
+# They stand in for statements on another Region's table. No table can have this name.
+READS_NOTHING: Final = 'SELECT * FROM "aws:elsewhere"'
+WRITES_NOTHING: Final = 'DELETE FROM "aws:elsewhere" WHERE k = 1'
+
+
+def is_foreign(find: Find, region: str, arn: str) -> bool:
+    """Whether the ARN of a table, or of its stream, is another Region's.
+
+    The ARN that a table here has never is: it keeps that which it was created with.
+    """
+    return region_of(arn) != region and not _is_of(find(_table_in(arn)), arn)
+
+
+@dataclass(frozen=True, slots=True)
+class Resolver:
+    """`has_regions`: the server runs with `--regions`."""
+
+    find: Find
+    account: str
+    has_regions: bool
+
+    def resolved(self, operation: str, body: Body, region: str) -> Body:
+        """The body to execute for a caller in `region`. Raises DynamoDBError."""
+        if operation in members.STATEMENTS:
+            return self._without_foreign_statements(operation, body, region)
+        for reference in members.references(operation, body):
+            if not self._may_be_anywhere(operation, reference):
+                self._check(operation, body, reference, region)
+        return body
+
+    def is_elsewhere(self, text: str, region: str) -> bool:
+        """Whether this name, ARN or ResourceId is of something that `region` does not have."""
+        if _is_arn(text) and self.has_regions:
+            return is_foreign(self.find, region, text)
+        if _is_arn(text) and region_of(text) != region:
+            return True
+        table = self.find(_table_in(text))
+        return not self.has_regions and table is not None and region_of(table.arn) != region
+
+    def _may_be_anywhere(self, operation: str, reference: Reference) -> bool:
+        if operation in _RESTORES and reference.member == "BackupArn":
+            return True
+        if self.has_regions:
+            return reference.member in _EXACT or reference.member == "SourceTableArn"
+        is_filter = operation.startswith(("List", f"{SCALING}:Describe"))
+        return is_filter and not _is_arn(reference.text)
+
+    def _check(self, operation: str, body: Body, reference: Reference, region: str) -> None:
+        member, text = reference
+        if member in _EXACT:
+            if _is_arn(text) and region_of(text) != region:
+                raise _not_found(operation, reference)
+            return
+        if member == "SourceTableArn" and _is_arn(text):
+            region = region_of(text)  # A restore may read in any Region, but in that one.
+        if self.is_elsewhere(text, region):
+            if member == "TargetTableName" or operation == "CreateTable":
+                raise self._not_creatable(text, region)
+            if operation in members.TRANSACTIONS:  # These have words of their own for an ARN.
+                module = transact_get_items if "Get" in operation else transact_write_items
+                module.parse(body, lambda arn: self.is_elsewhere(arn, region))
+            raise _not_found(operation, reference)
+        if self._is_of_another_account(text):
+            raise errors.AccessDeniedException("Access is denied")
+
+    def _is_of_another_account(self, text: str) -> bool:
+        """A table keeps its ARN where the server is started with another account."""
+        owner = text.split(":")[4] if _is_arn(text) else ""
+        is_other = owner.isdecimal() and owner != self.account
+        return is_other and not _is_of(self.find(_table_in(text)), text)
+
+    def _not_creatable(self, text: str, region: str) -> ValidationException:
+        """Not ResourceInUseException, which programs take for a table that they can use."""
+        table = self.find(_table_in(text))
+        if table is None or self.has_regions or (owner := region_of(table.arn)) == region:
+            return ValidationException(
+                f"1 validation error detected: Value '{text}' at 'tableName' failed to satisfy "
+                "constraint: Invalid AWS region"
+            )
+        return ValidationException(
+            f"Table {table.name} exists in Region {owner}, and this server has one table of a "
+            f"name. For another in {region}, start a server for each Region, with --regions."
+        )
+
+    def _without_foreign_statements(self, operation: str, body: Body, region: str) -> Body:
+        """So each of the three operations says in its own way that there is no such table."""
+        own, member = partial(self._own_statement, region), members.STATEMENTS[operation]
+        if member is None:
+            return own(body)
+        listed = body.get(member)
+        if not isinstance(listed, list) or len(listed) > members.PARTS_MAX:
+            return body
+        return {**body, member: [own(it) if isinstance(it, dict) else it for it in listed]}
+
+    def _own_statement(self, region: str, asked: Body) -> Body:
+        text = asked.get("Statement")
+        if self.has_regions and not (isinstance(text, str) and "arn:" in text):
+            return asked
+        verb, table = members.verb_and_table(text) or ("", "")
+        if not self.is_elsewhere(table, region) and not self._is_of_another_account(table):
+            return asked
+        rest = {name: value for name, value in asked.items() if name != "Parameters"}
+        return rest | {"Statement": READS_NOTHING if verb == "SELECT" else WRITES_NOTHING}
+
+
+def _is_arn(text: str) -> bool:
+    return text.startswith("arn:") and text.count(":") >= 5
+
+
+def _is_of(table: Table | None, arn: str) -> bool:
+    return table is not None and f"{arn}/".startswith(f"{table.arn}/")
+
+
+def _table_in(text: str) -> str:
+    """The table's name in a name, an ARN or a ResourceId."""
+    resource = text.split(":", 5)[5] if _is_arn(text) else text
+    return resource.split("/")[1] if resource.startswith("table/") else resource
+
+
+def _not_found(operation: str, reference: Reference) -> DynamoDBError:
+    """What the operation says of something that does not exist."""
+    member, text = reference
+    match member:
+        case "StreamArn" if operation == "GetShardIterator":
+            return ResourceNotFoundException(stream.NO_STREAM)
+        case "StreamArn":
+            return stream.not_found(text)
+        case "BackupArn":
+            return errors.BackupNotFoundException(f"Backup not found: {text}")
+        case "ExportArn":
+            return errors.ExportNotFoundException(f"Export not found: Export not found: {text}")
+        case "ImportArn":
+            said = f"Import not found: Import with arn: {text} doesn't exist"
+            return errors.ImportNotFoundException(said)
+        case "ResourceId" if operation == f"{SCALING}:RegisterScalableTarget":
+            return ValidationException(f"DynamoDB table does not exist: {text}")
+        case "ResourceId":
+            said = f"No scalable target found for service namespace: dynamodb, resource ID: {text}"
+            return ServiceError("ObjectNotFoundException", said)
+        case "TableArn" | "SourceTableArn" | "SourceTableName":
+            return errors.TableNotFoundException(f"Table not found: {text}")
+    if operation in _OF_ITEMS:
+        return ResourceNotFoundException("Requested resource not found")
+    if operation in _OF_TAGS:
+        said = f"Invalid TableArn: Invalid ResourceArn provided as input {text}"
+        return ValidationException(said)
+    if operation in _OF_BACKUPS:
+        return errors.TableNotFoundException(f"Table not found: {table_name_of(text)}")
+    return status.not_found(text)

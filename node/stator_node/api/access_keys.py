@@ -1,0 +1,185 @@
+"""Who may sign requests: access keys from a file, from the environment, or any key at all.
+
+Read by `sigv4.py`, wired by `local.py`. The forms of the text are in `access_key_forms.py`. A
+changed file is taken over while running; one that is empty or cannot be read changes nothing.
+These keys are administrators'. Those of the account (`accounts/account_cache.py`) are found after
+them. Invariant: `generation` grows and watchers are called whenever any key changed, so caches
+know.
+"""
+
+from __future__ import annotations
+
+import codecs
+import logging
+import os
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Final, Protocol
+
+from stator_node.api.access_key_forms import (
+    ENVIRONMENT_VARIABLE,
+    AccessKey,
+    AccessKeysRefused,
+    parse_environment,
+    parse_file,
+)
+
+__all__ = ["RELOAD_SECONDS", "AccessKey", "AccessKeys", "AccessKeysRefused", "holds_keys"]
+
+RELOAD_SECONDS: Final = 1.0
+FILE_BYTES_MAX: Final = 16 * 1_048_576
+
+log = logging.getLogger(__name__)
+
+
+class OtherKeys(Protocol):
+    """The keys of users and sessions. `token` is the session token that was sent, or empty."""
+
+    def find(self, access_key_id: str, token: str) -> AccessKey | None: ...
+    def knows(self, access_key_id: str, token: str) -> bool: ...
+    def used(self, access_key_id: str, service: str, region: str) -> None: ...
+    def watch(self, changed: Callable[[], None]) -> None: ...
+    def review(self) -> None: ...
+
+
+class AccessKeys:
+    """The keys known now. Make one with `any_key`, `from_file`, `from_environment` or `load`."""
+
+    def __init__(self, keys: Mapping[str, AccessKey] | None, path: Path | None = None) -> None:
+        self.accepts_any = keys is None
+        self.generation = 0
+        self._keys: Mapping[str, AccessKey] = keys or {}
+        self._path = path
+        self._stamp = _stamp(path) if path is not None else None
+        self._warned = False
+        self._others: OtherKeys | None = None
+        self._watchers: list[Callable[[], None]] = []
+        if path is not None:
+            self._warn_about_permissions(path)
+
+    @classmethod
+    def any_key(cls) -> AccessKeys:
+        """Every access key is taken and, as no secret is known, no signature is verified."""
+        return cls(None)
+
+    @classmethod
+    def from_file(cls, path: Path) -> AccessKeys:
+        """The keys of a file. Raises AccessKeysRefused."""
+        return cls(_some(_read(path), str(path)), path)
+
+    @classmethod
+    def from_environment(cls, text: str) -> AccessKeys:
+        """The keys of `id:secret,id2:secret2`. Raises AccessKeysRefused."""
+        return cls(_some(parse_environment(text), ENVIRONMENT_VARIABLE))
+
+    @classmethod
+    def load(cls, path: Path | None, environment: Mapping[str, str]) -> AccessKeys:
+        """The file if there is one, else the variable, else any key. Raises AccessKeysRefused."""
+        if path is not None:
+            return cls.from_file(path)
+        text = environment.get(ENVIRONMENT_VARIABLE, "")
+        return cls.from_environment(text) if text.strip() else cls.any_key()
+
+    def join(self, others: OtherKeys) -> None:
+        """Find those keys too."""
+        self._others = others
+        others.watch(self._changed)
+        self._changed()
+
+    def watch(self, changed: Callable[[], None]) -> None:
+        self._watchers.append(changed)
+
+    def find(self, access_key_id: str, token: str = "") -> AccessKey | None:
+        """The key of that id, or None. Raises DynamoDBError, but never for an administrator's."""
+        key = self._keys.get(access_key_id)
+        if key is None and self._others is not None:
+            return self._others.find(access_key_id, token)
+        return key
+
+    def takes_unverified(self, access_key_id: str, token: str = "") -> bool:
+        """Without administrators' keys, any that is not the account's is an administrator's."""
+        others = self._others
+        return self.accepts_any and (others is None or not others.knows(access_key_id, token))
+
+    def used(self, key: AccessKey, service: str, region: str) -> None:
+        """It has signed a request."""
+        if key.principal is not None and self._others is not None:
+            self._others.used(key.access_key_id, service, region)
+
+    def reload(self) -> None:
+        """Take over the file if it changed. Costs one `stat`; callers do it once a second."""
+        if self._others is not None:
+            self._others.review()
+        if self._path is None:
+            return
+        stamp = _stamp(self._path)
+        if stamp == self._stamp:
+            return
+        self._stamp = stamp
+        try:
+            keys = _read(self._path)
+        except AccessKeysRefused as refused:
+            # A half-written file must not lock everybody out.
+            log.error("access keys unchanged: %s", refused)
+            return
+        self._warn_about_permissions(self._path)
+        self._keys = keys
+        self._changed()
+        log.info("access keys reloaded from %s: %d", self._path, len(keys))
+        if not keys:  # Comments are left, or `[]`: the last key can be revoked like any other.
+            log.warning("%s holds no access key: every request is refused", self._path)
+
+    def _changed(self) -> None:
+        self.generation += 1
+        for changed in self._watchers:
+            changed()
+
+    def _warn_about_permissions(self, path: Path) -> None:
+        mode = path.stat().st_mode if path.exists() else 0
+        # A group may: Kubernetes gives a pod's Secrets to the group of its volumes.
+        if mode & 0o007 and not self._warned:
+            self._warned = True
+            log.warning("%s can be read by others (mode %o)", path, mode & 0o777)
+
+
+def holds_keys(path: Path) -> bool:
+    """Whether it could be given as the file of access keys."""
+    try:
+        return path.is_file() and bool(_read(path))
+    except (AccessKeysRefused, OSError):
+        return False
+
+
+def _some(keys: dict[str, AccessKey], source: str) -> dict[str, AccessKey]:
+    if not keys:
+        raise AccessKeysRefused(f"{source}: holds no access key, so nobody would be served")
+    return keys
+
+
+def _read(path: Path) -> dict[str, AccessKey]:
+    try:
+        if path.stat().st_size > FILE_BYTES_MAX:
+            raise AccessKeysRefused(f"{path}: over {FILE_BYTES_MAX} bytes")
+        data = path.read_bytes()
+        # UTF-16 is what `>` writes in Windows PowerShell.
+        is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+        text = data.decode("utf-16" if is_wide else "utf-8-sig")
+    except OSError as error:
+        raise AccessKeysRefused(f"{path}: {error.strerror}") from None
+    except UnicodeDecodeError as error:
+        line = error.object.count(b"\n", 0, error.start) + 1
+        raise AccessKeysRefused(f"{path}, line {line}: not UTF-8") from None
+    if "\0" in text:
+        raise AccessKeysRefused(f"{path}: not UTF-8, it holds zero bytes")
+    if not text.strip():
+        raise AccessKeysRefused(f"{path}: is empty; write `access_key_id secret_access_key` there")
+    return parse_file(text, str(path))
+
+
+def _stamp(path: Path) -> tuple[int, int, int] | None:
+    # Follows symbolic links: a mounted Kubernetes Secret changes by swapping one.
+    try:
+        status = os.stat(path)
+    except OSError:
+        return None
+    return status.st_mtime_ns, status.st_size, status.st_ino

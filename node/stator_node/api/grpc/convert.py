@@ -1,0 +1,273 @@
+"""Converts between the messages of proto/stator/v1/data.proto and DynamoDB's JSON.
+
+In and out: a message of the contract and a dict of DynamoDB's members. Called by `server.py` with
+`JSON` (binary as base64, moments as seconds: what the core reads and writes) and by `client.py`
+with `PYTHON` (bytes and datetimes: what boto3's users know). What must hold: a dict that the
+contract can say returns unchanged; only an absent member and an empty list or map look alike, for
+protobuf has no word for the difference, and items, keys and values are wrapped where it matters.
+
+There is no table of members here. The contract carries DynamoDB's spelling as `json_name`, and the
+plans below are compiled from its descriptors once, on first use. Their leaves are in `values.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any
+
+from google.protobuf.descriptor import Descriptor, EnumDescriptor, FieldDescriptor
+from google.protobuf.message import Message
+
+from stator_node.api.grpc.contract import ALWAYS_PRESENT, TRANSPARENT, NotInContract
+from stator_node.api.grpc.values import (
+    VALUES_UNBOUNDED,
+    AttributeValues,
+    base64_from_binary,
+    binary_from_base64,
+    binary_from_bytes,
+    datetime_from_timestamp,
+    seconds_from_timestamp,
+    sequence,
+    set_timestamp_from_datetime,
+    set_timestamp_from_seconds,
+)
+
+Put = Callable[[Message, Any], None]  # a value into its member of a message
+Take = Callable[[Any], Any]  # what a member of a message holds, as DynamoDB's JSON has it
+
+# What protobuf and Python raise for a value of a wrong type, of no choice, too large or too deep.
+REFUSED_BY_PROTOBUF = (TypeError, ValueError, AttributeError, OverflowError, RecursionError)
+
+
+@dataclass(slots=True)
+class MessagePlan:
+    """How one message type is converted: by DynamoDB's name one way, by field number the other."""
+
+    name: str
+    put: dict[str, Put] = field(default_factory=dict)
+    take: dict[int, tuple[str, Take]] = field(default_factory=dict)
+    always: dict[str, type] = field(default_factory=dict)
+
+
+class Converter:
+    """Converts in one representation of binary and time. `strict` refuses unknown members.
+
+    The server is not strict with answers: a member that the contract lacks is left out, as an old
+    AWS SDK would leave it out. The client is strict with requests: a condition that silently did
+    not travel would be a wrong write.
+    """
+
+    def __init__(
+        self,
+        *,
+        binary_in: Callable[[Any], bytes],
+        binary_out: Callable[[bytes], Any],
+        time_in: Callable[[Any, Any], None],
+        time_out: Callable[[Any], Any],
+        strict: bool,
+    ) -> None:
+        self._values = AttributeValues(binary_in, binary_out, strict=strict)
+        self._time_in = time_in
+        self._time_out = time_out
+        self._strict = strict
+        self._plans: dict[str, MessagePlan] = {}
+
+    # ------------------------------------------------------------------------------- the two ways
+
+    def into_message(self, message: Message, members: dict[str, Any]) -> None:
+        """Fill an empty message. Raises NotInContract for what it cannot hold."""
+        plan = self._plan(message.DESCRIPTOR)
+        if not isinstance(members, dict):
+            raise NotInContract(f"{plan.name} must be a dict, not {type(members).__name__}")
+        for name, value in members.items():
+            put = plan.put.get(name)
+            if value is None:
+                continue  # DynamoDB: a null member is an absent one.
+            if put is not None:
+                try:
+                    put(message, value)
+                except NotInContract:
+                    raise
+                except REFUSED_BY_PROTOBUF as error:
+                    raise NotInContract(f"{plan.name}.{name}: {error}") from error
+            elif self._strict:
+                known = ", ".join(plan.put)
+                raise NotInContract(f"{plan.name} has no member {name!r}, only: {known}")
+
+    def from_request(self, message: Message, values_max: int) -> dict[str, Any]:
+        """The same as `from_message`. Raises TooManyValues beyond so many attribute values.
+
+        A message of 16 MB may hold millions, and each costs far more time here than bytes there.
+        So do the members of its other lists and maps, such as actions, which count as values.
+        """
+        self._values.values_left = values_max
+        try:
+            return self.from_message(message)
+        finally:
+            self._values.values_left = VALUES_UNBOUNDED
+
+    def from_message(self, message: Message) -> dict[str, Any]:
+        """What the message says, in a new dict. Never fails on a message of the contract."""
+        plan = self._plan(message.DESCRIPTOR)
+        members: dict[str, Any] = {name: empty() for name, empty in plan.always.items()}
+        for descriptor, value in message.ListFields():
+            name, take = plan.take[descriptor.number]
+            taken = take(value)
+            if taken is not None:
+                members[name] = taken
+        return members
+
+    # -------------------------------------------------------------------------------------- plans
+
+    def _plan(self, descriptor: Descriptor) -> MessagePlan:
+        plan = self._plans.get(descriptor.full_name)
+        if plan is None:
+            plan = MessagePlan(descriptor.name)
+            plan.always = ALWAYS_PRESENT.get(descriptor.name, {})
+            for member in descriptor.fields:
+                plan.put[member.json_name] = self._put(member)
+                plan.take[member.number] = (member.json_name, self._take(member))
+            # Only now that it is whole: clients in other threads share this converter.
+            self._plans[descriptor.full_name] = plan
+        return plan
+
+    def _put(self, member: FieldDescriptor) -> Put:
+        """How a value gets into this member of its message."""
+        name = member.name
+        if _is_map(member):
+            value_field = member.message_type.fields_by_name["value"]
+            if value_field.message_type is None:
+                return lambda message, value: getattr(message, name).update(value)
+            fill = self._fill(value_field.message_type)
+            return lambda message, value: _fill_map(getattr(message, name), value, fill)
+        if member.message_type is not None:
+            fill = self._fill(member.message_type)
+            if member.is_repeated:
+                return lambda message, value: _fill_list(getattr(message, name), value, fill)
+            return lambda message, value: _fill_one(getattr(message, name), value, fill)
+        if member.is_repeated:
+            return lambda message, value: getattr(message, name).extend(sequence(value))
+        if member.enum_type is not None:
+            return self._put_enum(name, member.enum_type)
+        return lambda message, value: setattr(message, name, value)
+
+    def _put_enum(self, name: str, enum: EnumDescriptor) -> Put:
+        numbers = {text: number for number, text in _enum_names(enum).items()}
+
+        def put(message: Message, text: str) -> None:
+            number = numbers.get(text)
+            if number is not None:
+                setattr(message, name, number)
+            elif self._strict:
+                raise NotInContract(f"{text!r} is not one of: {', '.join(numbers)}")
+
+        return put
+
+    def _take(self, member: FieldDescriptor) -> Take:
+        """How to read what this member of a message holds; called only for members that are set."""
+        take = self._take_uncounted(member)
+        if not member.is_repeated or _holds_values(member):
+            return take
+
+        def counted(members: Any) -> Any:
+            self._values.count(len(members))
+            return take(members)
+
+        return counted
+
+    def _take_uncounted(self, member: FieldDescriptor) -> Take:
+        if _is_map(member):
+            value_field = member.message_type.fields_by_name["value"]
+            if value_field.message_type is None:
+                return dict
+            read = self._read(value_field.message_type)
+            return lambda values: {name: read(value) for name, value in values.items()}
+        if member.message_type is not None:
+            read = self._read(member.message_type)
+            if member.is_repeated:
+                return lambda values: [read(value) for value in values]
+            return read
+        if member.is_repeated:
+            return list
+        if member.enum_type is not None:
+            names = _enum_names(member.enum_type)
+            # A number outside the set goes on as text, so that the core refuses it with DynamoDB's
+            # own words; UNSPECIFIED is an absent member.
+            return lambda number: names.get(number, str(number) if number else None)
+        return lambda value: value
+
+    def _fill(self, descriptor: Descriptor) -> Put:
+        match descriptor.name:
+            case "AttributeValue":
+                return self._values.into_value
+            case "AttributeMap":
+                return self._values.into_map
+            case "Timestamp":
+                return self._time_in
+            case name if name in TRANSPARENT:
+                return self._put(descriptor.fields[0])
+            case _:
+                return self.into_message
+
+    def _read(self, descriptor: Descriptor) -> Take:
+        match descriptor.name:
+            case "AttributeValue":
+                return self._values.from_value
+            case "AttributeMap":
+                return self._values.from_map
+            case "Timestamp":
+                return self._time_out
+            case name if name in TRANSPARENT:
+                inner, take = descriptor.fields[0].name, self._take(descriptor.fields[0])
+                return lambda message: take(getattr(message, inner))
+            case _:
+                return self.from_message
+
+
+def _is_map(member: FieldDescriptor) -> bool:
+    kind = member.message_type
+    return kind is not None and bool(kind.GetOptions().map_entry)
+
+
+def _holds_values(member: FieldDescriptor) -> bool:
+    """Whether it is a list or map of attribute values, which count themselves."""
+    held = member.message_type.fields_by_name["value"] if _is_map(member) else member
+    return held.message_type is not None and held.message_type.name == "AttributeValue"
+
+
+def _fill_one(message: Message, value: Any, fill: Put) -> None:
+    message.SetInParent()
+    fill(message, value)
+
+
+def _fill_list(messages: Any, values: list[Any], fill: Put) -> None:
+    for value in sequence(values):
+        fill(messages.add(), value)
+
+
+def _fill_map(messages: Any, values: dict[str, Any], fill: Put) -> None:
+    for name, value in values.items():
+        fill(messages[name], value)
+
+
+def _enum_names(enum: EnumDescriptor) -> dict[int, str]:
+    """DynamoDB's names by number, without UNSPECIFIED and the prefix that protobuf asks for."""
+    prefix = enum.values_by_number[0].name.removesuffix("UNSPECIFIED")
+    return {value.number: value.name.removeprefix(prefix) for value in enum.values if value.number}
+
+
+JSON = Converter(
+    binary_in=binary_from_base64,
+    binary_out=base64_from_binary,
+    time_in=set_timestamp_from_seconds,
+    time_out=seconds_from_timestamp,
+    strict=False,
+)
+PYTHON = Converter(
+    binary_in=binary_from_bytes,
+    binary_out=bytes,
+    time_in=set_timestamp_from_datetime,
+    time_out=datetime_from_timestamp,
+    strict=True,
+)

@@ -1,0 +1,22 @@
+"""The id that an SDK gives to all attempts of one call, for `--deduplicate-retries`.
+
+Both servers put it into the `Caller`; `transactions/deduplication.py` then does such a write once.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from stator_node.interfaces import Caller
+
+INVOCATION_ID: Final = "amz-sdk-invocation-id"  # an HTTP header, or gRPC metadata
+CHARACTERS_MAX: Final = 128  # SDKs send a UUID, of 36
+
+
+def with_invocation(caller: Caller, sent: str | bytes) -> Caller:
+    """An id that is too long is ignored: cut, it could be taken for another call's."""
+    if not 0 < len(sent) <= CHARACTERS_MAX:
+        return caller
+    invocation = sent if isinstance(sent, str) else sent.decode("latin-1")
+    return replace(caller, invocation=invocation)

@@ -1,0 +1,37 @@
+"""Reads the client's `traceparent` into the `Caller`, where tracing is on.
+
+They ask after the signature is accepted, so unauthenticated clients cannot use up what may be
+traced.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Final
+
+from stator_node.api.sigv4_claim import Headers
+from stator_node.interfaces import Caller, TraceParent
+
+Sample = Callable[[bytes | None], TraceParent | None]  # see `telemetry/sampling.py`
+Verify = Callable[[bytes, bytes, Headers, bytes | bytearray], Caller]
+
+TRACEPARENT: Final = "traceparent"  # an HTTP header, or gRPC metadata
+
+
+def noting_traces(verify: Verify, sample: Sample) -> Verify:
+    """The HTTP server's check of a signature, whose caller says whether the request is traced."""
+    header = TRACEPARENT.encode()
+
+    def noting(method: bytes, url: bytes, headers: Headers, body: bytes | bytearray) -> Caller:
+        caller = verify(method, url, headers, body)
+        trace = sample(headers.get(header))
+        return caller if trace is None else replace(caller, trace=trace)
+
+    return noting
+
+
+def with_trace(caller: Caller, sent: str | bytes | None, sample: Sample) -> Caller:
+    """The same by gRPC's metadata."""
+    trace = sample(sent.encode(errors="replace") if isinstance(sent, str) else sent)
+    return caller if trace is None else replace(caller, trace=trace)

@@ -1,0 +1,322 @@
+"""The arguments of each command: which it takes, and the settings that they make.
+
+Two functions a command, named in the table of `commands.py`. Flags that do not go together are
+refused here; those that several commands have are in `options.py`.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+from pathlib import Path
+from typing import Any
+
+from stator_core.features.capacity.strict.rules import EASY, STRICT
+from stator_node.cli import audit_flags, options, topics
+from stator_node.cli.global_tables import flags as region_flags
+from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
+from stator_node.cli.topics import group
+from stator_node.cli.usage import arguments as usage
+from stator_node.engine.object_store.settings import beside
+from stator_node.roles.settings import (
+    GatewaySettings,
+    LocalSettings,
+    NodeSettings,
+    SupervisorSettings,
+)
+
+NODE_NAMES = "a node's id, the beginning of it, or its zone"
+# What settings hold in another form, or not at all.
+NO_MEMBERS = (
+    *("command", "tls_certificate", "tls_key", "tls_authority", "tls_peer_name"),
+    *("https_certificate", "https_key"),
+    *("archive", "archive_keys", "store_endpoint", "store_region", "store_credentials"),
+    *("otlp_endpoint", "trace_sample_ratio"),
+    *region_flags.FLAGS,
+    *audit_flags.FLAGS,
+)
+
+
+def _members(parsed: argparse.Namespace) -> dict[str, Any]:
+    """A flag is the member of its name in the settings."""
+    return {name: value for name, value in vars(parsed).items() if name not in NO_MEMBERS}
+
+
+def _server_members(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> dict[str, Any]:
+    audit = {"audit": audit_flags.settings_of(parser, parsed)} if "audit" in parsed else {}
+    return _members(parsed) | {"telemetry": options.telemetry_of(parser, parsed)} | audit
+
+
+def add_local(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.DATA).add_argument(
+        "--folder", type=Path, default=Path("data"), help="where the data is kept (./data)"
+    )
+    options.add_client_servers(parser)
+    group(parser, topics.ACCESS).add_argument(
+        "--access",
+        type=Path,
+        metavar="PATH",
+        help="a file or folder of users, roles, keys and policies, in YAML or JSON; with it, "
+        "unknown keys are refused (none)",
+    )
+    group(parser, topics.DATA).add_argument(
+        "--sync",
+        action=argparse.BooleanOptionalAction,
+        default=True,
+        help="acknowledge a write only when it is on the disk (the default); --no-sync leaves "
+        "writes to the operating system: faster, and lost in a power cut",
+    )
+    group(parser, topics.DATA).add_argument(
+        "--zones",
+        type=int,
+        choices=(1, 3),
+        default=1,
+        help="3 runs three storage processes and replicates every table over them (1)",
+    )
+    group(parser, topics.CAPACITY).add_argument(
+        "--strict",
+        action="store_true",
+        help="enforce DynamoDB's rules that are otherwise relaxed: capacity, quotas, "
+        "delays, separate Regions",
+    )
+    options.add_table_delay_seconds(parser)
+    options.add_ttl_round_seconds(parser)
+    group(parser, topics.TIMING).add_argument(
+        "--test-clock",
+        action="store_true",
+        help="for tests: let POST /_stator/clock move the clock forward",
+    )
+    options.add_memory(parser)
+    options.add_port(
+        parser, topics.MONITORING, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)"
+    )
+    options.add_encryption_key(parser)
+    options.add_enforce_capacity(parser)
+    options.add_telemetry(parser)
+    options.add_tls(parser, "with --zones 3: ")
+    options.add_store(parser, "FOLDER/archive")
+    usage.add_prices(parser)
+    region_flags.add(parser, own=False)
+    audit_flags.add(parser)
+
+
+def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
+    options.check_kms_sockets(parser, parsed)
+    tls = options.tls_of(parser, parsed)
+    if tls is not None and parsed.zones == 1:
+        parser.error("--tls-certificate is for the storage processes of --zones 3")
+    if parsed.zones > 1 and not parsed.sync:
+        parser.error(
+            "--no-sync is for one process: with --zones 3 a write is answered when two of three "
+            "have it on their disks, and elections rely on that"
+        )
+    parsed.enforce_capacity |= parsed.strict
+    # By identity: a number from the command line is another object, even if it is equal.
+    if parsed.table_delay_seconds is EASY.table_delay_seconds:
+        if parsed.strict:
+            parsed.table_delay_seconds = STRICT.table_delay_seconds
+        elif parsed.zones == 1:
+            parsed.table_delay_seconds = 0.0
+    if parsed.kms_socket and not (parsed.encryption_key or parsed.archive_keys):
+        parser.error(
+            "--kms-socket needs --archive-keys, a file outside the folder: move FOLDER/archive-keys"
+            " there if it exists, or make one with `openssl rand -base64 32`"
+        )
+    store = options.store_of(parser, parsed, beside(parsed.folder))
+    https, regions = options.https_of(parser, parsed), region_flags.of_local(parser, parsed)
+    return LocalSettings(
+        **_server_members(parser, parsed), store=store, tls=tls, https=https, regions=regions
+    )
+
+
+def add_verify(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("folder", type=Path, help="the data folder")
+    options.add_encryption_key(parser)
+
+
+def verify_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
+    options.check_kms_sockets(parser, parsed)
+    return VerifySettings(**_members(parsed))
+
+
+def add_node(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.DATA).add_argument(
+        "--folder", type=Path, required=True, help="where the data is kept"
+    )
+    options.add_host(parser)
+    options.add_port(parser, topics.CLUSTER, "--port", "port for other pods (any)", default=0)
+    options.add_cluster_id(parser)
+    group(parser, topics.CLUSTER).add_argument("--zone", required=True, help="this pod's zone")
+    options.add_ttl_round_seconds(parser)
+    group(parser, topics.TIMING).add_argument(
+        "--test-clock",
+        action="store_true",
+        help="for tests: let `stator local --test-clock` move the clock forward",
+    )
+    group(parser, topics.CLUSTER).add_argument(
+        "--with-parent", action="store_true", help="stop when standard input ends"
+    )
+    options.add_memory(parser)
+    options.add_seeds(parser, required=False)
+    group(parser, topics.CLUSTER).add_argument(
+        "--fence-file",
+        type=Path,
+        metavar="FILE",
+        help="while this file says anything but `false`, the pod runs and serves nothing",
+    )
+    options.add_health_port(parser, required=False)
+    options.add_encryption_key(parser)
+    options.add_enforce_capacity(parser)
+    options.add_telemetry(parser)
+    options.add_tls(parser, "")
+    options.add_store(parser)
+    region_flags.add(parser, others=False)
+
+
+def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
+    options.check_kms_sockets(parser, parsed)
+    return NodeSettings(
+        **_server_members(parser, parsed),
+        store=options.store_of(parser, parsed),
+        tls=options.tls_of(parser, parsed),
+        regions=region_flags.of_pod(parser, parsed),
+    )
+
+
+def add_gateway(parser: argparse.ArgumentParser) -> None:
+    options.add_client_servers(parser)
+    options.add_cluster_id(parser)
+    options.add_seeds(parser, required=True)
+    options.add_supervisor_address(parser)
+    options.add_account_patience(parser)
+    audit_flags.add(parser)
+    group(parser, topics.CLUSTER).add_argument(
+        "--zone",
+        default=os.environ.get("STATOR_ZONE", ""),
+        help="its own zone: eventual reads go there first (STATOR_ZONE of the environment)",
+    )
+    options.add_health_port(parser, required=False)
+    options.add_enforce_capacity(parser)
+    options.add_telemetry(parser)
+    options.add_tls(parser, "")
+    region_flags.add(parser)
+    options.add_port(
+        parser,
+        topics.GLOBAL_TABLES,
+        "--region-port",
+        f"port for other Regions ({region_flags.PORT})",
+    )
+
+
+def gateway_settings(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> GatewaySettings:
+    tls = options.tls_of(parser, parsed)
+    https, regions = options.https_of(parser, parsed), region_flags.of_pod(parser, parsed)
+    return GatewaySettings(**_server_members(parser, parsed), tls=tls, https=https, regions=regions)
+
+
+def add_supervisor(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.DATA).add_argument(
+        "--folder", type=Path, required=True, help="where the catalog of tables is kept"
+    )
+    options.add_host(parser)
+    options.add_port(parser, topics.CLUSTER, "--port", "port for gateways (any)", default=0)
+    options.add_port(
+        parser,
+        topics.CLUSTER,
+        "--operator-port",
+        "HTTP port for the Kubernetes operator",
+    )
+    group(parser, topics.CLUSTER).add_argument(
+        "--tables-by-operator",
+        action="store_true",
+        help="Table objects are the truth: a client's change of a table waits until the operator "
+        "has written it there",
+    )
+    group(parser, topics.CLIENTS).add_argument(
+        "--region", default="us-east-1", help="Region in the ARNs of tables that objects make"
+    )
+    options.add_cluster_id(parser)
+    options.add_seeds(parser, required=True)
+    options.add_account(parser)
+    usage.add_prices(parser)
+    options.add_table_delay_seconds(parser)
+    options.add_health_port(parser, required=False)
+    options.add_encryption_key(parser)
+    options.add_enforce_capacity(parser)
+    options.add_telemetry(parser)
+    options.add_tls(parser, "")
+    options.add_store(parser)
+    region_flags.add(parser)
+
+
+def supervisor_settings(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> SupervisorSettings:
+    options.check_kms_sockets(parser, parsed)
+    tls = options.tls_of(parser, parsed)
+    if parsed.tables_by_operator and parsed.operator_port is None:
+        parser.error("--tables-by-operator needs --operator-port, where the operator asks")
+    store, regions = options.store_of(parser, parsed), region_flags.of_pod(parser, parsed)
+    return SupervisorSettings(
+        **_server_members(parser, parsed), store=store, tls=tls, regions=regions
+    )
+
+
+def add_drain(parser: argparse.ArgumentParser) -> None:
+    options.add_health_port(parser, required=True)
+
+
+def drain_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> DrainSettings:
+    return DrainSettings(**_members(parsed))
+
+
+def add_cluster(parser: argparse.ArgumentParser) -> None:
+    actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
+    actions.add_parser("status", help="nodes and partitions: leaders, zones, lag, sizes")
+    backups = actions.add_parser("backups", help="what can be restored from the store")
+    backups.add_argument("subject", nargs="?", metavar="TABLE", help="of this table alone")
+    usage.add_ranking(actions.add_parser("hot", help=usage.HOT_PURPOSE))
+    drain = actions.add_parser("drain", help="move leaders and replicas off a node")
+    drain.add_argument("node", metavar="NODE", help=NODE_NAMES)
+    drain.add_argument("--cancel", action="store_true", help="cancel the drain")
+    remove = actions.add_parser("remove", help="give up a node that never comes back")
+    remove.add_argument("node", metavar="NODE", help=NODE_NAMES)
+    split = actions.add_parser("split", help="split a partition in two")
+    split.add_argument("subject", metavar="TABLE|PARTITION", help="of a table, its largest one")
+    split.add_argument(
+        "--at", type=_hash, metavar="HASH", help="where, in hexadecimal (half of its bytes)"
+    )
+    merge = actions.add_parser("merge", help="merge a partition with the next one")
+    merge.add_argument("subject", metavar="PARTITION", type=_partition)
+    transfer = actions.add_parser(
+        "transfer", help="transfer a partition's leadership to another node"
+    )
+    transfer.add_argument("subject", metavar="PARTITION", type=_partition)
+    transfer.add_argument("node", metavar="NODE", help=NODE_NAMES)
+    for action in actions.choices.values():
+        action.add_argument(
+            "--folder", type=Path, default=Path("data"), help="the cluster's folder (./data)"
+        )
+        action.add_argument(
+            "--output", choices=("table", "json"), default="table", help="how to print it (table)"
+        )
+
+
+def cluster_settings(
+    _parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> ClusterSettings:
+    return ClusterSettings(**_members(parsed))
+
+
+def _hash(text: str) -> str:
+    if not 0 < int(text, 16) < 1 << 64:
+        raise argparse.ArgumentTypeError(f"{text} cuts nothing: hashes have 16 hexadecimal digits")
+    return text
+
+
+def _partition(text: str) -> str:
+    if not text.isdecimal():
+        raise argparse.ArgumentTypeError(f"{text} is no partition: `stator cluster status` says")
+    return text

@@ -1,0 +1,89 @@
+"""The arguments of `stator archive` and `stator rehearse`, named in the table of `commands.py`."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+from datetime import datetime
+
+from stator_node.cli.settings import ArchiveSettings
+
+ENDPOINT = "http://127.0.0.1:8000"
+UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
+
+
+def add_archive(parser: argparse.ArgumentParser) -> None:
+    actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
+    actions.add_parser("status", help="the store's trouble, each table's window, and jobs")
+    listing = actions.add_parser("list", help="what the store holds, also of other clusters")
+    listing.add_argument("--table", help="only of tables with this name")
+    restore = actions.add_parser("restore", help="make a new table from the store, and wait for it")
+    restore.add_argument("target", metavar="NEW_TABLE")
+    source = restore.add_mutually_exclusive_group(required=True)
+    source.add_argument("--table", help="the name of the table to restore")
+    source.add_argument("--backup", metavar="ARN", help="the backup to restore")
+    restore.add_argument("--table-id", metavar="ID", help="which one, of several with that name")
+    restore.add_argument("--time", type=_time, help="such as 2026-03-01T12:00:00Z (the latest)")
+    restore.add_argument("--dry-run", action="store_true", help="only say whether it is feasible")
+    cancel = actions.add_parser("cancel", help="end a job, and delete its unfinished table")
+    cancel.add_argument("target", metavar="JOB", help="an ARN or a table, as `status` shows it")
+    for action in actions.choices.values():
+        add_endpoint(action)
+
+
+def add_rehearse(parser: argparse.ArgumentParser) -> None:
+    parser.set_defaults(action="rehearse")
+    parser.add_argument("table", metavar="TABLE", help="it needs point-in-time recovery")
+    parser.add_argument(
+        "--every", type=period, metavar="PERIOD", help="repeat until one fails: 30m, 6h, 1d (once)"
+    )
+    add_endpoint(parser)
+
+
+def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> ArchiveSettings:
+    made = ArchiveSettings(**{k: v for k, v in vars(parsed).items() if k != "command"})
+    if made.backup is not None and (made.time is not None or made.table_id is not None):
+        parser.error("--time and --table-id go with --table: a backup has one table and one time")
+    return made
+
+
+def add_endpoint(parser: argparse.ArgumentParser) -> None:
+    given = os.environ.get("AWS_ENDPOINT_URL_DYNAMODB") or os.environ.get("AWS_ENDPOINT_URL")
+    parser.add_argument(
+        "--endpoint-url",
+        type=_url,
+        default=given or ENDPOINT,
+        metavar="URL",
+        help=f"where Stator answers (AWS_ENDPOINT_URL of the environment, else {ENDPOINT})",
+    )
+    parser.add_argument(
+        "--output", choices=("table", "json"), default="table", help="how to print it (table)"
+    )
+
+
+def _url(text: str) -> str:
+    found = re.fullmatch(r"https?://(?:[\w.-]+|\[[\da-fA-F:]+\])(?::(\d{1,5}))?/?", text, re.ASCII)
+    if found is None or int(found[1] or 0) > 65535:
+        raise argparse.ArgumentTypeError(f"{text} is no endpoint: write it like {ENDPOINT}")
+    return text
+
+
+def _time(text: str) -> float:
+    """As the AWS CLI prints times: with a zone, or in seconds since 1970."""
+    if re.fullmatch(r"\d{10}(\.\d+)?", text):
+        return float(text)
+    try:
+        moment = datetime.fromisoformat(text)
+    except ValueError:
+        moment = None
+    if moment is None or moment.tzinfo is None:
+        raise argparse.ArgumentTypeError(f"{text} is no time with a zone: 2026-03-01T12:00:00Z")
+    return moment.timestamp()
+
+
+def period(text: str) -> float:
+    found = re.fullmatch(r"([1-9]\d{0,4})([smhd])", text)
+    if found is None:
+        raise argparse.ArgumentTypeError(f"{text} is no period: write 90s, 30m, 6h or 1d")
+    return int(found[1]) * UNIT_SECONDS[found[2]]

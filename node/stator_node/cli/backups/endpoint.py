@@ -1,0 +1,96 @@
+"""Asks a gateway's HTTP door as any client does, signed with the key of the environment.
+
+Used by `actions.py`, for Stator's own operations, which no SDK knows.
+"""
+
+from __future__ import annotations
+
+import http.client
+import ssl
+import time
+from collections.abc import Mapping
+from contextlib import closing
+from hashlib import sha256
+from typing import Any
+from urllib.parse import urlsplit
+
+import orjson
+
+from stator_node.api import sigv4
+from stator_node.api.sigv4_claim import ALGORITHM, Credential, basic_format
+
+ANSWER_SECONDS_MAX = 60.0
+
+
+class Refused(Exception):
+    """The text is for the person who asked."""
+
+
+class Unanswered(Refused):
+    """The request may have been done, and may be answered if it is sent again."""
+
+
+class Endpoint:
+    def __init__(self, url: str, environment: Mapping[str, str]) -> None:
+        self._url = url
+        self._parts = urlsplit(url)
+        self._environment = {name: value for name, value in environment.items() if value}
+
+    def call(self, operation: str, members: dict[str, Any]) -> dict[str, Any]:
+        """Raises Refused."""
+        try:
+            body = orjson.dumps(members)
+            with closing(self._connection()) as connection:
+                connection.request("POST", "/", body, self._signed(operation, body))
+                response = connection.getresponse()
+                status, text = response.status, response.read()
+        except ssl.SSLCertVerificationError as error:
+            hint = "AWS_CA_BUNDLE names a file of authorities"
+            raise Refused(f"{self._url} is not trusted ({error.verify_message}); {hint}") from None
+        except (OSError, http.client.HTTPException) as error:
+            raise Unanswered(f"no answer from {self._url}: {error}") from None
+        except (ValueError, orjson.JSONEncodeError):  # Their texts may show a session token.
+            raise Refused("a name or an AWS_ variable has characters that cannot be sent") from None
+        kind = Unanswered if status >= 500 else Refused
+        try:
+            answer: dict[str, Any] = {**orjson.loads(text)}
+            if status == 200:
+                return answer
+            name = str(answer["__type"]).rpartition("#")[2]
+        except (ValueError, TypeError, KeyError):
+            raise kind(f"{self._url} answers {status}, and not as Stator does") from None
+        raise kind(f"{name}: {answer.get('message') or answer.get('Message') or operation}")
+
+    def _connection(self) -> http.client.HTTPConnection:
+        host = self._parts.netloc
+        if self._parts.scheme == "http":
+            return http.client.HTTPConnection(host, timeout=ANSWER_SECONDS_MAX)
+        authorities = self._environment.get("AWS_CA_BUNDLE")
+        try:
+            context = ssl.create_default_context(cafile=authorities)
+        except OSError as error:
+            raise Refused(f"AWS_CA_BUNDLE: {authorities} cannot be read: {error}") from None
+        return http.client.HTTPSConnection(host, timeout=ANSWER_SECONDS_MAX, context=context)
+
+    def _signed(self, operation: str, body: bytes) -> dict[str, bytes]:
+        """The headers. Without a key they suit a server that takes any."""
+        given, date = self._environment.get, basic_format(time.time())
+        key_id = given("AWS_ACCESS_KEY_ID", "any")
+        region = given("AWS_REGION") or given("AWS_DEFAULT_REGION", "us-east-1")
+        credential = Credential(key_id, date[:8], region.encode(), sigv4.SERVICE, sigv4.TERMINATOR)
+        headers = {
+            b"content-type": b"application/x-amz-json-1.0",
+            b"host": self._parts.netloc.encode(),
+            b"x-amz-date": date,
+            b"x-amz-target": b"DynamoDB_20120810." + operation.encode(),
+        }
+        if token := given("AWS_SESSION_TOKEN"):
+            headers[b"x-amz-security-token"] = token.encode()
+        names = b";".join(sorted(headers))
+        digest = sha256(sigv4.canonical_request(b"POST", b"/", [], headers, names, body))
+        signature = sigv4.derive(given("AWS_SECRET_ACCESS_KEY", "any"), credential).sign(
+            b"\n".join((ALGORITHM, date, credential.scope, digest.hexdigest().encode()))
+        )
+        claim = (ALGORITHM, key_id.encode(), credential.scope, names, signature)
+        headers[b"authorization"] = b"%b Credential=%b/%b, SignedHeaders=%b, Signature=%b" % claim
+        return {name.decode(): value for name, value in headers.items()}

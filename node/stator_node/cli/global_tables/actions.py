@@ -1,0 +1,83 @@
+"""`stator regions …`: Stator's own operations on global tables, for people. Asks a gateway."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from collections.abc import Callable, Iterator
+
+from stator_node.cli.backups.endpoint import Endpoint, Refused
+from stator_node.cli.backups.listing import Json, table_text, time_text
+from stator_node.cli.settings import ReplicationSettings
+
+READS = {"status": "StatorDescribeReplication", "conflicts": "StatorListConflicts"}
+# No Region has this name, so the endpoint's own answers, unless the environment names another.
+OWN_REGION = {"AWS_DEFAULT_REGION": "own-region"}
+
+
+def run(settings: ReplicationSettings) -> int:
+    """Returns the exit code."""
+    return carry_out(settings, Endpoint(settings.endpoint_url, {**OWN_REGION, **os.environ}).call)
+
+
+def carry_out(settings: ReplicationSettings, call: Callable[[str, Json], Json]) -> int:
+    action = settings.action
+    given = {"TableName": settings.table, "RegionName": settings.region}
+    members: Json = {name: value for name, value in given.items() if value is not None}
+    if settings.accept_loss:
+        members["AcceptLoss"] = True
+    if action not in READS:
+        members["Action"] = action.upper().replace("-", "_")
+    try:
+        answer = call(READS.get(action, "StatorUpdateReplication"), members)
+    except Refused as error:
+        print(error, file=sys.stderr)
+        return 1
+    if settings.output == "json":
+        print(json.dumps(answer))
+    else:
+        print((_conflicts if action == "conflicts" else _status)(answer).rstrip())
+    problems = list(_troubles(answer)) if action == "status" else []
+    for each in problems:
+        print(each, file=sys.stderr)
+    return 1 if problems else 0
+
+
+def _status(answer: Json) -> str:
+    rows: list[tuple[object, ...]] = []
+    for table in answer["Tables"]:
+        name = table["TableName"]
+        rows.append((name, answer["Region"], table["State"], "here", "", "", ""))
+        for each in table["Regions"]:
+            link = "down" if not each["LinkUp"] else "comparing" if each["Comparing"] else "up"
+            lag, skew = (
+                f"{each[it]:.3f}s" if it in each else "?" for it in ("LagSeconds", "SkewSeconds")
+            )
+            cells = "paused" if each["Paused"] else link, each.get("Pending", "?"), lag, skew
+            rows.append((name, each["Name"], each["State"], *cells))
+    text = table_text("TABLE REGION STATE LINK PENDING LAG SKEW", rows)
+    logs = [
+        (it["TableName"], it.get("Leader", "?"), it.get("Witness", "-"), it.get("KeptEntries", "?"))
+        for it in answer["Tables"]
+        if it.get("Consistency") == "STRONG"
+    ]
+    if logs:
+        text = f"{text.rstrip()}\n\n{table_text('STRONG LEADER WITNESS KEPT', logs)}"
+    return text or f"{answer['Region']} has no global table."
+
+
+def _troubles(answer: Json) -> Iterator[str]:
+    for table in answer["Tables"]:
+        for each in (table, *table["Regions"]):
+            if trouble := each.get("Trouble"):
+                where = f"{table['TableName']} in {each.get('Name', answer['Region'])}"
+                yield f"{where}: {trouble['Reason']}: {trouble['Message']}"
+
+
+def _conflicts(answer: Json) -> str:
+    rows = [
+        (time_text(each["LostDateTime"]), each["WinnerRegion"], json.dumps(each["Key"]))
+        for each in answer["Conflicts"]
+    ]
+    return table_text("WRITTEN WINNER KEY", rows) or "No conflict of the last hour is known."

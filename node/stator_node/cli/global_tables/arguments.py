@@ -1,0 +1,34 @@
+"""The arguments of `stator regions`, named in the table of `commands.py`."""
+
+from __future__ import annotations
+
+import argparse
+
+from stator_node.cli.backups.arguments import add_endpoint
+from stator_node.cli.settings import ReplicationSettings
+
+OF_A_REGION = {
+    "pause": "stop replication with a Region, both ways",
+    "resume": "go on with it",
+    "give-up": "remove a lost Region for good, without the writes that it has not sent",
+}
+
+
+def add(parser: argparse.ArgumentParser) -> None:
+    actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
+    actions.add_parser("status", help="the state, lag and trouble of each link")
+    actions.add_parser("compare", help="have all Regions compare and repair their items now")
+    for name, purpose in OF_A_REGION.items():
+        actions.add_parser(name, help=purpose).add_argument("region", metavar="REGION")
+    for action in actions.choices.values():
+        action.add_argument("--table", help="only this table (all global tables)")
+    purpose = "go on without two Regions of a strong table, though answered writes may be missing"
+    actions.choices["give-up"].add_argument("--accept-loss", action="store_true", help=purpose)
+    conflicts = actions.add_parser("conflicts", help="this Region's lost writes of the last hour")
+    conflicts.add_argument("table", metavar="TABLE")
+    for action in actions.choices.values():
+        add_endpoint(action)
+
+
+def settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> ReplicationSettings:
+    return ReplicationSettings(**{k: v for k, v in vars(parsed).items() if k != "command"})

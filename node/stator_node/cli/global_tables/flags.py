@@ -1,0 +1,89 @@
+"""The flags that make a process part of a Region. A wrong value ends in usage and exit code 2."""
+
+from __future__ import annotations
+
+import argparse
+import re
+from pathlib import Path
+
+from stator_node.cli import topics
+from stator_node.cli.topics import group
+from stator_node.engine.transport.links import Address
+from stator_node.features.global_tables.links.protocol import address_of, is_loopback
+from stator_node.roles.settings import RegionSettings
+
+FLAGS = ("own_region", "regions", "region_port", "region_tls")
+PORT = 8002
+
+
+def add(parser: argparse.ArgumentParser, *, own: bool = True, others: bool = True) -> None:
+    flags = group(parser, topics.GLOBAL_TABLES)
+    if own:
+        flags.add_argument("--own-region", metavar="NAME", help="the Region that this cluster is")
+    if others:
+        flags.add_argument(
+            "--regions",
+            type=_endpoints,
+            metavar="NAME=HOST:PORT,...",
+            help="where each Region listens for the others"
+            + ("" if own else "; --region says which of them this is"),
+        )
+    flags.add_argument(
+        "--region-tls",
+        type=Path,
+        metavar="FOLDER",
+        help="has tls.crt (for the DNS name NAME.region.stator), tls.key and ca.crt; needed "
+        "beyond loopback. Replaced files are reloaded",
+    )
+
+
+def of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
+    if parsed.regions is None:
+        if parsed.region_tls is not None:
+            parser.error("--region-tls needs --regions")
+        return None
+    if parsed.region not in parsed.regions:
+        parser.error(f"--region must be one of --regions: {', '.join(parsed.regions)}")
+    return _settings(parser, parsed, parsed.region, address_of(parsed.regions[parsed.region]))
+
+
+def of_pod(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
+    """Its own Region takes the place of `--region`."""
+    if parsed.own_region is None:
+        for flag in FLAGS:
+            if getattr(parsed, flag, None) is not None:
+                parser.error(f"--{flag.replace('_', '-')} needs --own-region")
+        return None
+    listens = None
+    if "region" in parsed:
+        parsed.region = parsed.own_region
+    if "region_port" in parsed:
+        listens = Address(parsed.host, PORT if parsed.region_port is None else parsed.region_port)
+    return _settings(parser, parsed, parsed.own_region, listens)
+
+
+def _settings(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace, own: str, listens: Address | None
+) -> RegionSettings:
+    endpoints, tls = getattr(parsed, "regions", None) or {}, parsed.region_tls
+    for name in (own, *endpoints):
+        if not re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", name):
+            parser.error(f"{name!r} is no name of a Region: up to 63 of a-z, 0-9 and inner dashes")
+    for address in (listens, *map(address_of, endpoints.values())):
+        if tls is None and address is not None and not is_loopback(address.host):
+            parser.error(f"links between Regions need --region-tls: {address.host} is no loopback")
+    return RegionSettings(own, endpoints, tls and tls.absolute(), listens)
+
+
+def _endpoints(text: str) -> dict[str, str]:
+    endpoints: dict[str, str] = {}
+    for each in text.split(","):
+        name, _, endpoint = each.partition("=")
+        try:
+            address_of(endpoint)
+        except ValueError:
+            raise argparse.ArgumentTypeError(f"{each!r} is no NAME=HOST:PORT") from None
+        if name in endpoints or endpoint in endpoints.values():
+            raise argparse.ArgumentTypeError(f"{each!r} repeats a name or an address")
+        endpoints[name] = endpoint
+    return endpoints

@@ -1,0 +1,349 @@
+"""The flags that several commands have, and how ports, sizes, times and addresses are read.
+
+Called by `arguments.py`. A wrong value ends in argparse's usage and exit code 2.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+from dataclasses import replace
+from pathlib import Path
+
+from stator_core.features.capacity.strict.rules import EASY
+from stator_node.api.certificate_files import CertificateFiles
+from stator_node.cli import topics
+from stator_node.cli.topics import group
+from stator_node.engine.object_store.settings import StoreSettings, beside, place_of
+from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MIB, PROCESS_BYTES
+from stator_node.engine.transport.tls_files import TlsFiles
+from stator_node.roles.settings import Seed
+from stator_node.telemetry.settings import (
+    TRACE_SAMPLE_RATIO,
+    TelemetrySettings,
+    attributes_of,
+    settings_of,
+)
+
+SIZE_UNITS = {"": 1, "M": 10**6, "G": 10**9, "Mi": 2**20, "Gi": 2**30}
+
+
+def add_host(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.CLIENTS).add_argument(
+        "--host",
+        type=lambda text: text.removeprefix("[").removesuffix("]"),
+        default="127.0.0.1",
+        help="address to listen on; loopback, 0.0.0.0 and :: serve IPv4 and IPv6 (127.0.0.1)",
+    )
+
+
+def add_client_servers(parser: argparse.ArgumentParser) -> None:
+    add_host(parser)
+    add_port(parser, topics.CLIENTS, "--port", "HTTP port, 0 for any (8000)", default=8000)
+    add_port(parser, topics.CLIENTS, "--grpc-port", "gRPC port, 0 for any (8001)", default=8001)
+    group(parser, topics.ACCESS).add_argument(
+        "--access-keys",
+        type=Path,
+        help="file of `access_key_id secret_access_key` lines; without it (and without "
+        "STATOR_ACCESS_KEYS) any key is taken and signatures are not verified",
+    )
+    group(parser, topics.CLIENTS).add_argument(
+        "--https-certificate",
+        type=Path,
+        metavar="FILE",
+        help="the server certificate, in PEM: both ports then take only TLS. "
+        "Replaced files are reloaded",
+    )
+    group(parser, topics.CLIENTS).add_argument(
+        "--https-key", type=Path, metavar="FILE", help="its key, without a password"
+    )
+    group(parser, topics.CLIENTS).add_argument(
+        "--region", default="us-east-1", help="Region in ARNs where a request names none"
+    )
+    add_account(parser)
+    group(parser, topics.CLIENTS).add_argument(
+        "--deduplicate-retries",
+        action="store_true",
+        help="do a write once however often an SDK retries it; makes every write slower",
+    )
+
+
+def https_of(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> CertificateFiles | None:
+    """Both files or none."""
+    certificate, key = parsed.https_certificate, parsed.https_key
+    if (certificate is None) != (key is None):
+        parser.error("--https-certificate and --https-key go together")
+    return None if certificate is None else CertificateFiles(certificate.absolute(), key.absolute())
+
+
+def add_tls(parser: argparse.ArgumentParser, when: str) -> None:
+    group(parser, topics.CLUSTER).add_argument(
+        "--tls-certificate",
+        type=Path,
+        metavar="FILE",
+        help=f"{when}the certificate for mutual TLS between pods, in PEM; a peer must then "
+        "have one of the same authority. Replaced files are reloaded",
+    )
+    group(parser, topics.CLUSTER).add_argument(
+        "--tls-key", type=Path, metavar="FILE", help="its key, without a password"
+    )
+    group(parser, topics.CLUSTER).add_argument(
+        "--tls-authority", type=Path, metavar="FILE", help="the certificates of the authority"
+    )
+    group(parser, topics.CLUSTER).add_argument(
+        "--tls-peer-name",
+        metavar="NAME",
+        help="the DNS name that the certificate of every pod must be for; without it any of the "
+        "authority will do",
+    )
+
+
+def tls_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TlsFiles | None:
+    """All three files or none."""
+    paths = (parsed.tls_certificate, parsed.tls_key, parsed.tls_authority)
+    if any(path is None for path in paths):
+        if any(path is not None for path in paths):
+            parser.error("--tls-certificate, --tls-key and --tls-authority go together")
+        if parsed.tls_peer_name is not None:
+            parser.error("--tls-peer-name needs --tls-certificate, --tls-key and --tls-authority")
+        return None
+    certificate, key, authority = (path.absolute() for path in paths)
+    return TlsFiles(certificate, key, authority, parsed.tls_peer_name)
+
+
+def add_store(parser: argparse.ArgumentParser, default: str = "nowhere") -> None:
+    store = group(parser, topics.BACKUPS)
+    store.add_argument(
+        "--archive",
+        metavar="URL",
+        help=f"where backups go: s3://BUCKET/PREFIX, gs://…, az://… or file:///FOLDER ({default})",
+    )
+    store.add_argument(
+        "--archive-keys",
+        type=Path,
+        metavar="FILE",
+        help="keys of 32 bytes, one a line; the first encrypts. Nothing is restored without them",
+    )
+    store.add_argument(
+        "--store-endpoint", metavar="URL", help="of an S3 server other than the cloud's own"
+    )
+    store.add_argument("--store-region", metavar="NAME", help="the Region of S3's buckets")
+    store.add_argument(
+        "--store-credentials",
+        type=Path,
+        metavar="FOLDER",
+        help="has files such as AWS_ACCESS_KEY_ID (else the environment is asked)",
+    )
+
+
+def store_of(
+    parser: argparse.ArgumentParser,
+    parsed: argparse.Namespace,
+    default: StoreSettings | None = None,
+) -> StoreSettings | None:
+    """An archive that is named needs keys that are named: made ones would be lost with the disk."""
+    keys, reach = (
+        parsed.archive_keys,
+        (parsed.store_endpoint, parsed.store_region, parsed.store_credentials),
+    )
+    if parsed.archive is None:
+        if any(reach) or (keys and default is None):
+            parser.error("the flags of the object store need --archive")
+        return replace(default, keys=keys, makes_keys=False) if default and keys else default
+    if keys is None:
+        parser.error("--archive needs --archive-keys: `openssl rand -base64 32 > FILE` makes one")
+    if parsed.store_endpoint and not re.fullmatch(r"https?://\S+", parsed.store_endpoint):
+        parser.error("--store-endpoint begins with https:// or http://")
+    try:
+        place_of(parsed.archive)
+    except ValueError as error:
+        parser.error(f"--archive: {error}")
+    return StoreSettings(parsed.archive, keys, beside(parsed.folder).buckets, False, *reach)
+
+
+def add_telemetry(parser: argparse.ArgumentParser) -> None:
+    telemetry = group(parser, topics.MONITORING)
+    telemetry.add_argument(
+        "--otlp-endpoint",
+        metavar="URL",
+        help="the collector that telemetry is pushed to, such as http://collector:4318 (none)",
+    )
+    telemetry.add_argument(
+        "--trace-sample-ratio",
+        metavar="RATIO",
+        help=f"the share of requests that are traced, from 0 to 1 ({TRACE_SAMPLE_RATIO})",
+    )
+
+
+def telemetry_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TelemetrySettings:
+    given = vars(parsed)
+    attributes = attributes_of(parsed.command, given.get("cluster_id", ""), given.get("zone", ""))
+    try:
+        return settings_of(parsed.otlp_endpoint, parsed.trace_sample_ratio, attributes, os.environ)
+    except ValueError as error:
+        parser.error(str(error))
+
+
+def add_account(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.CLIENTS).add_argument(
+        "--account", type=_account, default="111122223333", help="account in ARNs"
+    )
+
+
+def add_memory(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.DATA).add_argument(
+        "--memory",
+        type=_memory,
+        metavar="SIZE",
+        help="the memory that cache and write buffers are sized for, such as 512Mi or 4Gi (the "
+        f"container's limit, at most {DEFAULT_BYTES // MIB}Mi a process)",
+    )
+
+
+def add_encryption_key(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.ENCRYPTION).add_argument(
+        "--encryption-key",
+        type=Path,
+        metavar="FILE",
+        help="encrypt the data folder: keys of 32 bytes, one a line, the newest first. "
+        "FILE.NAME is the key NAME of tables",
+    )
+    group(parser, topics.ENCRYPTION).add_argument(
+        "--kms-socket",
+        type=Path,
+        metavar="PATH",
+        help="the Unix socket of a Kubernetes KMS v2 plugin, which wraps the data keys instead",
+    )
+    group(parser, topics.ENCRYPTION).add_argument(
+        "--old-kms-socket",
+        type=Path,
+        metavar="PATH",
+        help="with --kms-socket: the plugin of the previous key, during a rotation",
+    )
+
+
+def check_kms_sockets(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> None:
+    if parsed.old_kms_socket and not parsed.kms_socket:
+        parser.error("--old-kms-socket needs --kms-socket, the plugin that wraps from now on")
+
+
+def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.CAPACITY).add_argument(
+        "--enforce-capacity",
+        action="store_true",
+        help="throttle what exceeds a table's units; without it that is only counted",
+    )
+
+
+def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.TIMING).add_argument(
+        "--ttl-round-seconds",
+        type=_seconds,
+        default=5.0,
+        help="seconds between two searches for expired items (5.0)",
+    )
+
+
+def add_account_patience(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.ACCESS).add_argument(
+        "--account-patience-seconds",
+        type=_seconds,
+        default=3_600.0,
+        help="how long users and roles are still served while the supervisor is away; "
+        "after that only administrators are (3600)",
+    )
+
+
+def add_table_delay_seconds(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.TIMING).add_argument(
+        "--table-delay-seconds",
+        type=float,
+        default=EASY.table_delay_seconds,
+        help="how long a table stays CREATING, UPDATING or DELETING at least (0.02; 0 in one "
+        "process, which then answers when the change is done)",
+    )
+
+
+def add_cluster_id(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.CLUSTER).add_argument(
+        "--cluster-id", required=True, help="the name of its cluster"
+    )
+
+
+def add_health_port(parser: argparse.ArgumentParser, *, required: bool) -> None:
+    group(parser, topics.CLUSTER).add_argument(
+        "--health-port",
+        type=_port,
+        required=required,
+        help="HTTP port of /started, /alive and /ready, for a kubelet's probes, and of draining",
+    )
+
+
+def add_seeds(parser: argparse.ArgumentParser, *, required: bool) -> None:
+    group(parser, topics.CLUSTER).add_argument(
+        "--seeds",
+        type=_seeds,
+        required=required,
+        default=(),
+        metavar="HOST:PORT,...",
+        help="where storage pods are found: at every address of each host",
+    )
+
+
+def add_supervisor_address(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.CLUSTER).add_argument(
+        "--supervisor",
+        type=_seeds,
+        default=(),
+        metavar="HOST:PORT",
+        help="the supervisor, which creates and changes tables",
+    )
+
+
+def add_port(
+    parser: argparse.ArgumentParser, topic: str, flag: str, purpose: str, default: int | None = None
+) -> None:
+    group(parser, topic).add_argument(flag, type=_port, default=default, help=purpose)
+
+
+def _seeds(text: str) -> tuple[Seed, ...]:
+    seeds = []
+    for each in text.split(","):
+        host, colon, port = each.rpartition(":")
+        if not colon or not host or not port.isdecimal():
+            raise argparse.ArgumentTypeError(f"{each!r} is no HOST:PORT")
+        seeds.append((host.strip("[]"), _port(port)))
+    return tuple(seeds)
+
+
+def _seconds(text: str) -> float:
+    seconds = float(text)
+    if not 0 < seconds < float("inf"):
+        raise argparse.ArgumentTypeError(f"{text} is no time to wait")
+    return seconds
+
+
+def _memory(text: str) -> int:
+    found = re.fullmatch(r"(\d{1,15}(?:\.\d+)?)([MG]i?|)", text)
+    size = int(float(found[1]) * SIZE_UNITS[found[2]]) if found else 0
+    if not PROCESS_BYTES <= size < 2**50:
+        raise argparse.ArgumentTypeError(
+            f"{text} is no size of memory: write 512Mi or 4Gi, {PROCESS_BYTES // MIB}Mi at least"
+        )
+    return size
+
+
+def _port(text: str) -> int:
+    port = int(text)
+    if not 0 <= port <= 65535:
+        raise argparse.ArgumentTypeError(f"{text} is not a port: 0 to 65535")
+    return port
+
+
+def _account(text: str) -> str:
+    if len(text) != 12 or not text.isdecimal():
+        raise argparse.ArgumentTypeError(f"{text} is not an account: twelve digits")
+    return text

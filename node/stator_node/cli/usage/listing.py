@@ -1,0 +1,117 @@
+"""Hot keys and costs, as tables for people.
+
+Invariant: nothing of a key reaches a terminal that it would not print as plain text.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import Final
+
+from stator_node.cli.backups.listing import Json, table_text
+
+KEY_CHARACTERS_MAX: Final = 80
+TITLES: Final = {
+    ("accessed", "partition"): "most accessed partition keys",
+    ("accessed", "item"): "most accessed keys",
+    ("throttled", "partition"): "most throttled partition keys",
+    ("throttled", "item"): "most throttled keys",
+}
+WAYS: Final = ("OnDemand", "AsProvisioned", "ForPeak", "AutoScaled")
+NO_INSIGHTS: Final = (
+    "Contributor insights are off. Switch them on for a table:\n"
+    "aws dynamodb update-contributor-insights --contributor-insights-action ENABLE --table-name …\n"
+)
+
+
+def hot_listing(answer: Json) -> str:
+    """By an answer of StatorListHotKeys."""
+    parts, last = [], f"in the last {answer['Minutes']} min"
+    for each in answer["Insights"]:
+        name = "/".join(each[it] for it in ("TableName", "IndexName") if it in each)
+        parts += [_ranking(name, last, ranking) for ranking in each["Rankings"]]
+        if not each["Rankings"]:
+            parts.append(f"{name}: no key was counted {last}.\n")
+    if answer["LeftOut"]:
+        parts.append(
+            f"{answer['LeftOut']} more are left out: name a table, or ask for fewer keys.\n"
+        )
+    return "\n".join(parts) or NO_INSIGHTS
+
+
+def _ranking(name: str, last: str, ranking: Json) -> str:
+    unit, total = "units" if ranking["Kind"] == "accessed" else "events", ranking["Total"]
+    head = f"{name}: {TITLES[ranking['Kind'], ranking['Grain']]}, of {_count(total)} {unit} {last}"
+    if ranking["Error"]:
+        head += f"; each may have had {_count(ranking['Error'])} more"
+    rows = [
+        (_count(each["Count"]), f"{each['Count'] / total:.1%}", key_text(each["Key"]))
+        for each in ranking["Keys"]
+    ]
+    table = table_text(f"{unit.upper()} SHARE KEY", rows).removesuffix("\n")
+    return f"{head}\n" + (table or "No key stands out.\n")
+
+
+def key_text(key: Json) -> str:
+    """`artist="Nina" year=1965`; binary values are in base64, long ones cut off."""
+    parts = []
+    for name, value in key.items():
+        ((kind, content),) = value.items()
+        shown = _quoted(content) if kind == "S" else _quoted(content).replace('"', "")
+        parts.append(
+            f"{name if name.isidentifier() and name.isprintable() else _quoted(name)}={shown}"
+        )
+    return " ".join(parts)
+
+
+def _quoted(text: str) -> str:
+    kept = json.dumps(text[:KEY_CHARACTERS_MAX], ensure_ascii=False)
+    plain = "".join(each if each.isprintable() else json.dumps(each)[1:-1] for each in kept)
+    return plain.replace("\x7f", "\\u007f") + ("…" if len(text) > KEY_CHARACTERS_MAX else "")
+
+
+def _count(number: float) -> str:
+    return f"{number:,.1f}".removesuffix(".0")
+
+
+def cost_listing(answer: Json) -> str:
+    """By the joined pages of StatorEstimateCost."""
+    tables = answer["Tables"]
+    if not tables:
+        return "There is no table.\n"
+    rows = [
+        (
+            table["TableName"],
+            _duration(table["MeasuredSeconds"]),
+            *(_rates(table["UnitsPerSecond"], each) for each in ("Read", "Write")),
+            f"{table['BilledBytes'] / 2**30:,.2f}",
+            *(_dollars(table["DollarsPerMonth"].get(way)) for way in WAYS),
+        )
+        for table in tables
+    ]
+    if len(tables) > 1:
+        bills = [table["DollarsPerMonth"] for table in tables]
+        sums = [
+            sum(it[way] for it in bills) if all(way in it for it in bills) else None for way in WAYS
+        ]
+        rows.append(("(all)", "", "", "", "", *map(_dollars, sums)))
+    head = "TABLE MEASURED READS/S WRITES/S GB ON-DEMAND PROVISIONED FOR-PEAK AUTO-SCALED"
+    return (
+        f"{table_text(head, rows)}Dollars a month at the prices of {answer['Region']}, with "
+        "indexes and storage, if traffic goes on as measured.\n"
+    )
+
+
+def _rates(parts: list[Json], direction: str) -> str:
+    return f"{sum(each[direction]['Mean'] for each in parts):,.2f}"
+
+
+def _dollars(amount: float | None) -> str:
+    return "-" if amount is None else f"{amount:,.2f}"
+
+
+def _duration(seconds: float) -> str:
+    for unit, size in (("d", 86_400), ("h", 3_600), ("m", 60)):
+        if seconds >= size:
+            return f"{_count(seconds / size)}{unit}"
+    return f"{seconds:.0f}s"

@@ -1,0 +1,440 @@
+"""A process's view of the cluster: tables, partitions, leaders and nodes, from pods' reports.
+
+In: the reports of all storage pods, asked for in turns (of which only deltas are sent, see
+`replica_reports.py`), and what redirects teach. Out: the table of a name, the partition of a hash,
+the nodes to ask. Nothing else is needed to serve: a gateway that starts while the supervisor is
+away finds every table. Called by `routing/router.py` and `supervisor.py`. Invariants: a view may be
+old, never invented; the partitions themselves refuse what does not fit; nothing is said not to be
+there before those that would know have reported.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass, field
+from typing import Any
+
+import orjson
+
+from stator_core.engine.partitions import descriptor as partition_descriptor
+from stator_core.engine.partitions import map as partition_map
+from stator_core.engine.partitions.descriptor import PartitionDescriptor, Role
+from stator_core.engine.partitions.map import LeaderHint, LeaderHints, PartitionMap, PartitionReport
+from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
+from stator_core.model.feeds.stream_shards import Shards
+from stator_core.model.tables.description import IndexStatistics, TableStatistics
+from stator_core.model.tables.status import DELETED
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.reports import ReportedReplica, parse_replica
+from stator_node.engine.transport.frame_format import Hello, Status
+from stator_node.engine.transport.links import Address, Links
+from stator_node.interfaces import Clock
+from stator_node.pending import wait
+
+logger = logging.getLogger(__name__)
+
+POLL_SECONDS = 0.25
+REPORT_SECONDS_MAX = 1.0
+REPORT_AGE_SECONDS_MAX = 5.0  # an older report says nothing of who leads
+# Before it serves, a gateway waits for the pods that it has found, but not for one that is silent.
+FIRST_REPORTS_SECONDS = 3.0
+LOOK_SECONDS = 0.05
+TRANSACTIONS = "transactions"  # a member of the report of every node that knows them
+NOT_INFORMED = "The storage pods that may know of it have not been heard yet: try again."
+
+
+@dataclass(frozen=True, slots=True)
+class FeedView:
+    """The shards of one partition, as the replica that has applied most of its log has them."""
+
+    applied: int
+    descriptor: PartitionDescriptor
+    table: Table
+    shards: Shards
+
+
+@dataclass(slots=True)
+class NodeView:
+    """One storage pod as it last reported. `heard_at` is monotonic, None: never.
+
+    `report`: its last one, which says nothing of replicas that rest; `replicas` has them all.
+    `pod`: the name of the machine that it says it runs on, which in a pod is the pod's. `members`:
+    who the pods of the cluster are, as it had been told when it first reported.
+    """
+
+    node_id: str
+    zone: str
+    address: Address
+    pod: str = ""
+    heard_at: float | None = None
+    report: dict[str, Any] = field(default_factory=dict)
+    replicas: dict[int, ReportedReplica] = field(default_factory=dict)  # by partition
+    book: list[Any] | None = None  # how much of its reports has been read
+    members: dict[str, dict[str, Any]] = field(default_factory=dict)
+
+
+class ClusterView:
+    """The latest known state of tables, partitions and nodes."""
+
+    def __init__(self, links: Links, clock: Clock, zone: str) -> None:
+        """`zone` is the gateway's own: eventual reads go there first."""
+        self.links = links
+        self.nodes: dict[str, NodeView] = {}
+        self.tables: dict[str, Table] = {}
+        self.with_policies: set[str] = set()  # the names of tables that have resource policies
+        self.maps: dict[int, PartitionMap] = {}
+        self.hints = LeaderHints()
+        self.feeds: dict[int, FeedView] = {}  # by partition
+        self._clock = clock
+        self._zone = zone
+        self._by_table: dict[int, dict[tuple[str, int], ReportedReplica]] = {}
+        self._changed: set[int] = set()  # identifiers of tables that have changed
+        self._believed: set[str] = set()  # the nodes that reported a moment ago
+        self._combined_at: dict[str, float] = {}  # since when `tables` has what a node holds
+        self._feeds: dict[int, dict[int, FeedView]] = {}
+        self._described: dict[int, tuple[bool, Table]] = {}  # and whether a leader says so
+
+    def join(self, node_id: str, zone: str, address: Address) -> None:
+        """There is a storage pod at this address."""
+        known = self.nodes.get(node_id)
+        if known is None:
+            self.nodes[node_id] = NodeView(node_id, zone, address)
+        else:
+            known.address = address
+        self.links.connect(node_id, address)
+
+    def met(self, found: Hello, address: Address) -> None:
+        """Somebody answers at this address: a storage pod, or another process of the cluster."""
+        if found.role == "node":
+            self.join(found.sender_id, found.zone, address)
+
+    def leave(self, node_id: str) -> None:
+        """The pod is gone for good."""
+        node = self.nodes.pop(node_id, None)
+        if node is not None:
+            for partition_id in tuple(node.replicas):
+                self._drop(node, partition_id)
+            self._combined_at.pop(node_id, None)
+            self.links.disconnect(node_id)
+
+    def members(self, without: Collection[str] = ()) -> dict[str, dict[str, Any]]:
+        """Who the storage pods are, as each of them is told; `without` these node ids."""
+        return {
+            node.node_id: {
+                "host": node.address.host,
+                "port": node.address.port,
+                "zone": node.zone,
+                "pod": node.pod,
+            }
+            for node in self.nodes.values()
+            if node.node_id not in without
+        }
+
+    def serving(self, name: str) -> Table:
+        """The table that item operations of this name or ARN reach.
+
+        Raises ResourceNotFoundException, ServiceUnavailable.
+        """
+        found = self.tables.get(name)
+        if found is None and name.startswith("arn:"):
+            found = self.tables.get(name.rpartition("/")[2])
+            if found is not None and found.arn != name:
+                found = None
+        if found is None or not found.is_served:
+            self.check_informed()
+            raise ResourceNotFoundException("Requested resource not found")
+        return found
+
+    def partition_of(self, identifier: int, place: int) -> PartitionDescriptor | None:
+        """The partition that holds this hash of a table or global index, as far as is known."""
+        known = self.maps.get(identifier)
+        return None if known is None else known.partition_of(place)
+
+    def partitions_of(self, identifier: int, start: int, end: int) -> list[PartitionDescriptor]:
+        """The partitions that hold the hashes [start, end), in order."""
+        known = self.maps.get(identifier)
+        return [] if known is None else list(known.partitions_of(start, end))
+
+    def replicas_of(self, identifier: int) -> list[ReportedReplica]:
+        """What was reported of the replicas of a table or global index."""
+        return list(self._by_table.get(identifier, {}).values())
+
+    def is_deleted(self, identifier: int) -> bool:
+        """Whether this was a table, of which only the stream can still be read."""
+        return any(each.table.status == DELETED for each in self.replicas_of(identifier))
+
+    def leader(self, partition: PartitionDescriptor) -> str | None:
+        """The node that is said to lead."""
+        hint = self.hints.leader_of(partition.partition_id)
+        return None if hint is None else hint.node_id
+
+    def nearest(self, partition: PartitionDescriptor) -> str | None:
+        """A node of a voter that can be reached, in the own zone if there is one. None: no node."""
+        found = None
+        for member in partition.replicas:
+            if member.role is Role.VOTER and self.links.is_up(member.node_id):
+                node = self.nodes.get(member.node_id)
+                if node is not None and node.zone == self._zone:
+                    return member.node_id
+                found = found or member.node_id
+        return found
+
+    def nearest_first(self, partition: PartitionDescriptor) -> list[str]:
+        """The nodes of a partition's voters: reachable ones, those in the own zone first."""
+
+        def distance(node_id: str) -> tuple[bool, bool]:
+            node = self.nodes.get(node_id)
+            return not self.links.is_up(node_id), node is None or node.zone != self._zone
+
+        return sorted((member.node_id for member in partition.voters), key=distance)
+
+    def learn(self, redirect: bytes) -> None:
+        """A replica has said who leads and what its partition is by now."""
+        try:
+            members = orjson.loads(redirect)
+            descriptor = partition_descriptor.from_json(members["descriptor"])
+            leader, term = members["leader"], members["term"]
+        except (ValueError, KeyError, TypeError) as error:
+            logger.error("a redirect that cannot be read: %r", error)
+            return
+        identifier = descriptor.table_identifier
+        known = self.maps.get(identifier) or PartitionMap(identifier)
+        self.maps[identifier] = known.updated(descriptor)
+        if leader is not None:
+            hint = LeaderHint(descriptor.partition_id, leader, term)
+            self.hints = self.hints.updated(hint)
+
+    def forget_leader(self, partition_id: int, node_id: str) -> None:
+        """This node was said to lead, and cannot be asked."""
+        hint = self.hints.leader_of(partition_id)
+        if hint is not None and hint.node_id == node_id:
+            self.hints = self.hints.without(hint)
+
+    def statistics(self, table: Table) -> TableStatistics:
+        """What the table's partitions have counted."""
+        own = self._counting(table.identifier)
+        indexes = {
+            index.name: _total(each.figures() for each in self._counting(index.identifier))
+            for index in table.global_indexes
+        }
+        for index in table.local_indexes:
+            indexes[index.name] = _total(each.figures(index.name) for each in own)
+        items = _total(each.figures() for each in own)
+        return TableStatistics(items.item_count, items.size_bytes, indexes)
+
+    def _counting(self, identifier: int) -> list[ReportedReplica]:
+        """One replica of each partition: its leader, unless that is away or has just started."""
+        heard = self.replicas_of(identifier)
+        fresh = [each for each in heard if each.node_id in self._believed] or heard
+        fresh.sort(key=lambda each: (each.has_counted, each.said["term"], each.said["leads"]))
+        return list({each.descriptor.partition_id: each for each in fresh}.values())
+
+    def all_tables(self) -> dict[str, Table]:
+        """The tables by name, where none can be missing. Raises ServiceUnavailable."""
+        self.check_informed()
+        return self.tables
+
+    def all_know_transactions(self) -> bool:
+        return self.all_know(TRANSACTIONS)
+
+    def all_know(self, member: str) -> bool:
+        """False while a node whose report lacks this answers, or belongs to some partition."""
+        older = {
+            node.node_id
+            for node in self.nodes.values()
+            if node.report and member not in node.report
+        }
+        return not older or not any(
+            node.node_id in older
+            or any(of.descriptor.replica_on(old) for of in node.replicas.values() for old in older)
+            for node in self.fresh()
+        )
+
+    def check_informed(self) -> None:
+        """Raise ServiceUnavailable while there may be a partition that nobody has told of.
+
+        A partition has a replica in every zone, but one zone may have missed its creation. So two
+        zones must have reported whole, or one while the others stay silent.
+        """
+        if not self._is_informed():
+            raise ServiceUnavailable(NOT_INFORMED)
+
+    def _is_informed(self) -> bool:
+        heard = [node for node in self.nodes.values() if node.node_id in self._combined_at]
+        zones = {key: each["zone"] for node in heard for key, each in node.members.items()}
+        zones |= {node.node_id: node.zone for node in self.nodes.values()}
+        unheard = {zone for node_id, zone in zones.items() if node_id not in self._combined_at}
+        whole = [node for node in heard if node.zone not in unheard]
+        if len({node.zone for node in whole}) > 1:
+            return True
+        # A pod with a new volume holds nothing, and does not know whom else to ask.
+        since = [self._combined_at[node.node_id] for node in whole if node.members or node.replicas]
+        is_late = bool(since) and self._clock.monotonic() - min(since) > FIRST_REPORTS_SECONDS
+        return is_late or (bool(since) and not unheard)
+
+    async def first_reports(self, waits: Callable[[], bool]) -> None:
+        """Poll until the pods that were found have reported, or nearly all, or while `waits`."""
+        heard_since: float | None = None
+        while waits():
+            await self.poll()
+            now = self._clock.monotonic()
+            if self.fresh():
+                heard_since = now if heard_since is None else heard_since
+                late = now - heard_since > FIRST_REPORTS_SECONDS
+                if late or (len(self.fresh()) == len(self.nodes) and self._is_informed()):
+                    return
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def run(self) -> None:
+        """Ask every pod for its report, again and again."""
+        while True:
+            await self.poll()
+            await asyncio.sleep(POLL_SECONDS)
+
+    async def poll(self, *, eagerly: bool = False) -> None:
+        """Ask every pod once, and put together what they say; `eagerly`: with each answer."""
+
+        is_informed = self._is_informed()
+
+        async def ask(node: NodeView) -> None:
+            await self._ask(node, with_members=not is_informed)
+            if eagerly or not is_informed:
+                self._combine()
+
+        await asyncio.gather(*map(ask, tuple(self.nodes.values())))
+        self._combine()
+
+    def fresh(self) -> list[NodeView]:
+        """The pods that reported a moment ago."""
+        now = self._clock.monotonic()
+        return [
+            node
+            for node in self.nodes.values()
+            if node.heard_at is not None and now - node.heard_at <= REPORT_AGE_SECONDS_MAX
+        ]
+
+    async def _ask(self, node: NodeView, *, with_members: bool) -> None:
+        """`with_members`: one that is waited for may have been given up since the first report."""
+        book, more = node.book, {"members": True} if with_members else {}
+        asked = b"" if book is None else orjson.dumps({"book": book, **more})
+        answer = await wait(
+            self.links.request(node.node_id, 0, OperationCode.REPORT, 0, asked, REPORT_SECONDS_MAX)
+        )
+        # Two polls may be under way. A delta since an outdated version is incomplete.
+        if answer.status is Status.RESULT and node.book == book:
+            self._take(node, orjson.loads(answer.body))
+
+    def _take(self, node: NodeView, report: dict[str, Any]) -> None:
+        """Take in a node's report, with the delta of its replicas."""
+        node.heard_at = self._clock.monotonic()
+        node.pod = report.get("pod", "")
+        node.members = report.get("members", node.members)
+        started_at = self._clock.now() - report.get("life", 0) / 1000
+        here: set[int] = set(report["held"]) if "held" in report else set()
+        for said in report["partitions"]:
+            try:
+                replica = parse_replica(node.node_id, said, started_at)
+            except (ValueError, KeyError, TypeError) as error:
+                logger.error("node %s reports what cannot be read: %r", node.node_id, error)
+                continue
+            here.add(replica.descriptor.partition_id)
+            self._keep(node, replica)
+        if "held" in report or report.get("is_whole", True):
+            for partition_id in node.replicas.keys() - here:
+                self._drop(node, partition_id)
+        node.report = report
+        node.book = report.get("book")
+
+    def _keep(self, node: NodeView, replica: ReportedReplica) -> None:
+        partition_id = replica.descriptor.partition_id
+        known = node.replicas.get(partition_id)
+        if known is not None and known.said == replica.said:
+            return
+        if known is not None:
+            self._drop(node, partition_id)
+        node.replicas[partition_id] = replica
+        identifier = replica.descriptor.table_identifier
+        of_table = self._by_table.setdefault(identifier, {})
+        of_table[node.node_id, partition_id] = replica
+        if replica.said["leads"]:  # At once: the poll may still wait for the silent old leader.
+            hint = LeaderHint(partition_id, node.node_id, replica.said["term"])
+            self.hints = self.hints.updated(hint)
+        self._changed.add(identifier)
+
+    def _drop(self, node: NodeView, partition_id: int) -> None:
+        identifier = node.replicas.pop(partition_id).descriptor.table_identifier
+        del self._by_table[identifier][node.node_id, partition_id]
+        self._changed.add(identifier)
+
+    def _combine(self) -> None:
+        """Maps, leaders and tables out of what has changed in the reports."""
+        fresh = {node.node_id for node in self.fresh()}
+        for node_id in fresh ^ self._believed:
+            if (node := self.nodes.get(node_id)) is not None:
+                self._changed |= {
+                    each.descriptor.table_identifier for each in node.replicas.values()
+                }
+        self._believed = fresh
+        for node_id in fresh - self._combined_at.keys():
+            self._combined_at[node_id] = self._clock.monotonic()
+        if not self._changed:
+            return
+        for identifier in self._changed:
+            self._combine_table(identifier)
+        self._changed.clear()
+        self.feeds = {key: feed for feeds in self._feeds.values() for key, feed in feeds.items()}
+        by_name: dict[str, tuple[bool, Table]] = {}
+        for leads, described in self._described.values():
+            known = by_name.get(described.name)
+            if known is None or (leads, described.identifier) > (known[0], known[1].identifier):
+                by_name[described.name] = leads, described
+        self.tables = {name: described for name, (_, described) in by_name.items()}
+        self.with_policies = {name for name, each in self.tables.items() if each.policies}
+
+    def _combine_table(self, identifier: int) -> None:
+        """The same for one table, or one global index."""
+        replicas = self.replicas_of(identifier)
+        self.maps.pop(identifier, None)
+        self._feeds.pop(identifier, None)
+        self._described.pop(identifier, None)
+        if not replicas:
+            self._by_table.pop(identifier, None)
+            return
+        reports = [
+            PartitionReport(each.node_id, each.descriptor, self.leads(each), each.said["term"])
+            for each in replicas
+        ]
+        maps, hints = partition_map.from_reports(reports)
+        self.maps.update(maps)
+        for hint in hints.by_partition.values():
+            self.hints = self.hints.updated(hint)
+        # A partition of an index: its table's own know the table better.
+        own = [each for each in replicas if each.table.identifier == identifier]
+        feeds = self._feeds[identifier] = {}
+        for each in own:
+            feed = FeedView(each.said.get("applied", 0), each.descriptor, each.table, each.shards)
+            other = feeds.get(each.descriptor.partition_id)
+            if other is None or feed.applied > other.applied:
+                feeds[each.descriptor.partition_id] = feed
+        # The name of one that was deleted may be another's by now.
+        named = [each for each in own if each.table.status != DELETED]
+        if named:
+            best = max(named, key=self.leads)
+            self._described[identifier] = self.leads(best), best.table
+
+    def leaders_of(self, identifier: int) -> list[ReportedReplica]:
+        """The replicas of a table that are believed to lead, in order of their ranges."""
+        led = filter(self.leads, self.replicas_of(identifier))
+        return sorted(led, key=lambda each: each.descriptor.range.start)
+
+    def leads(self, replica: ReportedReplica) -> bool:
+        """Whether it says so, and is believed."""
+        leads: bool = replica.said["leads"] and replica.node_id in self._believed
+        return leads
+
+
+def _total(figures: Iterable[tuple[int, int]]) -> IndexStatistics:
+    return IndexStatistics(*map(sum, zip(*figures, strict=True)))

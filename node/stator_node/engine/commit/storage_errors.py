@@ -1,0 +1,87 @@
+"""Turns storage failures into an error for the client and a message for the log.
+
+In: an exception out of `replica.py`, `router.py` or `tables/lifecycle.py`, and the tables that it
+may concern. Out: the exception to answer with. A damaged item is named in the log by its table, and
+`stator verify` tells its key; the client gets InternalServerError and nothing of the bytes.
+Invariant: wrong data is never an answer.
+"""
+
+from __future__ import annotations
+
+import logging
+import uuid
+from collections.abc import Iterable
+
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ServiceUnavailable,
+    ValidationException,
+)
+from stator_core.model.formats.item_format import Damaged, shown_key
+from stator_core.model.keys.key_format import IDENTIFIER_BYTES
+from stator_core.model.tables import encryption
+from stator_core.model.tables.table import Table
+from stator_node.interfaces import StorageDamaged, StorageFailed, StorageLocked
+
+logger = logging.getLogger(__name__)
+
+DAMAGED = "The request processing has failed because a stored item is damaged."
+STORAGE_FAILED = "The request processing has failed because the storage failed."
+KEY_AWAY = "KMS key disabled error: the key of the table cannot be used."
+KEY_FAILING = "The KMS of the table's key fails at the moment. Try again."
+# What the storage raises and `for_client` translates.
+STORAGE_ERRORS = (Damaged, StorageFailed)
+
+
+class StorageError(InternalServerError):
+    """The storage of one replica failed a request; another replica may answer it.
+
+    `damaged`: it holds other bytes than were written, and will do so until it is rebuilt.
+    """
+
+    def __init__(self, message: str, *, damaged: bool) -> None:
+        super().__init__(message)
+        self.damaged = damaged
+
+    @classmethod
+    def name(cls) -> str:
+        return "InternalServerError"
+
+
+def for_client(error: Exception, tables: Iterable[Table]) -> Exception:
+    """InternalServerError for an error of the storage, which is logged; others as they are."""
+    if isinstance(error, Damaged):
+        logger.error("%s is damaged: %s; see `stator verify`", name_of(error.key, tables), error)
+        return StorageError(DAMAGED, damaged=True)
+    if isinstance(error, StorageLocked):
+        return key_refusal(error, next(iter(tables), None))
+    if isinstance(error, StorageFailed):
+        names = ", ".join(table.name for table in tables)
+        logger.error("the storage failed a request%s: %s", names and f" to table {names}", error)
+        return StorageError(STORAGE_FAILED, damaged=isinstance(error, StorageDamaged))
+    return error
+
+
+def key_refusal(locked: StorageLocked, table: Table | None) -> DynamoDBError:
+    """SDKs retry the answer for a KMS that fails briefly, and not that for a key that is away."""
+    if locked.briefly:
+        return ServiceUnavailable(KEY_FAILING)
+    return ValidationException(KEY_AWAY) if table is None else inaccessible(table)
+
+
+def inaccessible(table: Table) -> ValidationException:
+    """The client's error for a table whose key is away."""
+    return encryption.disabled(table, str(uuid.uuid4()))
+
+
+def name_of(key: bytes, tables: Iterable[Table]) -> str:
+    """For the log, which has no item's key: its table, and the hash of its partition key."""
+    identifier, place = int.from_bytes(key[:IDENTIFIER_BYTES], "big"), shown_key(key)
+    for table in tables:
+        if table.identifier == identifier:
+            return f"table {table.name}, the item under {place}"
+        for index in table.global_indexes:
+            if index.identifier == identifier:
+                return f"table {table.name}, index {index.name}, the entry under {place}"
+    return f"the value under {place}"

@@ -1,0 +1,67 @@
+"""Handles INDEX_WRITE: stores a batch of entries in a partition of a global index.
+
+In: a batch of entries (`stator_core.model.feeds.index_entries`) from the leader of a partition of
+the table, for the leader of this one. Each is held against what is stored and in flight under its
+key; what is newer goes into the log, and what is not does nothing. Out: an answer once all of the
+batch is stored by a quorum, whoever brought it. Called by `item_requests.py`. Invariant: an entry
+outside the range is not touched, and then none of its batch.
+"""
+
+from __future__ import annotations
+
+from stator_core.engine.partitions.partition import NOTHING
+from stator_core.errors import InternalServerError
+from stator_core.model.feeds import index_entries
+from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_SECONDS
+from stator_core.model.tables.table import Table
+from stator_node.engine.commit.raft_commit import RaftCommit
+from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
+from stator_node.engine.operations.fence import Fence
+from stator_node.engine.operations.items import Answer
+from stator_node.interfaces import Clock, Operation
+from stator_node.pending import Pending
+
+assert BATCH_SECONDS_MAX < TOMBSTONE_SECONDS, "an older batch might miss a tombstone"
+TOO_LATE = "The entries were on their way for too long, or the clocks of two pods differ by far."
+
+
+class IndexWrites:
+    """Stores entries for one replica."""
+
+    def __init__(self, table: Table, fence: Fence, commit: RaftCommit, clock: Clock) -> None:
+        self._table = table
+        self._fence = fence
+        self._commit = commit
+        self._clock = clock
+
+    def write(self, body: bytes) -> Answer:
+        """Store a batch. Raises BatchRefused, OutsideRange, DynamoDBError."""
+        sent_at, entries = index_entries.decode_batch(body)
+        if self._clock.now() - sent_at / 1000 > BATCH_SECONDS_MAX:
+            raise InternalServerError(TOO_LATE)
+        if self._commit.failed is not None:
+            raise InternalServerError(STORAGE_FAILED)
+        for entry in entries:
+            self._fence.check(entry.key)
+        commit = self._commit
+        in_flight = False
+        try:
+            for entry in entries:
+                key = entry.key
+                there = commit.item(key), commit.index_entry(key)
+                writes = index_entries.resolve(entry, *there, self._clock.now())
+                if writes is None:
+                    in_flight = in_flight or commit.group_of(key) is not None
+                    continue
+                (_, _, value), *beside = writes
+                operations: list[Operation] = [*beside]
+                commit.stage(key, value, operations)
+                in_flight = True
+        except STORAGE_ERRORS as error:
+            raise for_client(error, (self._table,)) from None
+        if not in_flight:
+            done: Pending[bytes] = Pending()
+            done.resolve(NOTHING)
+            return done
+        # Groups are applied in order: behind the newest one, all of the batch is.
+        return commit.answer_after(commit.collecting, NOTHING)

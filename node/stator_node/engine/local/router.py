@@ -1,0 +1,66 @@
+"""The router of a process that holds every partition itself.
+
+In: an operation's name and its JSON body, from a server (`api/http/server.py`,
+`api/grpc/server.py`). Item operations go to `operations/items.py`, table operations to
+`tables/lifecycle.py`, those of streams to `operations/streams.py`. Out: the JSON answer or a
+DynamoDBError.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from stator_core.errors import UnknownOperationException
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.engine.operations.items import Answer, ItemOperations
+from stator_node.engine.operations.statements import StatementOperations
+from stator_node.engine.operations.streams import StreamOperation, StreamOperations
+from stator_node.engine.operations.transactions import TransactionOperations
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeatable, call_of
+from stator_node.engine.transactions.one_process import OneProcess
+from stator_node.interfaces import Caller
+
+
+class Router:
+    """The `interfaces.Executor` of `stator local`."""
+
+    def __init__(
+        self,
+        catalog: Catalog,
+        replica: Replica,
+        tables: TableLifecycle,
+        streams: StreamOperations,
+        backups: Mapping[str, StreamOperation] | None = None,
+    ) -> None:
+        self._items = ItemOperations(catalog.serving, replica).by_name()
+        self._serving = catalog.serving
+        self._replica = replica
+        engine = OneProcess(replica)
+        self._others = {
+            **tables.operations(),
+            **streams.operations(),
+            **(backups or {}),
+            **TransactionOperations(catalog.serving, engine).operations(),
+            **StatementOperations(catalog.serving, self.execute, engine).operations(),
+        }
+        self.operations = frozenset(self._items) | frozenset(self._others)
+
+    def execute(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
+        """Answer one operation. Raises, or fails with, DynamoDBError."""
+        handler = self._items.get(operation)
+        if handler is not None:
+            if caller.invocation and operation in SINGLE_WRITES:
+                write = Repeatable(operation, body, call_of(caller), self._serving)
+                return write.write(self._replica)
+            return handler(body)
+        other = self._others.get(operation)
+        if other is None:
+            raise UnknownOperationException()
+        try:
+            return other(body, caller)
+        except STORAGE_ERRORS as error:
+            raise for_client(error, ()) from None

@@ -1,0 +1,329 @@
+"""The streams of a single process: stores their shards, rolls them and trims their feeds.
+
+    stream/IDENTIFIER    in the family "meta", in the item format (so with checksum), JSON:
+                         the table as it was last, its shards, and up to where it is trimmed
+
+Each table is a feed of its own; its identifier stands for the partition. In: descriptors that the
+catalog is about to store (`Catalog.feeds`): what follows from them for the shards goes into the
+same batch. Out: the `StreamSource` of `operations/streams.py`. `run` rolls open shards after four
+hours and deletes what is older than a day. A feed also keeps what the archive or a Region lacks.
+
+Invariants: a shard is on disk before anybody is shown it; a record lies in exactly one shard of its
+stream, because the stamps at which shards begin and end come from the clock of the writes; a feed
+whose table is gone stays until its last record is trimmed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import asdict, dataclass, replace
+from functools import partial
+from typing import Any
+
+import orjson
+
+from stator_core.clock import stamp_at
+from stator_core.engine.partitions import feed_retention
+from stator_core.engine.partitions.changes import region_consumers
+from stator_core.engine.partitions.state import FeedConsumer, consumer_of, place_key
+from stator_core.errors import InternalServerError
+from stator_core.limits import GET_RECORDS_BYTES_MAX
+from stator_core.model.feeds import stream, stream_shards
+from stator_core.model.feeds.stream import Stream
+from stator_core.model.feeds.stream_shards import Shard, Shards
+from stator_core.model.formats import change_format, item_format
+from stator_core.model.formats.change_format import ChangeDamaged
+from stator_core.model.tables import table
+from stator_core.model.tables.table import Table
+from stator_core.requests.streams.get_records import FeedPage
+from stator_node.engine.commit.group_commit import STORAGE_FAILED, Group, GroupCommit
+from stator_node.engine.commit.storage_errors import DAMAGED, STORAGE_ERRORS, for_client
+from stator_node.engine.feeds.feed_reading import read_feed
+from stator_node.engine.operations.items import Answer
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
+
+logger = logging.getLogger(__name__)
+
+STREAM_PREFIX = b"stream/"
+STREAM_END = b"stream0"  # the byte after "/"
+FEED_VERSION = 1
+KEEP_SECONDS = 1.0  # so often somebody looks whether a shard is to be rolled or trimmed
+
+
+@dataclass(frozen=True, slots=True)
+class Feed:
+    """The changes of one table. Records with stamps below `trimmed` are gone."""
+
+    table: Table
+    shards: Shards = ()
+    trimmed: int = 0
+    archived: int = 0  # the cursor of the table's last line; 0: it had none
+    followers: tuple[FeedConsumer, ...] = ()  # the other Regions
+
+
+def read_feeds(store: ItemStore) -> Iterator[Feed]:
+    """Every stored feed. Raises ValueError or item_format.Damaged."""
+    for key, stored in store.cursor("meta", STREAM_PREFIX, STREAM_END):
+        members: Any = orjson.loads(item_format.payload_of(key, stored))
+        if not isinstance(members, dict) or members.get("version") != FEED_VERSION:
+            raise ValueError(f"{key.decode()}: no feed of version {FEED_VERSION}")
+        try:
+            yield Feed(
+                table.from_json(members["table"]),
+                stream_shards.from_json(members["shards"]),
+                int(members["trimmed"]),
+                int(members.get("archived", 0)),
+                tuple(map(consumer_of, members.get("followers", ()))),
+            )
+        except (AttributeError, KeyError, TypeError) as error:
+            raise ValueError(f"{key.decode()}: no feed: {error!r}") from None
+
+
+class LocalStreams:
+    """All feeds by the identifiers of their tables. One per process."""
+
+    def __init__(self, catalog: Catalog, commit: GroupCommit, clock: Clock) -> None:
+        """Raises ValueError or item_format.Damaged where the feeds on disk cannot be trusted."""
+        self._catalog = catalog
+        self._commit = commit
+        self._store = commit.store
+        self._clock = clock
+        self.feeds = {feed.table.identifier: feed for feed in read_feeds(self._store)}
+        self.on_described: Callable[[int], None] | None = None
+        catalog.feeds = self
+
+    # What follows from a descriptor: `catalog.Feeds`.
+
+    def described(
+        self, descriptor: Table, *, gone: bool
+    ) -> tuple[list[Operation], Callable[[], None]]:
+        """What is to be stored with a descriptor or its removal, and what to call once it is."""
+        before = self.feeds.get(descriptor.identifier, Feed(descriptor))
+        stamp = self._next_stamp()
+        shards = stream_shards.described(
+            before.shards,
+            descriptor.identifier,
+            None if gone else descriptor.latest_stream_label,
+            None if gone else descriptor.stream_view,
+            stamp,
+        )
+        if gone:
+            descriptor = descriptor.unarchived().changed(replication=None)
+        line = descriptor.archive_line
+        is_fed = shards or line is not None or descriptor.strong
+        if not is_fed and descriptor.identifier not in self.feeds:
+            return [], lambda: None
+        archived = before.archived
+        if line is not None:
+            archived = self.archived(descriptor.identifier, line) or stamp
+        start = place_key(descriptor.identifier, 0).hex()
+        followers = region_consumers(descriptor, before.followers, stamp, start)
+        after = Feed(descriptor, shards, before.trimmed, archived, followers)
+
+        def stored() -> None:
+            self._keep(after)
+            if self.on_described is not None:
+                self.on_described(descriptor.identifier)
+
+        return self._stored(after), stored
+
+    def _keep(self, feed: Feed) -> None:
+        self.feeds[feed.table.identifier] = feed
+
+    def _stored(self, feed: Feed) -> list[Operation]:
+        """The operations that store a feed. With them goes the mark above its stamps."""
+        mark = self._commit.stamp_mark()
+        return [feed_operation(feed), *([] if mark is None else [mark])]
+
+    # How far the archive is: `archive.local.Cursors`.
+
+    def archived(self, identifier: int, line: str) -> int | None:
+        feed = self.feeds.get(identifier)
+        return feed.archived if feed is not None and feed.table.archive_line == line else None
+
+    def note_archived(self, identifier: int, cursor: int) -> None:
+        """Durable with the next sync, so before a trim. Raises StorageFailed."""
+        feed = replace(self.feeds[identifier], archived=cursor)
+        self._store.write([feed_operation(feed)], sync=False)
+        self._keep(feed)
+
+    def note_consumer(self, identifier: int, follower: FeedConsumer) -> None:
+        """The same for a Region."""
+        feed = self.feeds[identifier]
+        followers = (follower if each.name == follower.name else each for each in feed.followers)
+        feed = replace(feed, followers=tuple(followers))
+        self._store.write([feed_operation(feed)], sync=False)
+        self._keep(feed)
+
+    # What readers ask: `stream_operations.StreamSource`.
+
+    def streams(self, horizon: int, table_arn: str | None = None) -> Iterator[Stream]:
+        for feed in list(self.feeds.values()):
+            if table_arn is not None and feed.table.arn != table_arn:
+                continue
+            present = self._catalog.tables.get(feed.table.name)
+            gone = present is None or present.identifier != feed.table.identifier
+            described = feed.table if gone or present is None else present
+            yield from stream.streams_of(described, feed.shards, horizon, deleted=gone)
+
+    def check_whole(self, stream: Stream) -> None:
+        """All shards of a table are in this process."""
+
+    def read(
+        self, shard: Shard, position: int, limit: int, answer: Callable[[FeedPage], bytes]
+    ) -> Answer:
+        """At once, or after the sync that is under way if that brings records of the shard."""
+        commit = self._commit
+        if commit.reads_failed:
+            raise InternalServerError(STORAGE_FAILED)
+        if self._catalog.keys_away:
+            self._catalog.check_key(self.feeds[stream_shards.partition_of(shard.shard_id)].table)
+        syncing = commit.syncing
+
+        def read() -> bytes:
+            return answer(self._page(shard, position, limit))
+
+        if syncing is not None and _holds(syncing, shard):
+            return commit.read_after(syncing, read)
+        return read()
+
+    def last_stamp(self, shard: Shard, answer: Callable[[int], bytes]) -> bytes:
+        return answer(self._commit.stamps.last)
+
+    def _page(self, shard: Shard, position: int, limit: int) -> FeedPage:
+        partition_id = stream_shards.partition_of(shard.shard_id)
+        end = stream.STAMPS if shard.end is None else shard.end
+        try:
+            entries, more = read_feed(
+                self._store, partition_id, position, end, limit, GET_RECORDS_BYTES_MAX
+            )
+            changes = [change_format.decode(key, value) for key, value in entries]
+        except ChangeDamaged as error:
+            logger.error("a stream record is damaged: %s; see `stator verify`", error)
+            raise InternalServerError(DAMAGED) from None
+        except STORAGE_ERRORS as error:
+            raise for_client(error, ()) from None
+        # Writes from before the end may still be on their way to the disk.
+        ended = shard.end is not None and not _holds(self._commit.collecting, shard)
+        return FeedPage(position, changes, more, ended)
+
+    # What time brings.
+
+    async def run(self) -> None:
+        """Roll and trim on time, until cancelled."""
+        begun = False
+        while True:
+            try:
+                if not begun:
+                    self.begin()
+                    begun = True
+                self.keep()
+            except StorageFailed as error:
+                logger.error("streams wait for storage: %s", error)
+                self._commit.storage_failed(error)
+            await asyncio.sleep(KEEP_SECONDS)
+
+    def begin(self) -> None:
+        """Do what a crash, or a version without shards, has left to do. Raises StorageFailed."""
+        for feed in list(self.feeds.values()):
+            with suppress(StorageLocked):
+                self._delete_trimmed(feed)
+        for described in self._catalog.tables.values():
+            feed = self.feeds.get(described.identifier, Feed(described))
+            if described.stream_view is not None and not feed.shards:
+                self._catalog.save(described)
+
+    def keep(self) -> None:
+        """Roll, trim and forget what is due by now. Raises StorageFailed."""
+        if self._commit.failed is not None:
+            return
+        now = self._milliseconds()
+        for feed in list(self.feeds.values()):
+            with suppress(StorageLocked):  # It is trimmed when its key is back.
+                self._keep_one(feed, now)
+
+    def _keep_one(self, feed: Feed, now: int) -> None:
+        if stream_shards.is_due(feed.shards, stamp_at(now)):
+            feed = self._roll(feed)
+        horizon, oldest = stream.horizon_at(now), partial(self._oldest_change, feed)
+        horizon = min([horizon, *(each.delivered + 1 for each in feed.followers)])
+        if feed.table.archive_line is not None:
+            horizon = min(horizon, feed.archived + 1) if feed.shards else feed.archived + 1
+        elif not feed.shards:  # Its line has ended.
+            if not feed.table.strong:  # A cross-Region log runs by its feed.
+                self._trim(feed, horizon)
+            return
+        if feed_retention.is_trim_due(feed.shards, feed.trimmed, horizon, oldest):
+            self._trim(feed, horizon)
+
+    def _roll(self, feed: Feed) -> Feed:
+        stamp = self._next_stamp()
+        rolled = replace(
+            feed, shards=stream_shards.rolled(feed.shards, feed.table.identifier, stamp)
+        )
+        self._store.write(self._stored(rolled), sync=True)
+        self._keep(rolled)
+        return rolled
+
+    def _oldest_change(self, feed: Feed) -> int | None:
+        """The stamp of the first record that is left of a feed."""
+        bounds = change_format.feed_bounds(feed.table.identifier, feed.trimmed - 1)
+        found = self._store.cursor("changes", *bounds).take(1)
+        return change_format.stamp_of(found[0][0]) if found else None
+
+    def _trim(self, feed: Feed, horizon: int) -> None:
+        """First the feed says that they are gone, then they go; of an empty feed nothing stays."""
+        trimmed = replace(feed, trimmed=horizon, shards=stream_shards.trimmed(feed.shards, horizon))
+        is_over = not trimmed.shards and feed.table.archive_line is None
+        if is_over:
+            trimmed = replace(trimmed, trimmed=self._next_stamp())
+        self._store.write(self._stored(trimmed), sync=True)
+        self._keep(trimmed)
+        self._delete_trimmed(trimmed)
+        if is_over:
+            self._store.write([("meta", _key(trimmed), None)], sync=True)
+            del self.feeds[trimmed.table.identifier]
+
+    def _delete_trimmed(self, feed: Feed) -> None:
+        bounds = change_format.feed_bounds(feed.table.identifier, until=feed.trimmed)
+        if self._store.cursor("changes", *bounds).take(1):
+            self._store.delete_range("changes", *bounds)
+
+    def _next_stamp(self) -> int:
+        return self._commit.stamps.next(self._milliseconds())
+
+    def _milliseconds(self) -> int:
+        return int(self._clock.now() * 1000)
+
+
+def feed_operation(feed: Feed) -> Operation:
+    """What stores a feed; `read_feeds` reads it back."""
+    key = _key(feed)
+    payload = orjson.dumps(
+        {
+            "version": FEED_VERSION,
+            "table": table.to_json(feed.table),
+            "shards": stream_shards.to_json(feed.shards),
+            "trimmed": feed.trimmed,
+            **({"archived": feed.archived} if feed.archived else {}),
+            **({"followers": list(map(asdict, feed.followers))} if feed.followers else {}),
+        }
+    )
+    return "meta", key, item_format.encode(key, payload, len(payload), 0)
+
+
+def _key(feed: Feed) -> bytes:
+    return STREAM_PREFIX + str(feed.table.identifier).encode()
+
+
+def _holds(group: Group, shard: Shard) -> bool:
+    """Whether a group writes records of a shard."""
+    partition_id = stream_shards.partition_of(shard.shard_id)
+    start, end = change_format.feed_bounds(
+        partition_id, shard.start - 1, stream.STAMPS if shard.end is None else shard.end
+    )
+    return any(family == "changes" and start <= key < end for family, key, _ in group.operations)

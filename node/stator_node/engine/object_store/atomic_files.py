@@ -1,0 +1,74 @@
+"""Writes files atomically and durably. obstore writes a folder without syncing it.
+
+An unfinished file ends in `#` and digits, which obstore does not list. Everything raises OSError.
+"""
+
+from __future__ import annotations
+
+import os
+import secrets
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+UNFINISHED = "unfinished#"
+
+
+class UnfinishedFile:
+    """Write to `file`, `finish`, and in any case `close`."""
+
+    def __init__(self, path: Path, mode: int = 0o666) -> None:
+        _make_folder(path.parent)
+        self._path = path
+        self._unfinished = path.with_name(f"{UNFINISHED}{secrets.randbits(63)}")
+        self.file = os.fdopen(os.open(self._unfinished, os.O_WRONLY | os.O_CREAT, mode), "wb")
+
+    def finish(self, *, replace: bool) -> bool:
+        """False: the name is taken, and is not to be replaced."""
+        self.file.flush()
+        os.fsync(self.file.fileno())
+        try:
+            (os.replace if replace else os.link)(self._unfinished, self._path)
+        except FileExistsError:
+            return False
+        finally:
+            _sync(self._path.parent)  # Whoever took the name may have died before this.
+        return True
+
+    def close(self) -> None:
+        self._unfinished.unlink(missing_ok=True)
+        self.file.close()
+
+
+def write_atomically(path: Path, content: bytes, *, replace: bool, mode: int = 0o666) -> bool:
+    unfinished = UnfinishedFile(path, mode)
+    try:
+        unfinished.file.write(content)
+        return unfinished.finish(replace=replace)
+    finally:
+        unfinished.close()
+
+
+def finished_files(folder: Path, prefix: str) -> Iterator[str]:
+    """Their paths from the folder on, behind a prefix, in no order."""
+    with suppress(FileNotFoundError), os.scandir(folder) as entries:
+        for each in entries:
+            if each.is_dir():
+                yield from finished_files(folder / each.name, f"{prefix}{each.name}/")
+            elif not each.name.startswith(UNFINISHED):
+                yield prefix + each.name
+
+
+def _make_folder(folder: Path) -> None:
+    if not folder.is_dir():
+        _make_folder(folder.parent)
+        folder.mkdir(exist_ok=True)
+        _sync(folder.parent)
+
+
+def _sync(folder: Path) -> None:
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)

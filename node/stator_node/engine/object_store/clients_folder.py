@@ -1,0 +1,85 @@
+"""A client's bucket that is a folder. Anybody may have put files and links there.
+
+Invariant: no link is followed out of the folder, whether to read, to list or to write.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import os
+from collections.abc import AsyncIterator, Iterator
+from contextlib import suppress
+from pathlib import Path
+
+from stator_node.engine.object_store import obstore_buckets
+from stator_node.engine.object_store.atomic_files import UNFINISHED, write_atomically
+from stator_node.engine.object_store.bucket import AccessRefused, Listed, NoSuchBucket, StoreFailed
+
+
+class ClientsFolder:
+    """A `bucket.Bucket`."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+
+    async def listed(self, prefix: str) -> list[Listed]:
+        folder, slash, beginning = prefix.rpartition("/")
+        obstore_buckets.check_name(prefix + "*")
+
+        def walk() -> list[Listed]:
+            return sorted(self._files(folder + slash, beginning, ()))
+
+        with obstore_buckets.failing(f"file://{self._folder}", prefix):
+            return await asyncio.to_thread(walk)
+
+    async def read(self, name: str) -> AsyncIterator[bytes]:
+        obstore_buckets.check_name(name)
+        with (
+            obstore_buckets.failing(f"file://{self._folder}", name),
+            await asyncio.to_thread(lambda: self._path(name).open("rb")) as file,
+        ):
+            before = os.fstat(file.fileno())
+            while part := await asyncio.to_thread(file.read, obstore_buckets.READ_BYTES):
+                now = os.fstat(file.fileno())
+                if (now.st_size, now.st_mtime_ns) != (before.st_size, before.st_mtime_ns):
+                    raise StoreFailed(f"{name} was changed while it was read")
+                yield part
+
+    async def upload(self, name: str, content: bytes) -> str:
+        def write() -> str:
+            write_atomically(self._path(name), content, replace=True)
+            return hashlib.md5(content, usedforsecurity=False).hexdigest()
+
+        obstore_buckets.check_name(name)
+        with obstore_buckets.failing(f"file://{self._folder}", name):
+            return await asyncio.to_thread(write)
+
+    def _path(self, name: str) -> Path:
+        """Without links. The bucket itself may be one: only who runs the server can make that."""
+        if not self._folder.is_dir():
+            raise NoSuchBucket(f"there is no bucket {self._folder.name}: make {self._folder}")
+        path = Path(os.path.realpath(self._folder / name))
+        if not path.is_relative_to(os.path.realpath(self._folder)):
+            raise AccessRefused(
+                f"{name!r} leads out of the bucket {self._folder.name} by a link: "
+                "put the files themselves there"
+            )
+        return path
+
+    def _files(self, folder: str, beginning: str, above: tuple[Path, ...]) -> Iterator[Listed]:
+        """Those in `folder` whose names begin so, and all below them."""
+        path, entries = self._path(folder), []
+        if path not in above:  # A link may lead in a circle.
+            with suppress(FileNotFoundError), os.scandir(path) as found:
+                entries = [each for each in found if each.name.startswith(beginning)]
+        for each in entries:
+            name = folder + each.name
+            if name != name.encode(errors="replace").decode():
+                raise AccessRefused(f"the name {name!r} is not UTF-8: rename the file")
+            if each.is_symlink():
+                self._path(name)
+            if each.is_dir():
+                yield from self._files(f"{name}/", "", (*above, path))
+            elif each.is_file() and not each.name.startswith(UNFINISHED):
+                yield Listed(name, each.stat().st_size)

@@ -1,0 +1,68 @@
+"""Creates obstore's client for a bucket of S3, Google Cloud Storage or Azure.
+
+Credentials are files named like their cloud's environment variables, as a mounted Secret has them.
+They are read for each request, so a change needs no restart. Without that folder obstore looks
+where the cloud's own tools do.
+"""
+
+from __future__ import annotations
+
+import functools
+from datetime import timedelta
+from pathlib import Path
+from typing import Any
+
+from obstore.store import AzureStore, GCSStore, S3Store
+
+from stator_node.engine.object_store.bucket import AccessRefused
+from stator_node.engine.object_store.settings import Place, StoreSettings
+
+Client = S3Store | GCSStore | AzureStore
+# By scheme: the client, how its credentials' names begin, and its name for the endpoint.
+_CLOUDS: dict[str, tuple[Any, str, str]] = {
+    "s3": (S3Store, "AWS_", "aws_endpoint"),
+    "gs": (GCSStore, "GOOGLE_", "google_base_url"),
+    "az": (AzureStore, "AZURE_", "azure_storage_endpoint"),
+}
+REQUEST_SECONDS_MAX = 60
+# Few and short: whoever asks tries again, and says meanwhile what is wrong.
+_RETRIES = {"max_retries": 2, "retry_timeout": timedelta(seconds=10)}
+
+
+def client_of(place: Place, settings: StoreSettings) -> Client:
+    """Raises AccessRefused, and obstore's errors."""
+    _, beginning, endpoint = _CLOUDS[place.scheme]
+    config = {} if settings.credentials is None else _credentials(settings.credentials, beginning)
+    if settings.endpoint:
+        config[endpoint] = settings.endpoint
+    if settings.region and place.scheme == "s3":
+        config["aws_region"] = settings.region
+    return client_with(place, config)
+
+
+def client_with(place: Place, config: dict[str, str]) -> Client:
+    return _kept_client(place.scheme, place.bucket, tuple(sorted(config.items())))
+
+
+def new_client(scheme: str, bucket: str, config: tuple[tuple[str, str], ...]) -> Client:
+    is_plain = dict(config).get(_CLOUDS[scheme][2], "").startswith("http://")
+    options = {"allow_http": is_plain, "timeout": timedelta(seconds=REQUEST_SECONDS_MAX)}
+    kind = _CLOUDS[scheme][0]
+    client: Client = kind(
+        bucket, config=dict(config), client_options=options, retry_config=_RETRIES
+    )
+    return client
+
+
+_kept_client = functools.lru_cache(maxsize=32)(new_client)
+
+
+def _credentials(folder: Path, beginning: str) -> dict[str, str]:
+    try:
+        files = sorted(folder.glob(f"{beginning}*"))
+        found = {file.name.lower(): file.read_text("utf-8-sig").strip() for file in files}
+    except (OSError, UnicodeError) as error:
+        raise AccessRefused(f"the credentials in {folder} cannot be read: {error}") from None
+    if not found:
+        raise AccessRefused(f"{folder} has no credentials: no file's name begins with {beginning}")
+    return found

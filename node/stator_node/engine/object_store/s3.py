@@ -1,0 +1,181 @@
+"""S3 buckets: adds what obstore cannot do there by itself.
+
+It follows no bucket to its Region, and sends no checksum, which Object Lock demands and some other
+stores refuse: both are learned from the first refusal. It lists whole folders only, and fails on a
+key with `//`: so a client's bucket is listed, and such a key is read, by a URL that is made here.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import http.client
+import os
+import re
+import urllib.error
+import urllib.request
+from collections.abc import Awaitable, Callable
+from datetime import timedelta
+from typing import Any, TypeVar
+from urllib.parse import quote, unquote_plus, urlencode
+from xml.etree import ElementTree
+
+import obstore
+from obstore import exceptions
+
+from stator_node.engine.object_store import clouds
+from stator_node.engine.object_store.bucket import AccessRefused, Listed
+from stator_node.engine.object_store.obstore_buckets import NO_NAME, CloudBucket, Request
+
+T = TypeVar("T")
+LESSONS_MAX = 2  # the Region, and the checksum
+PAGE_BYTES_MAX = 16 << 20
+_NEEDS_CHECKSUM = re.compile(r"400 Bad Request.*(Content-MD5|x-amz-checksum)", re.I | re.S)
+_MAY_BE_ELSEWHERE = re.compile(r"redirect without LOCATION|status code: (301|307|400)")
+_REGION = re.compile(r"[\w-]{1,64}", re.ASCII)
+_AWS_ENDPOINT = re.compile(r"(https://s3(?:-fips)?(?:\.dualstack)?)(?:\.[\w-]+)?(\.amazonaws\..+)")
+_DOTS = re.compile(r"(^|/)\.\.?(/|$)")
+# By endpoint and bucket: obstore's settings that the bucket has asked for.
+_learned: dict[tuple[str | None, str], dict[str, str]] = {}
+
+
+class S3Bucket(CloudBucket):
+    async def _send(self, request: Callable[[], Awaitable[T]]) -> T:
+        for _ in range(LESSONS_MAX):
+            used = self._config()
+            try:
+                return await request()
+            except (exceptions.GenericError, OSError) as error:
+                await self._learn(str(error))
+                if self._config() == used:
+                    raise
+        return await request()
+
+    async def _learn(self, error: str) -> None:
+        if _NEEDS_CHECKSUM.search(error):
+            lesson = {"checksum_algorithm": "sha256"}
+        elif _MAY_BE_ELSEWHERE.search(error):
+            # S3 names the Region in this header even to a request that it refuses.
+            _, headers, _ = await asyncio.to_thread(_fetch, "HEAD", self._url())
+            named = re.search("<Region>(.*?)</Region>", error)
+            region = headers.get("x-amz-bucket-region") or (named[1] if named else "")
+            if not _REGION.fullmatch(region):
+                return
+            lesson = {"region": region}
+            if own := _AWS_ENDPOINT.fullmatch(self._config().get("endpoint", "")):
+                lesson["endpoint"] = f"{own[1]}.{region}{own[2]}"
+        else:
+            return
+        _learned.setdefault((self._settings.endpoint, self._place.bucket), {}).update(lesson)
+
+    def _client(self) -> clouds.Client:
+        return clouds.client_with(self._place, _with_full_names(self._config()))
+
+    def _config(self) -> dict[str, str]:
+        given: Any = clouds.client_of(self._place, self._settings).config
+        learned = _learned.get((self._settings.endpoint, self._place.bucket), {})
+        return {name: str(value) for name, value in given.items() if name != "bucket"} | learned
+
+    def _option(self, name: str) -> str:
+        return self._config().get(name) or os.environ.get(f"AWS_{name.upper()}", "")
+
+    def _is_on(self, name: str) -> bool:
+        return self._option(name).lower() in ("1", "true", "on", "yes", "y")
+
+    def _url(self) -> str:
+        """The bucket's, as obstore makes it."""
+        bucket, is_in_host = self._place.bucket, self._is_on("virtual_hosted_style_request")
+        for name in ("endpoint_url_s3", "endpoint", "endpoint_url"):
+            if endpoint := self._option(name).rstrip("/"):
+                return endpoint if is_in_host else f"{endpoint}/{bucket}"
+        region = self._option("region") or self._option("default_region") or "us-east-1"
+        host = f"s3.{region}.amazonaws.com"
+        return f"https://{bucket}.{host}" if is_in_host else f"https://{host}/{bucket}"
+
+
+class ClientsS3Bucket(S3Bucket):
+    """Anybody may have written its keys."""
+
+    async def _list(self, prefix: str) -> list[Listed]:
+        found: list[Listed] = []
+        query = {"list-type": "2", "encoding-type": "url", "prefix": prefix}
+        while True:
+            with self._failing(prefix):
+                some, token = await self._send(lambda: asyncio.to_thread(self._page, query))
+            found += some
+            if not token:
+                return found
+            query["continuation-token"] = token
+
+    def _page(self, query: dict[str, str]) -> tuple[list[Listed], str]:
+        url = f"{self._url()}?{urlencode(query, quote_via=quote)}"
+        if not self._is_on("skip_signature"):
+            lifecycle = timedelta(minutes=15)  # as much as S3 lets clocks differ
+            url = obstore.sign(self._client_at(url), "GET", "-", lifecycle).partition("#")[0]
+        status, _, body = _fetch("GET", url)
+        if status != 200:
+            said = f"{status} {http.client.responses.get(status, '')}"
+            raise OSError(f"status code: {said}\n{body.decode(errors='replace')}")
+        return _listed(body)
+
+    async def _ask(self, name: str, request: Request[T], *, reads: bool = False) -> T:
+        if not (reads and NO_NAME.search(name)):
+            return await super()._ask(name, request)
+        if _DOTS.search(name):
+            raise AccessRefused(f"{name!r} has a part `.` or `..`, which no URL keeps: rename it")
+        self._check_open(re.sub("/+", "/", name).lstrip("/"))  # as some stores read it
+
+        async def send() -> T:
+            url = f"{self._url()}/{quote(name)}"
+            return await request(await asyncio.to_thread(self._client_at, url), "-")
+
+        with self._failing(name):
+            return await self._send(send)
+
+    def _client_at(self, url: str) -> Any:
+        """It signs for this very URL: the path that obstore adds falls into the fragment."""
+        at = dict.fromkeys(("endpoint", "endpoint_url_s3"), f"{url}#")
+        config = self._config() | at | {"virtual_hosted_style_request": "true"}
+        return clouds.new_client("s3", self._place.bucket, tuple(_with_full_names(config).items()))
+
+
+def _with_full_names(config: dict[str, str]) -> dict[str, str]:
+    """obstore shows its settings without this beginning, and takes some only with it."""
+    return {f"aws_{name}": value for name, value in config.items()}
+
+
+class _NoRedirects(urllib.request.HTTPRedirectHandler):
+    def redirect_request(self, *_: object, **_named: object) -> None:
+        return None
+
+
+def _fetch(method: str, url: str) -> tuple[int, http.client.HTTPMessage, bytes]:
+    """Raises OSError."""
+    opener, request = urllib.request.build_opener(_NoRedirects), urllib.request.Request(url)
+    request.method = method
+    try:
+        try:
+            answer = opener.open(request, timeout=clouds.REQUEST_SECONDS_MAX)
+        except urllib.error.HTTPError as refusal:
+            answer = refusal
+        with answer:
+            return answer.status, answer.headers, answer.read(PAGE_BYTES_MAX)
+    except http.client.HTTPException as error:
+        raise OSError(f"its answer broke off ({type(error).__name__})") from None
+
+
+def _listed(body: bytes) -> tuple[list[Listed], str]:
+    """A page of ListObjectsV2, and the token of the next. Raises OSError."""
+    try:
+        page = ElementTree.fromstring(body)
+        decode = unquote_plus if page.findtext("{*}EncodingType") == "url" else str
+        found = [
+            Listed(decode(each.findtext("{*}Key", "")), int(each.findtext("{*}Size", "")))
+            for each in page.iterfind("{*}Contents")
+        ]
+    except (ElementTree.ParseError, ValueError):
+        raise OSError("its answer is no list of objects") from None
+    token = page.findtext("{*}NextContinuationToken", "")
+    is_cut = page.findtext("{*}IsTruncated") == "true"
+    if not page.tag.endswith("ListBucketResult") or (is_cut and not token):
+        raise OSError("its answer is no whole list of objects")
+    return found, token

@@ -1,0 +1,105 @@
+"""Opens a process's object store from its settings.
+
+obstore and the ciphers are loaded by the first request: who backs nothing up pays nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Sequence
+from functools import cached_property
+from pathlib import Path
+
+from stator_node.engine.object_store.bucket import (
+    Bucket,
+    Listed,
+    NoSuchBucket,
+    Objects,
+    Page,
+    Store,
+    StoreFailed,
+)
+from stator_node.engine.object_store.keyring import make_keys, read_keys
+from stator_node.engine.object_store.settings import Place, StoreSettings, place_of
+
+_BUCKET_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,254}")
+
+
+def open_store(settings: StoreSettings | None) -> Store | None:
+    return None if settings is None else OpenStore(settings)
+
+
+class OpenStore:
+    """The product's `bucket.Store`."""
+
+    def __init__(self, settings: StoreSettings) -> None:
+        self._settings = settings
+        self.archive = EncryptedObjects(settings)
+
+    def bucket(self, name: str) -> Bucket:
+        """Raises NoSuchBucket for what can be no bucket's name."""
+        from stator_node.engine.object_store.clients_folder import ClientsFolder
+        from stator_node.engine.object_store.obstore_buckets import CloudBucket
+        from stator_node.engine.object_store.s3 import ClientsS3Bucket
+
+        settings, archive = self._settings, place_of(self._settings.archive)
+        if not _BUCKET_NAME.fullmatch(name):
+            raise NoSuchBucket(f"{name!r} is no name of a bucket")
+        if archive.scheme == "file":
+            return ClientsFolder(settings.buckets / name)
+        closed = (archive.prefix,) if name.lower() == archive.bucket.lower() else ()
+        kind = ClientsS3Bucket if archive.scheme == "s3" else CloudBucket
+        return kind(Place(archive.scheme, name), settings, closed)
+
+
+class EncryptedObjects:
+    """The archive's `bucket.Objects`. Threads do the encryption."""
+
+    def __init__(self, settings: StoreSettings) -> None:
+        self._settings = settings
+
+    async def get(self, name: str) -> bytes:
+        return await asyncio.to_thread(self._decrypt, name, await self._bucket.get(name))
+
+    async def put(self, name: str, content: bytes) -> None:
+        await self._bucket.put(name, await asyncio.to_thread(self._encrypt, name, content))
+
+    async def create(self, name: str, content: bytes) -> bool:
+        return await self._bucket.create(
+            name, await asyncio.to_thread(self._encrypt, name, content)
+        )
+
+    async def listed(self, prefix: str) -> list[Listed]:
+        return await self._bucket.listed(prefix)
+
+    async def page(self, folder: str, after: str) -> Page:
+        return await self._bucket.page(folder, after)
+
+    async def delete(self, names: Sequence[str]) -> None:
+        await self._bucket.delete(names)
+
+    @cached_property
+    def _bucket(self) -> Objects:
+        from stator_node.engine.object_store.obstore_buckets import CloudBucket, FolderBucket
+        from stator_node.engine.object_store.s3 import S3Bucket
+
+        place = place_of(self._settings.archive)
+        if place.scheme == "file":
+            return FolderBucket(Path(place.bucket), self._settings)
+        return (S3Bucket if place.scheme == "s3" else CloudBucket)(place, self._settings)
+
+    def _encrypt(self, name: str, content: bytes) -> bytes:
+        from stator_node.engine.object_store.object_encryption import encrypt_object
+
+        if self._settings.makes_keys:
+            try:
+                make_keys(self._settings.keys)
+            except OSError as error:
+                raise StoreFailed(f"the archive's key cannot be made: {error}") from None
+        return encrypt_object(name, content, read_keys(self._settings.keys))
+
+    def _decrypt(self, name: str, encrypted: bytes) -> bytes:
+        from stator_node.engine.object_store.object_encryption import decrypt_object
+
+        return decrypt_object(name, encrypted, read_keys(self._settings.keys))

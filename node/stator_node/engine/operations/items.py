@@ -1,0 +1,298 @@
+"""Item operations: from a JSON body to the answer, in DynamoDB's order of checks.
+
+In: an operation's name and body, from `router.py`. Each operation is parsed
+(`stator_core.requests`), its table looked up, checked against the table, and handed to the replica
+(`replica.py`). Out: the JSON answer or a DynamoDBError. Invariant: the first of several mistakes is
+the one that is reported.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import orjson
+
+from stator_core.capacity import merge_consumed
+from stator_core.engine.partitions.partition import WriteRequest
+from stator_core.engine.partitions.state import place_key
+from stator_core.engine.throttling.refusals import THROTTLED
+from stator_core.errors import DynamoDBError
+from stator_core.limits import BATCH_GET_PARTITION_BYTES_MAX, PAGE_BYTES_MAX
+from stator_core.model.expressions.translated import PAGE_BYTES, Translated
+from stator_core.model.formats import item_format
+from stator_core.model.keys import keys
+from stator_core.model.keys.key_format import PREFIX_BYTES, identifier_of
+from stator_core.model.tables.table import Table
+from stator_core.requests.items import (
+    batch_get_item,
+    batch_write_item,
+    delete_item,
+    get_item,
+    put_item,
+    update_item,
+)
+from stator_core.requests.items.batch_get_item import BatchGetAnswer, BatchGetItem
+from stator_core.requests.items.batch_write_item import BatchWriteAnswer, BatchWriteItem
+from stator_core.requests.ranges import query, scan
+from stator_core.requests.ranges.read import RangeRead
+from stator_node.engine.commit.replica import Charge, Replica
+from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.engine.operations.batch_totals import merge_metrics
+from stator_node.engine.operations.fence import Fence
+from stator_node.pending import Pending, after
+
+Answer = bytes | Pending[bytes]
+ItemOperation = Callable[[dict[str, Any]], Answer]
+
+
+# Members that a gateway adds to a Scan over several partitions: beside PAGE_BYTES,
+# the hashes, in hexadecimal, from which and up to which this partition is asked. By now it may hold
+# more, on either side.
+START_PLACE = "StatorStartPlace"
+END_PLACE = "StatorEndPlace"
+IS_OWN = "StatorIsOwn"  # whether the body was an `OwnScan`
+IS_STATEMENT = "StatorIsStatement"  # whether it was `Translated`, which placeholders may not tell
+
+
+class OwnScan(dict[str, Any]):
+    """The body of a Scan that no client has sent: it costs no units."""
+
+    __slots__ = ()
+
+
+class ItemOperations:
+    """The operations on items of one replica."""
+
+    def __init__(
+        self, serving: Callable[[str], Table], replica: Replica, fence: Fence | None = None
+    ) -> None:
+        """`serving` finds the table of a name or ARN, or raises ResourceNotFoundException.
+
+        `fence` is None where one replica holds everything.
+        """
+        self._serving = serving
+        self._replica = replica
+        self._fence = fence
+
+    def by_name(self) -> dict[str, ItemOperation]:
+        """The operations by DynamoDB's names."""
+        return {
+            "PutItem": self._put_item,
+            "GetItem": self._get_item,
+            "UpdateItem": self._update_item,
+            "DeleteItem": self._delete_item,
+            "Query": self._query,
+            "Scan": self._scan,
+            "BatchGetItem": self._batch_get_item,
+            "BatchWriteItem": self._batch_write_item,
+        }
+
+    def _put_item(self, body: dict[str, Any]) -> Answer:
+        return self._write(put_item.parse(body))
+
+    def _update_item(self, body: dict[str, Any]) -> Answer:
+        return self._write(update_item.parse(body))
+
+    def _delete_item(self, body: dict[str, Any]) -> Answer:
+        return self._write(delete_item.parse(body))
+
+    def _write(self, request: WriteRequest) -> Answer:
+        table = self._serving(request.table_name)
+        request.check(table)
+        if self._fence is not None:
+            self._fence.check(keys.item_key(table, request.key_item()))
+        return self._replica.write(table, request)
+
+    def _get_item(self, body: dict[str, Any]) -> Answer:
+        request = get_item.parse(body)
+        table = self._serving(request.table_name)
+        request.check(table)
+        if self._fence is not None:
+            self._fence.check(keys.item_key(table, request.key))
+        if table.strong and request.consistent_read:
+            return self._caught_up([table], partial(self._replica.get, table, request))
+        return self._replica.get(table, request)
+
+    def _caught_up(self, tables: list[Table], read: Callable[[], Answer]) -> Answer:
+        """A storage node has caught up before, since it must confirm its lead afterwards."""
+        if not tables or self._fence is not None:
+            return read()
+        rest = partial(self._caught_up, tables[1:], read)
+        return after(self._replica.strong_items.catch_up(tables[0]), rest)
+
+    def _query(self, body: dict[str, Any]) -> Answer:
+        request = query.parse(body)
+        read = request.bind(self._serving(request.table_name))
+        if self._fence is not None:
+            self._fence.check_query(read)
+        if type(body) is Translated and type(left := body.get(PAGE_BYTES)) is int:
+            read.page_bytes_max = min(read.page_bytes_max, left)
+        prefix = read.ranges[0][0][:PREFIX_BYTES] if read.ranges else b""
+        operation = "ExecuteStatement" if type(body) is Translated else "Query"
+        return self._page(read, self._admitted(read, operation, prefix))
+
+    def _scan(self, body: dict[str, Any]) -> Answer:
+        request = scan.parse(body)
+        read = request.bind(self._serving(request.table_name))
+        is_own, is_statement, goes_on = type(body) is OwnScan, type(body) is Translated, False
+        if self._fence is not None:
+            is_statement = body.get(IS_STATEMENT, False)
+            is_own, start = body.get(IS_OWN, False), int(body[START_PLACE], 16)
+            goes_on = any(low < place_key(identifier_of(low), start) for low, _ in read.ranges)
+            read = self._fence.clip(read, start, int(body[END_PLACE], 16))
+            read.page_bytes_max = min(read.page_bytes_max, body.get(PAGE_BYTES, PAGE_BYTES_MAX))
+        if is_own:
+            return self._page(read, lambda _units, _items: None)
+        operation = "ExecuteStatement" if is_statement else "Scan"
+        return self._page(read, self._admitted(read, operation, b"", goes_on=goes_on))
+
+    def _admitted(
+        self, read: RangeRead, operation: str, prefix: bytes, *, goes_on: bool = False
+    ) -> Charge:
+        """A page that `goes_on` from another partition was admitted there: it must end somehow."""
+        meters = self._replica.meters
+        meter = meters.of(read.table)
+        budget = meter.reads_of(read.index)
+        if prefix and meter.watcher is not None:
+            prefix = read.partition_key()
+        if not goes_on:
+            meter.admit(budget, prefix)
+
+        def charge(units: float, items: int) -> None:
+            meter.charge(budget, prefix, units)
+            meters.returned(read.table, operation, items)
+
+        return charge
+
+    def _page(self, read: RangeRead, charge: Charge) -> Answer:
+        if read.table.strong and read.consistent_read:
+            return self._caught_up([read.table], partial(self._replica.read_page, read, charge))
+        return self._replica.read_page(read, charge)
+
+    def _batch_get_item(self, body: dict[str, Any]) -> Answer:
+        request = batch_get_item.parse(body)
+        tables = [self._serving(wanted.table_name) for wanted in request.tables]
+        for wanted, table in zip(request.tables, tables, strict=True):
+            wanted.check(table)
+        stored_keys = [
+            [keys.item_key(table, key) for key in wanted.keys]
+            for wanted, table in zip(request.tables, tables, strict=True)
+        ]
+        if self._fence is not None:
+            self._fence.check_all([key for wanted in stored_keys for key in wanted])
+        prefixes = [key[:PREFIX_BYTES] for wanted in stored_keys for key in wanted]
+        answer = partial(self._answer_batch_get, request, tables, stored_keys)
+        asked = zip(request.tables, tables, strict=True)
+        strong = [table for wanted, table in asked if table.strong and wanted.consistent_read]
+        return self._caught_up(strong, partial(self._replica.read_durable, prefixes, answer))
+
+    def _answer_batch_get(
+        self, request: BatchGetItem, tables: list[Table], stored_keys: list[list[bytes]]
+    ) -> bytes:
+        try:
+            return self._batch_get(request, tables, stored_keys)
+        except STORAGE_ERRORS as error:
+            raise for_client(error, tables) from None
+
+    def _batch_get(
+        self, request: BatchGetItem, tables: list[Table], stored_keys: list[list[bytes]]
+    ) -> bytes:
+        """Throttled keys are handed back, unless all are."""
+        answer = BatchGetAnswer(request)
+        throttled: list[DynamoDBError] = []
+        read = item_format.payload_and_size
+        # The bytes that each partition key has given, where they are limited.
+        given = Counter[bytes]() if request.is_by_partition else None
+        for table_number, wanted in enumerate(stored_keys):
+            meter = self._replica.meters.of(tables[table_number])
+            is_consistent = request.tables[table_number].consistent_read
+            for key_number, key in enumerate(wanted):
+                if answer.full:
+                    answer.leave(table_number, key_number)
+                    continue
+                stored = self._replica.store.get(key)
+                payload, size = (None, 0) if stored is None else read(key, stored)
+                if given and given[key[:PREFIX_BYTES]] + size > BATCH_GET_PARTITION_BYTES_MAX:
+                    answer.leave(table_number, key_number)
+                    continue
+                try:
+                    meter.read(key, stored, is_consistent)
+                except THROTTLED as error:
+                    throttled.append(error)
+                    answer.leave(table_number, key_number)
+                    continue
+                if given is not None:
+                    given[key[:PREFIX_BYTES]] += size
+                answer.feed(table_number, key_number, payload, size)
+        if len(throttled) == sum(map(len, stored_keys)):
+            raise throttled[0]
+        return answer.response()
+
+    def _batch_write_item(self, body: dict[str, Any]) -> Answer:
+        request = batch_write_item.parse(body)
+        tables = [self._serving(wanted.table_name) for wanted in request.tables]
+        for wanted, table in zip(request.tables, tables, strict=True):
+            wanted.check(table)
+        writes = [
+            (table, write)
+            for wanted, table in zip(request.tables, tables, strict=True)
+            for write in wanted.writes
+        ]
+        if self._fence is not None:
+            self._fence.check_all([keys.item_key(of, write.key_item()) for of, write in writes])
+        answer: Pending[bytes] = Pending()
+
+        def written(done: Pending[list[bytes]]) -> None:
+            if done.error is not None:
+                answer.fail(done.error)
+            else:
+                answer.resolve(_batch_write_answer(request, tables, done.result()))
+
+        self._replica.write_all(writes).listen(written)
+        return answer
+
+
+def _batch_write_answer(
+    request: BatchWriteItem, tables: list[Table], answers: list[bytes]
+) -> bytes:
+    """One answer from those of the single writes, which come in the order of the request.
+
+    An empty one is of a write that was throttled.
+    """
+    answer = BatchWriteAnswer(request)
+    if not all(answers):
+        places = (
+            (number, write)
+            for number, wanted in enumerate(request.tables)
+            for write in range(len(wanted.writes))
+        )
+        for place, told in zip(places, answers, strict=True):
+            if not told:
+                answer.leave(*place)
+    if (
+        request.return_consumed_capacity == "NONE"
+        and request.return_item_collection_metrics == "NONE"
+    ):
+        return answer.response()
+    consumed: list[dict[str, Any]] = []
+    metrics: dict[str, list[dict[str, Any]]] = {}
+    position = 0
+    for wanted, table in zip(request.tables, tables, strict=True):
+        count = len(wanted.writes)
+        parts = [orjson.loads(part) for part in answers[position : position + count] if part]
+        position += count
+        if not parts:
+            continue
+        if request.return_consumed_capacity != "NONE":
+            consumed.append(merge_consumed(part["ConsumedCapacity"] for part in parts))
+        if request.return_item_collection_metrics == "SIZE" and table.local_indexes:
+            metrics[wanted.sent_name] = merge_metrics(
+                part["ItemCollectionMetrics"] for part in parts
+            )
+    return answer.response(
+        consumed if request.return_consumed_capacity != "NONE" else None,
+        metrics,
+    )

@@ -1,0 +1,167 @@
+"""Counts clients' requests by table and operation: number, outcome and latency.
+
+It stands before the router of every process with servers, and counts in `request_counts.py`.
+Invariants: a request is counted once, when its answer is there, by DynamoDB's own names of
+operations and errors; no name that a client has made up becomes a series.
+AWS: Developer Guide, "DynamoDB Metrics and dimensions".
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any, Final
+
+import orjson
+
+from stator_core.errors import DynamoDBError
+from stator_core.model.samples import events, of_table, series, value
+from stator_core.model.tables.table import Table
+from stator_node.engine.operations.request_counts import RequestCounts
+from stator_node.engine.operations.request_tables import OF_ONE_TABLE, Body, stream_of, tables_of
+from stator_node.interfaces import Caller, Clock, Executor
+from stator_node.pending import Pending
+
+UNFORESEEN: Final = "InternalServerError"  # what clients get for anything else
+# Names of errors, and the codes of a transaction's or batch's members.
+THROTTLED: Final = frozenset(
+    (
+        *("ProvisionedThroughputExceededException", "ThrottlingException", "RequestLimitExceeded"),
+        *("ProvisionedThroughputExceeded", "ThrottlingError"),
+    )
+)
+NO_USER_ERRORS: Final = THROTTLED | {
+    *("ConditionalCheckFailedException", "ConditionalCheckFailed", "None")
+}
+CONFLICTS: Final = ("TransactionConflictException", "TransactionConflict")
+# No item holds these bytes: an attribute's value is an object, and a string's quotes are escaped.
+_RECORD_SIZE: Final = re.compile(rb'"SizeBytes":(\d+)')
+_FAILED_MEMBER: Final = b'"Error":{"Code":"'
+
+
+class CountedExecutor:
+    """The executor behind it, with counts. `tables` gives those that exist, by name."""
+
+    def __init__(
+        self, executor: Executor, clock: Clock, tables: Callable[[], Mapping[str, Table]] = dict
+    ) -> None:
+        self.operations = executor.operations
+        self._execute = executor.execute
+        self._monotonic = clock.monotonic
+        self._tables = tables
+        self._counts = counts = RequestCounts(tables, clock)
+        self._usual = {operation: counts.usual[operation] for operation in OF_ONE_TABLE}
+        self.families, self.samples = counts.families, counts.samples
+
+    def execute(self, operation: str, body: Body, caller: Caller) -> bytes | Pending[bytes]:
+        """What the executor answers. Raises, or fails with, what it does."""
+        began = self._monotonic()
+        try:
+            answer = self._execute(operation, body, caller)
+        except BaseException as error:
+            self._failed(operation, body, began, error)
+            raise
+        if isinstance(answer, bytes):
+            self._succeeded(operation, body, began, answer)
+            return answer
+        counted: Pending[bytes] = Pending()
+        answer.listen(partial(self._pass_on, operation, body, began, counted))
+        return counted
+
+    def turned_away(self, operation: str, body: Body, error: BaseException) -> None:
+        """A `RefusalCallback` for the servers and the authorizer, which stand before this."""
+        self._failed(operation, body, self._monotonic(), error)
+
+    def _pass_on(
+        self,
+        operation: str,
+        body: Body,
+        began: float,
+        counted: Pending[bytes],
+        done: Pending[bytes],
+    ) -> None:
+        if (answer := done.value) is not None:
+            self._succeeded(operation, body, began, answer)
+            counted.resolve(answer)
+        else:
+            assert done.error is not None
+            self._failed(operation, body, began, done.error)
+            counted.fail(done.error)
+
+    def _succeeded(self, operation: str, body: Body, began: float, answer: bytes) -> None:
+        seconds = self._monotonic() - began
+        usual = self._usual.get(operation)
+        if usual is not None:
+            try:
+                usual[body["TableName"]].add(seconds)
+                return
+            except KeyError:
+                if table := self._existing(body.get("TableName", "")):
+                    self._counts.of_usual(operation, table).add(seconds)
+                    return
+        if operation == "GetRecords":
+            self._returned(body, seconds, answer)
+            return
+        tables = self._tables_of(operation, body)
+        self._timed(operation, tables, "", seconds)
+        if operation == "BatchExecuteStatement" and _FAILED_MEMBER in answer:
+            responses = orjson.loads(answer)["Responses"]
+            codes = [each.get("Error", {}).get("Code", "") for each in responses]
+            self._refused(operation, tables, codes, is_whole=THROTTLED.issuperset(codes))
+
+    def _returned(self, body: Body, seconds: float, answer: bytes) -> None:
+        arn, label = stream_of(body)
+        table = self._existing(arn)
+        self._timed("GetRecords", [table], "", seconds, label)
+        if table:
+            sizes = _RECORD_SIZE.findall(answer)
+            of_stream = partial(series, TableName=table, Operation="GetRecords", StreamLabel=label)
+            self._counts.note(of_stream("ReturnedRecordsCount"), value(len(sizes)))
+            self._counts.note(of_stream("ReturnedBytes"), value(sum(map(int, sizes))))
+
+    def _failed(self, operation: str, body: Body, began: float, error: BaseException) -> None:
+        seconds, tables = self._monotonic() - began, self._tables_of(operation, body)
+        name = error.name() if isinstance(error, DynamoDBError) else UNFORESEEN
+        self._timed(operation, tables, name, seconds)
+        if not isinstance(error, DynamoDBError) or error.http_status >= 500:
+            self._once_each("SystemErrors", operation, tables)
+            return
+        reasons: list[dict[str, Any]] = error.members.get("CancellationReasons", [])
+        codes = [each["Code"] for each in reasons] or [name]
+        self._refused(operation, tables, codes if reasons else codes * len(tables), is_whole=True)
+        is_of_another_service = ":" in operation
+        if not NO_USER_ERRORS.issuperset(codes) and not is_of_another_service:
+            self._counts.note(series("UserErrors"), events(1))
+
+    def _refused(
+        self, operation: str, tables: list[str], codes: list[str], *, is_whole: bool
+    ) -> None:
+        """A request counts as throttled only if nothing of it was done."""
+        members = list(zip(tables, codes, strict=False))
+        if is_whole:
+            throttled = [table for table, code in members if code in THROTTLED]
+            self._once_each("ThrottledRequests", operation, throttled)
+        for table, code in members:
+            if table and code in CONFLICTS:
+                self._counts.note(of_table("TransactionConflict", table), events(1))
+
+    def _once_each(self, metric: str, operation: str, tables: list[str]) -> None:
+        for table in filter(None, dict.fromkeys(tables)):
+            self._counts.note(series(metric, TableName=table, Operation=operation), events(1))
+
+    def _timed(
+        self, operation: str, tables: list[str], error: str, seconds: float, label: str = ""
+    ) -> None:
+        known = operation if operation in self.operations else "unknown"
+        self._counts.all[known, error].add(seconds)
+        for table in filter(None, dict.fromkeys(tables)):
+            self._counts.of_table(table, operation, error, label).add(seconds)
+
+    def _tables_of(self, operation: str, body: Body) -> list[str]:
+        return [self._existing(each) for each in tables_of(operation, body)]
+
+    def _existing(self, sent: str) -> str:
+        """The name of the table that a name or ARN means, or ""."""
+        table = self._tables().get(sent.rpartition("/")[2])
+        return table.name if table is not None and sent in (table.name, table.arn) else ""

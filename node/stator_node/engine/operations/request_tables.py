@@ -1,0 +1,87 @@
+"""Finds the tables that a request names, for metrics. The body may be anything."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from itertools import islice
+from typing import Any, Final
+
+from stator_core.errors import ValidationException
+from stator_core.limits import (
+    SHARD_ITERATOR_CHARACTERS_MAX,
+    STATEMENT_CHARACTERS_MAX,
+    TRANSACTION_ACTIONS_MAX,
+)
+from stator_core.model.feeds.stream import read_iterator
+
+Body = dict[str, Any]
+
+OF_ONE_TABLE: Final = ("GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan")
+_COMMENT = r"--[^\r\n]*+|/\*.*?(?:\*/|\Z)"
+# Reading a statement a second time would cost as much as its item. These words are reserved.
+_TABLE_OF_STATEMENT = re.compile(
+    rf"""(?>(?:[^-/"'`\w$]++|"[^"]*+"|'[^']*+'|`[^`]*+`|{_COMMENT}|[-/]
+        |(?!(?:FROM|INTO|UPDATE)(?![\w$]))[\w$]++)*)
+    \w++(?>(?:[\s(]++|{_COMMENT})*)(?:"([^"]*+)"|([\w$]++))""",
+    re.VERBOSE | re.DOTALL | re.ASCII | re.IGNORECASE,
+)
+
+
+def tables_of(operation: str, body: Body) -> list[str]:
+    """Names or ARNs, one for each action or statement; "" where one names none.
+
+    Only the operations that CloudWatch counts by table have any.
+    """
+    find = _FINDERS.get(operation)
+    return [each if isinstance(each, str) else "" for each in find(body)] if find else []
+
+
+def stream_of(body: Body) -> tuple[str, str]:
+    """The table's ARN and the stream's label in a GetRecords, or twice ""."""
+    text = body.get("ShardIterator")
+    if not isinstance(text, str) or len(text) > SHARD_ITERATOR_CHARACTERS_MAX:
+        return "", ""
+    try:
+        table, _, label = read_iterator(text).stream_arn.rpartition("/stream/")
+    except ValidationException:
+        return "", ""
+    return table, label
+
+
+def _entries(body: Body, member: str) -> list[Body]:
+    entries = body.get(member)
+    if not isinstance(entries, list):
+        return []
+    return [each if isinstance(each, dict) else {} for each in entries[:TRANSACTION_ACTIONS_MAX]]
+
+
+def _of_batch(body: Body) -> list[Any]:
+    tables = body.get("RequestItems")
+    return list(islice(tables, TRANSACTION_ACTIONS_MAX)) if isinstance(tables, dict) else []
+
+
+def _of_transaction(body: Body) -> list[Any]:
+    return [
+        next((each.get("TableName") for each in entry.values() if isinstance(each, dict)), "")
+        for entry in _entries(body, "TransactItems")
+    ]
+
+
+def _of_statement(asked: Body) -> str:
+    text = asked.get("Statement")
+    if not isinstance(text, str):
+        return ""
+    found = _TABLE_OF_STATEMENT.match(text, 0, STATEMENT_CHARACTERS_MAX)
+    return (found[1] or found[2]) if found else ""
+
+
+_FINDERS: Final[dict[str, Callable[[Body], list[Any]]]] = {
+    **dict.fromkeys(OF_ONE_TABLE, lambda body: [body.get("TableName")]),
+    **dict.fromkeys(("BatchGetItem", "BatchWriteItem"), _of_batch),
+    **dict.fromkeys(("TransactGetItems", "TransactWriteItems"), _of_transaction),
+    "ExecuteStatement": lambda body: [_of_statement(body)],
+    "BatchExecuteStatement": lambda body: [*map(_of_statement, _entries(body, "Statements"))],
+    "ExecuteTransaction": lambda body: [*map(_of_statement, _entries(body, "TransactStatements"))],
+    "GetRecords": lambda body: [stream_of(body)[0]],
+}

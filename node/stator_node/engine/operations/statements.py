@@ -1,0 +1,135 @@
+"""PartiQL's three operations: each makes the requests that `stator_core.requests.partiql` asks for.
+
+Called by both routers, and calls their `execute` in turn with the same caller. So a statement is
+routed, fenced, retried and charged exactly as its requests are.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from stator_core.errors import DynamoDBError
+from stator_core.model.tables.table import Table
+from stator_core.requests.partiql import single
+from stator_core.requests.partiql.batch import Batch, Request
+from stator_core.requests.partiql.forms import Body, Step
+from stator_core.requests.partiql.plans import Plans
+from stator_core.requests.partiql.transaction import Transaction
+from stator_core.requests.partiql.writes import as_reported
+from stator_node.engine.operations.items import Answer
+from stator_node.engine.operations.transaction_engine import TransactionEngine
+from stator_node.interfaces import Caller
+from stator_node.pending import Pending, then
+
+Execute = Callable[[str, Body, Caller], Answer]
+
+
+class StatementOperations:
+    """Each operation raises, or fails with, DynamoDBError."""
+
+    def __init__(
+        self, serving: Callable[[str], Table], execute: Execute, engine: TransactionEngine
+    ) -> None:
+        """`serving` finds the table of a name, or raises ResourceNotFoundException."""
+        self._plans = Plans(serving)
+        self._execute = execute
+        self._engine = engine
+
+    def operations(self) -> dict[str, Callable[[Body, Caller], Answer]]:
+        """The operations by DynamoDB's names."""
+        return {
+            "ExecuteStatement": self._statement,
+            "BatchExecuteStatement": self._batch,
+            "ExecuteTransaction": self._transaction,
+        }
+
+    def _statement(self, body: Body, caller: Caller) -> Answer:
+        return self._run(single.first_step(body, self._plans), caller)
+
+    def _run(
+        self, step: Step | bytes, caller: Caller, later: Pending[bytes] | None = None
+    ) -> Answer:
+        """Go on until the answer is there, or until a request has to be waited for."""
+        while not isinstance(step, bytes):
+            operation, body, take = step
+            try:
+                found = self._execute(operation, body, caller)
+            except DynamoDBError as error:
+                raise as_reported(operation, error) from None
+            if isinstance(found, Pending):
+                later = later or Pending()
+                found.listen(partial(self._resume, step, caller, later))
+                return later
+            step = take(found)
+        return step
+
+    def _resume(
+        self, step: Step, caller: Caller, later: Pending[bytes], found: Pending[bytes]
+    ) -> None:
+        operation, _, take = step
+        try:
+            answer = self._run(take(found.result()), caller, later)
+        except Exception as error:  # noqa: BLE001  # Who listens answers it.
+            later.fail(as_reported(operation, error) if isinstance(error, DynamoDBError) else error)
+        else:
+            if isinstance(answer, bytes):
+                later.resolve(answer)
+
+    def _batch(self, body: Body, caller: Caller) -> Answer:
+        """All requests are begun at once, so that writes share a sync."""
+        batch = Batch(body, self._plans)
+        waiting: list[tuple[Request, Pending[bytes]]] = []
+        for request in batch.requests:
+            try:
+                found = self._execute(request.operation, request.body, caller)
+            except DynamoDBError as error:
+                batch.fail(request, error)
+                continue
+            if isinstance(found, Pending):
+                waiting.append((request, found))
+            else:
+                batch.take(request, found)
+
+        def answer(_: None) -> bytes:
+            for request, found in waiting:
+                if isinstance(found.error, DynamoDBError):
+                    batch.fail(request, found.error)
+                else:
+                    batch.take(request, found.result())
+            return batch.answer()
+
+        return then(_ended([found for _, found in waiting]), answer) if waiting else batch.answer()
+
+    def _transaction(self, body: Body, caller: Caller) -> Answer:
+        transaction = Transaction(body, self._plans)
+        if transaction.items:
+            return then(self._engine.read(transaction.items), transaction.read)
+        try:
+            written = self._engine.write(transaction.actions, transaction.token(caller.account))
+        except DynamoDBError as error:
+            raise transaction.as_told(error) from None
+
+        def answer(_: None) -> bytes:
+            if isinstance(written.error, DynamoDBError):
+                raise transaction.as_told(written.error)
+            return transaction.written(written.result())
+
+        return then(_ended([written]), answer)
+
+
+def _ended(several: list[Pending[Any]]) -> Pending[None]:
+    """Resolved when each of at least one has its value or its error."""
+    ended: Pending[None] = Pending()
+    left = len(several)
+
+    def count(_: Pending[Any]) -> None:
+        nonlocal left
+        left -= 1
+        if not left:
+            ended.resolve(None)
+
+    for each in several:
+        each.listen(count)
+    return ended

@@ -1,0 +1,52 @@
+"""TransactWriteItems and TransactGetItems: from a JSON body to the answer, over either engine.
+
+Called by both routers. A request is parsed, held against its tables, and only then handed to the
+engine: a call that is refused, or cancelled for its keys, reads no item and leaves its token free.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from stator_core.errors import ResourceNotFoundException
+from stator_core.model.tables.arn import region_in_arns
+from stator_core.model.tables.table import Table
+from stator_core.requests.references.resolver import is_foreign
+from stator_core.requests.transactions import transact_get_items, transact_write_items
+from stator_node.engine.operations.transaction_engine import TransactionEngine
+from stator_node.interfaces import Caller
+from stator_node.pending import Pending, then
+
+
+class TransactionOperations:
+    """Each operation raises, or fails with, DynamoDBError."""
+
+    def __init__(self, serving: Callable[[str], Table], engine: TransactionEngine) -> None:
+        """`serving` finds the table of a name, or raises ResourceNotFoundException."""
+        self._serving = serving
+        self._engine = engine
+
+    def operations(self) -> dict[str, Callable[[dict[str, Any], Caller], Pending[bytes]]]:
+        """The operations by DynamoDB's names."""
+        return {"TransactWriteItems": self._write, "TransactGetItems": self._get}
+
+    def _write(self, body: dict[str, Any], caller: Caller) -> Pending[bytes]:
+        request = transact_write_items.parse(body, partial(self._is_foreign, caller))
+        actions = request.actions(self._serving)
+        return then(self._engine.write(actions, request.token(caller.account)), request.answer)
+
+    def _get(self, body: dict[str, Any], caller: Caller) -> Pending[bytes]:
+        request = transact_get_items.parse(body, partial(self._is_foreign, caller))
+        return then(self._engine.read(request.items(self._serving)), request.answer)
+
+    def _is_foreign(self, caller: Caller, arn: str) -> bool:
+        """Transactions refuse another Region's ARN also where all Regions are one."""
+        return is_foreign(self._find, region_in_arns(caller.region), arn)
+
+    def _find(self, name: str) -> Table | None:
+        try:
+            return self._serving(name)
+        except ResourceNotFoundException:
+            return None

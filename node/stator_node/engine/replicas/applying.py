@@ -1,0 +1,267 @@
+"""Applies committed entries to one replica's items and state, and compacts its log.
+
+In: committed entries, from `hosted.py`. Writes are stored as they are; a registered kind
+(`PartitionHost.register`) is applied by its own package; any other changes the partition itself, as
+`stator_core.engine.partitions.changes` decides. Out: batches to the store, and notifications.
+Invariant: stored state and applied index move together.
+"""
+
+from __future__ import annotations
+
+from typing import Generic, Protocol, TypeVar
+
+from stator_core.engine.partitions import changes as partition_changes
+from stator_core.engine.partitions.descriptor import Generation
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.feeds import expiry
+from stator_core.model.formats.entry_format import (
+    EntryKind,
+    change_body,
+    decode_writes,
+    read_header,
+)
+from stator_core.raft.messages import (
+    Configuration,
+    Entry,
+)
+from stator_core.raft.messages import EntryKind as RaftEntryKind
+from stator_core.raft.raft import Raft
+from stator_core.raft.refusals import ReplicaDamaged
+from stator_node.engine.commit.committed import Batch, Committed
+from stator_node.engine.commit.raft_commit import RaftCommit
+from stator_node.engine.replicas.context import ReplicaContext
+from stator_node.engine.storage.log_store import LogStore
+from stator_node.interfaces import Operation, StorageDamaged
+
+
+class AppliedTo(Protocol):
+    """What applying needs of a replica. It sets state, configuration and `range_since`."""
+
+    partition_id: int
+    raft: Raft
+    log: LogStore
+    commit: RaftCommit
+    state: PartitionState | None
+    configuration: Configuration
+    range_since: int | None
+
+    @property
+    def rebuilding(self) -> bool: ...
+
+    def record(self) -> Operation: ...
+
+
+class WriteBarrier(Protocol):
+    """Holds writes back until the entry at `wall` is applied (`proposing.py`)."""
+
+    wall: int
+    term_start: int
+
+    def pass_barrier(self) -> None: ...
+
+
+Hosted = TypeVar("Hosted", bound=AppliedTo)
+
+
+class Applying(Generic[Hosted]):
+    """The state machine of one replica."""
+
+    def __init__(
+        self, hosted: Hosted, replica_context: ReplicaContext[Hosted], proposing: WriteBarrier
+    ) -> None:
+        self._hosted = hosted
+        self._around = replica_context
+        self._proposing = proposing
+        self.committed = Committed()
+        self._durably_frozen_for: Generation | None = None
+        self._compacted_at = hosted.log.applied
+
+    def taken_over(self) -> None:
+        """A snapshot has taken the place of all that was applied."""
+        self._compacted_at = self._hosted.log.applied
+        self.settle_freeze()
+
+    @property
+    def is_durably_frozen(self) -> bool:
+        """Whether it is frozen, and stays so whatever happens to this pod short of its disk."""
+        frozen_for = None if self._hosted.state is None else self._hosted.state.frozen_for
+        return frozen_for is not None and frozen_for == self._durably_frozen_for
+
+    def apply(self) -> None:
+        """Apply what is committed; where a merge has to wait for its right side here, up to it."""
+        committed = self.committed
+        while committed and self._apply_batch():
+            committed.held_since = None
+        if committed and committed.held_since is None:
+            committed.held_since = self._around.now()
+
+    def _apply_batch(self) -> bool:
+        """Apply committed entries: one batch with the applied index, not synced (the log is).
+
+        False: not even the first can be applied now.
+        """
+        hosted = self._hosted
+        assert not hosted.rebuilding
+        assert hosted.state is not None
+        before = hosted.state
+        batch = Batch([])
+        timestamp = hosted.log.newest_timestamp
+        taken = 0
+        entries = self.committed.entries()
+        for entry in entries:
+            if entry.kind is not RaftEntryKind.NORMAL or not entry.data:
+                taken += 1
+                continue
+            kind, stamp = read_header(entry.data)
+            self._around.stamps.observe(stamp)
+            if kind is EntryKind.WRITES:
+                self._apply_writes(entry, batch)
+            elif (applier := self._around.appliers.get(kind)) is not None:
+                if not applier(hosted, stamp, change_body(entry.data), batch):
+                    break
+            elif not self._apply_change(kind, stamp, change_body(entry.data), batch):
+                break
+            timestamp = stamp
+            taken += 1
+            if batch.ends_here:
+                break
+        configuration = self.committed.take(taken)
+        if taken:
+            self._write_batch(batch, entries[taken - 1], timestamp, before, configuration)
+        return taken > 0
+
+    def _apply_writes(self, entry: Entry, batch: Batch) -> None:
+        group = self._hosted.commit.group_at(entry.index, entry.term)
+        if group is not None:
+            batch.operations += group.operations
+            batch.groups.append(group)
+        else:
+            batch.operations += decode_writes(entry.data)
+            own = self._hosted.commit.uncertain_at(entry.index, entry.term)
+            if own is not None:
+                batch.groups.append(own)
+
+    def _apply_change(self, kind: EntryKind, stamp: int, body: bytes, batch: Batch) -> bool:
+        """Apply an entry that changes the partition. False: it has to wait."""
+        hosted = self._hosted
+        assert hosted.state is not None
+        changed = partition_changes.apply_change(hosted.state, kind, stamp, body)
+        if changed.absorbed is not None:
+            if not self._around.lives.absorb(changed.absorbed, batch.operations):
+                return False
+            batch.absorbed = changed.absorbed
+        if partition_changes.empties_expiries(hosted.state, changed.state):
+            batch.operations = self._without_expiries(batch.operations)
+        hosted.state = changed.state
+        if changed.child is not None:
+            born = self._around.lives.child_born(changed.child, batch.operations, stamp)
+            (batch.children if born else batch.strangers).append(changed.child)
+        return True
+
+    def _write_batch(
+        self,
+        batch: Batch,
+        last_entry: Entry,
+        timestamp: int,
+        before: PartitionState,
+        configuration: Configuration | None,
+    ) -> None:
+        """Store what entries up to this one have done, and tell everybody whom it concerns."""
+        hosted = self._hosted
+        assert hosted.state is not None
+        last, term = last_entry.index, last_entry.term
+        if configuration is not None:
+            hosted.state = partition_changes.configured(
+                hosted.state, hosted.configuration, configuration
+            )
+            hosted.configuration = configuration
+        is_changed = hosted.state is not before or configuration is not None
+        begins_to_serve = hosted.log.applied < self._proposing.term_start <= last
+        batch.operations.append(hosted.log.apply(last, timestamp))
+        if is_changed:
+            batch.operations.append(hosted.record())
+        self._around.store.write(batch.operations, sync=False)
+        if hosted.state is not before:
+            self._note_change_of_state(before)
+        hosted.raft.applied(self._around.now(), last)
+        for group in batch.groups:
+            hosted.commit.applied(group)
+        hosted.commit.applied_up_to(last, term)
+        if 0 < self._proposing.wall <= last:
+            self._proposing.pass_barrier()
+        for child in batch.children:
+            self._around.lives.child_stored(child)
+        for child in batch.strangers:
+            self._around.lives.child_refused(child)
+        if batch.absorbed is not None:
+            self._around.lives.absorbed(batch.absorbed)
+        if is_changed:
+            self._around.changed(hosted)
+        if (hosted.state.followers or hosted.state.table.strong) and hosted.raft.leads:
+            self._around.followed(hosted)
+        if last - self._compacted_at >= self._around.settings.compact_every:
+            self._compact(last)
+        if batch.when_stored is not None:
+            batch.when_stored(last)
+        if self._proposing.term_start:
+            epoch = hosted.state.descriptor.range_epoch
+            self._mind_transactions(anew=begins_to_serve or epoch != before.descriptor.range_epoch)
+
+    def _mind_transactions(self, *, anew: bool) -> None:
+        """A leader knows its locks and decisions before it takes another request."""
+        hosted, known = self._hosted, self._hosted.commit.open
+        if anew:
+            assert hosted.state is not None
+            try:
+                known.take_up(self._around.store, *hosted.state.item_bounds())
+            except StorageDamaged as error:
+                raise ReplicaDamaged(f"its locks cannot be read: {error}") from None
+        if known.locks or known.decisions:
+            self._around.has_open(hosted)
+
+    def _note_change_of_state(self, before: PartitionState) -> None:
+        hosted = self._hosted
+        assert hosted.state is not None
+        if hosted.state.forgotten_ranges() != before.forgotten_ranges():
+            self.forget()
+        if hosted.state.descriptor.range_epoch != before.descriptor.range_epoch:
+            hosted.range_since = self._around.now()
+        if hosted.state.frozen_for is not None and before.frozen_for is None:
+            self.settle_freeze()
+
+    def settle_freeze(self) -> None:
+        """Have it durable that this partition is frozen: its neighbour relies on that."""
+        assert self._hosted.state is not None
+        frozen_for = self._hosted.state.frozen_for
+
+        def durable() -> None:
+            self._durably_frozen_for = frozen_for
+
+        self._around.sync.append((), durable)
+
+    def forget(self) -> None:
+        """Delete what the log has trimmed of the feed, or deleted. Safe to do again."""
+        assert self._hosted.state is not None
+        for family, start, end in self._hosted.state.forgotten_ranges():
+            if self._around.store.cursor(family, start, end).take(1):
+                self._around.store.delete_range(family, start, end)
+
+    def _without_expiries(self, operations: list[Operation]) -> list[Operation]:
+        """Delete the index by expiry, which begins anew or is no more, also what is on its way.
+
+        Before the batch: after a crash in between, the log says so again.
+        """
+        start, end = expiry.partition_bounds(self._hosted.partition_id)
+        if self._around.store.cursor("expiries", start, end).take(1):
+            self._around.store.delete_range("expiries", start, end)
+        return [each for each in operations if each[0] != "expiries"]
+
+    def _compact(self, applied: int) -> None:
+        """Forget entries that nobody in reach needs."""
+        hosted = self._hosted
+        self._compacted_at = applied
+        kept = self._around.settings.log_entries_kept
+        to = min(hosted.raft.compaction_limit(), applied - kept)
+        if to >= hosted.log.first_index():
+            hosted.raft.compact(to)
+            self._around.store.write(hosted.log.compact(to), sync=False)

@@ -1,0 +1,358 @@
+"""All partition replicas of one pod, and what they share: disk, links, timers.
+
+In: Raft messages and requests from other pods (`transport/server.py`), and time. It finds the
+replica that a message is for, makes one where a leader has given this pod a replica, and lets those
+with events do their work once per turn of the event loop. Out: Raft messages through
+`transport/links.py`, answers of requests (`partition_requests.py`), reports for the supervisor.
+Replicas come and go in `lifecycle.py`, whole states in `snapshots.py`. Invariant: damage that one
+replica finds stops no other.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from typing import Protocol
+
+from stator_core.clock import HybridClock
+from stator_core.engine.partitions.changes import KINDS as OF_THE_PARTITION
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats import raft_message_format
+from stator_core.model.formats.entry_format import EntryKind, EntryRefused
+from stator_core.model.tables.table import Table
+from stator_core.raft.messages import (
+    AppendEntries,
+    Heartbeat,
+    InstallSnapshot,
+    Message,
+    RequestVote,
+)
+from stator_core.raft.refusals import ReplicaDamaged
+from stator_core.raft.settings import Settings
+from stator_node.engine.replicas.context import Applier
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
+from stator_node.engine.replicas.registration import check_free
+from stator_node.engine.replicas.scrubbing import Scrubbing
+from stator_node.engine.replicas.snapshot_requests import SnapshotRequests
+from stator_node.engine.replicas.snapshots import Snapshots
+from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage.log_store import LockedLog, LogStore, ReplicaRecord, read_replica
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Links
+from stator_node.engine.usage.meters import Meters
+from stator_node.interfaces import Clock, ItemStore, StorageFailed, StorageLocked
+
+logger = logging.getLogger(__name__)
+
+TICK_SECONDS = 0.02
+FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
+# A merge waits this long for its right side on this pod, which may be behind. Then something is
+# wrong with that, and the left one takes the whole state from its leader.
+HELD_MILLISECONDS_MAX = 10_000
+
+
+class Keys(Protocol):
+    """What `encryption/key_manager.py` knows of the keys of an encrypted folder."""
+
+    def refusal(self, table: Table) -> StorageLocked | None: ...
+
+    def is_locked(self, identifier: int) -> bool: ...
+
+
+class PartitionHost:
+    """The replicas of this pod by partition id. The product's `context.ReplicaContext`."""
+
+    def __init__(
+        self,
+        store: ItemStore,
+        sync: SyncLoop,
+        links: Links,
+        clock: Clock,
+        loop: asyncio.AbstractEventLoop,
+        settings: Settings,
+        random_below: Callable[[int], int],
+    ) -> None:
+        self.store = store
+        self.sync = sync
+        self.links = links
+        self.clock = clock
+        self.loop = loop
+        self.settings = settings
+        self.random_below = random_below
+        self.stamps = HybridClock()
+        self.meters = Meters(clock)
+        self.node_id = links.hello.sender_id
+        self.partitions: dict[int, HostedPartition] = {}
+        self.keys: Keys | None = None  # None: the folder is not encrypted
+        self.on_changed: Callable[[HostedPartition], None] = lambda _: None
+        self.on_feed_changed: Callable[[HostedPartition], None] = lambda _: None
+        self.on_open: Callable[[HostedPartition], None] = lambda _: None
+        # A write of a replica was refused. What it has in memory is ahead of its disk: the pod must
+        # end, and go on from what is there.
+        self.on_storage_failed: Callable[[StorageFailed], None] = lambda _: None
+        self._dirty: dict[int, HostedPartition] = {}
+        # Partitions for which time may matter: the others are quiet, and every turn of work that
+        # could change that puts them back. An idle pod may have thousands.
+        self._timed: set[int] = set()
+        self._scheduled = False
+        self._peer_nodes: dict[tuple[int, int], str] = {}  # (partition, replica): node
+        self._state_asking = SnapshotRequests(links, self._peer_nodes)
+        self._stopped = False
+        self.is_ending = False  # what is led here is handed over, and nothing is to be led again
+        self.lives: ReplicaLifecycle = ReplicaLifecycle(self)
+        self.snapshots: Snapshots = Snapshots(self, self.lives)
+        self.appliers: dict[EntryKind, Applier[HostedPartition]] = {}
+        self.register(EntryKind.SCRUB, Scrubbing(store, loop, self.rebuild).apply)
+        links.on_down = self._node_down
+
+    def register(self, kind: EntryKind, applier: Applier[HostedPartition]) -> None:
+        """Have entries of a kind applied; before `start`. Raises ValueError if it is taken."""
+        check_free((kind,), self.appliers, OF_THE_PARTITION, (EntryKind.WRITES,))
+        self.appliers[kind] = applier
+
+    @property
+    def timed(self) -> int:
+        """How many partitions are looked at whenever some time has passed."""
+        return len(self._timed)
+
+    def start(self) -> None:
+        """Take up the replicas that the disk holds. Raises log_format.LogDamaged."""
+        self.lives.take_up()
+        self._tick()
+
+    def stop(self) -> None:
+        """Do nothing any more; the process is about to end."""
+        self._stopped = True
+        self.snapshots.stop()
+
+    def resign_all(self) -> None:
+        """Have others lead at once what is led here: this pod cannot go on."""
+        for hosted in tuple(self.partitions.values()):
+            hosted.resign()
+
+    def transfer_all(self) -> bool:
+        """Ask Raft to hand over what is led here. False: nothing is, or nobody can take it."""
+        if self._stopped:
+            return False
+        asked = [hosted.hand_over(self.links.is_up) for hosted in tuple(self.partitions.values())]
+        return any(asked)
+
+    # Running replicas.
+
+    def rebuild(self, hosted: HostedPartition) -> None:
+        """What this replica has cannot be trusted: stand still until a peer has sent its state."""
+        if hosted.rebuilding or hosted.stopped:
+            return
+        logger.error("partition %d: this replica is rebuilt from its peers", hosted.partition_id)
+        self._timed.add(hosted.partition_id)
+        self.store.write(hosted.begin_rebuilding(hosted.lacks_from), sync=True)
+        self.on_changed(hosted)
+
+    def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedPartition:
+        """Run a replica whose records are written."""
+        is_locked = self.is_locked(record.state)
+        log = (LockedLog if is_locked else LogStore)(self.store, partition_id)
+        hosted = HostedPartition(self, log, record)
+        hosted.stopped = is_locked
+        self.partitions[partition_id] = hosted
+        if hosted.state is not None and not is_locked:
+            hosted.applying.forget()  # A crash may have come between the entry and this.
+            hosted.applying.settle_freeze()
+        self.process_soon(hosted)
+        self.on_changed(hosted)
+        return hosted
+
+    def is_locked(self, state: PartitionState | None) -> bool:
+        """Whether the key of a partition's table has been away since the start."""
+        keys = self.keys
+        return bool(keys and state and keys.is_locked(state.descriptor.table_identifier))
+
+    def keys_changed(self) -> None:
+        """Run the replicas whose key is back."""
+        for hosted in tuple(self.partitions.values()):
+            is_waiting = isinstance(hosted.log, LockedLog) and not self._stopped
+            if is_waiting and not self.is_locked(hosted.state):
+                try:
+                    record = read_replica(self.store, hosted.partition_id)
+                    assert record is not None
+                    self.keep_time(self.adopt(hosted.partition_id, record))
+                except ReplicaDamaged as damage:
+                    logger.error("partition %d stays stopped: %s", hosted.partition_id, damage)
+                except StorageFailed as error:
+                    self.on_storage_failed(error)
+
+    def drop(self, partition_id: int) -> None:
+        """Run a replica no more."""
+        del self.partitions[partition_id]
+        self._dirty.pop(partition_id, None)
+
+    def still_leads(self, hosted: HostedPartition, term: int) -> bool:
+        """Whether this very replica runs here, and may propose in that term."""
+        is_here = self.partitions.get(hosted.partition_id) is hosted
+        return is_here and hosted.may_propose and hosted.raft.term == term
+
+    def keep_time(self, hosted: HostedPartition) -> None:
+        """Look at a replica whenever some time has passed, until it is quiet."""
+        self._timed.add(hosted.partition_id)
+
+    def campaign(self, hosted: HostedPartition) -> None:
+        """Have a new partition led at once: its clients need not wait out an election timeout."""
+
+        def campaign() -> None:
+            hosted.raft.campaign(self.now())
+            self.process_soon(hosted)
+
+        if not self._stopped:
+            self.guard(hosted, campaign)
+
+    # What hosted partitions ask for (`context.ReplicaContext`).
+
+    def now(self) -> int:
+        return int(self.clock.monotonic() * 1000)
+
+    def now_milliseconds(self) -> int:
+        return int(self.clock.now() * 1000)
+
+    def send(self, partition: HostedPartition, message: Message) -> None:
+        """Send a Raft message; what cannot be sent is lost, and Raft is told."""
+        partition_id, receiver = partition.partition_id, message.receiver
+        node_id = partition.node_of(receiver) or self._peer_nodes.get((partition_id, receiver))
+        if node_id is None:
+            return
+        data = raft_message_format.encode(message)
+        if not self.links.send_raft(node_id, partition_id, data):
+            partition.raft.unreachable(self.now(), receiver)
+
+    def send_snapshot(self, partition: HostedPartition, message: InstallSnapshot) -> None:
+        self.snapshots.send(partition, message)
+
+    def process_soon(self, partition: HostedPartition) -> None:
+        if self.partitions.get(partition.partition_id) is not partition:
+            return  # Another has taken its place; this is the end of its last write.
+        self._dirty[partition.partition_id] = partition
+        if not self._scheduled:
+            self._scheduled = True
+            self.loop.call_soon(self._process)
+
+    def followed(self, partition: HostedPartition) -> None:
+        self.on_feed_changed(partition)
+
+    def has_open(self, partition: HostedPartition) -> None:
+        self.on_open(partition)
+
+    def changed(self, partition: HostedPartition) -> None:
+        self.on_changed(partition)
+
+    # What arrives.
+
+    def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
+        """A Raft message for a replica here, or for one that a leader wants here."""
+        try:
+            decoded = raft_message_format.decode(message)
+        except raft_message_format.MessageGarbled as error:
+            logger.error("from %s: %s", sender.sender_id, error)
+            return
+        self._peer_nodes[partition_id, decoded.sender] = sender.sender_id
+        hosted = self.partitions.get(partition_id)
+        if hosted is None:
+            if not isinstance(decoded, FROM_LEADERS | RequestVote):
+                return
+            if not self.lives.may_begin(partition_id, decoded.receiver):
+                return
+            hosted = self.lives.begin_empty(partition_id, decoded.receiver)
+        if hosted.replica_id == decoded.receiver:
+            self.guard(hosted, lambda: hosted.step(decoded))
+        elif hosted.replica_id < decoded.receiver and isinstance(decoded, FROM_LEADERS):
+            # A node has one replica of a partition: this one was removed before the other was made.
+            self.lives.destroy(partition_id, hosted.replica_id, lambda: None)
+
+    # Turns of the event loop, and time.
+
+    def _process(self) -> None:
+        self._scheduled = False
+        if self._stopped:
+            return
+        dirty, self._dirty = self._dirty, {}
+        for hosted in dirty.values():
+            self.guard(hosted, hosted.process)
+
+    def guard(self, hosted: HostedPartition, work: Callable[[], None]) -> None:
+        """Run work of one replica; damage that it finds is that replica's alone."""
+        if self.partitions.get(hosted.partition_id) is not hosted or hosted.stopped:
+            return
+        self._timed.add(hosted.partition_id)
+        try:
+            work()
+        except ReplicaDamaged as damage:
+            logger.error("partition %d: %s", hosted.partition_id, damage)
+            self.guard(hosted, lambda: self.rebuild(hosted))
+        except EntryRefused as refused:
+            self._stop_replica(hosted, refused)
+        except StorageFailed as error:
+            logger.error("partition %d: the disk refuses: %s", hosted.partition_id, error)
+            self.on_storage_failed(error)
+
+    def _stop_replica(self, hosted: HostedPartition, refused: EntryRefused) -> None:
+        """An entry that this code cannot apply: most likely peers run a newer version."""
+        logger.error(
+            "partition %d: this replica stops behind entry %d, for it cannot apply the next one: "
+            "%s; it goes on when this pod is started with a version that can",
+            hosted.partition_id,
+            hosted.log.applied,
+            refused,
+        )
+        record = read_replica(self.store, hosted.partition_id)
+        assert record is not None
+        hosted.stop(record)
+
+    def _tick(self) -> None:
+        if self._stopped:
+            return
+        now = self.now()
+        for partition_id in tuple(self._timed):
+            hosted = self.partitions.get(partition_id)
+            if hosted is None:
+                self._timed.discard(partition_id)
+            elif hosted.rebuilding:
+                self._state_asking.ask(hosted, now)
+            else:
+                self._tick_one(hosted, now)
+        self.loop.call_later(TICK_SECONDS, self._tick)
+
+    def _tick_one(self, hosted: HostedPartition, now: int) -> None:
+        held_since, deadline = hosted.held_since, hosted.deadline()
+        if held_since is not None:
+            self._press(hosted, now - held_since)
+        if deadline is not None and deadline <= now:
+            self.guard(hosted, hosted.tick)
+        elif deadline is None and held_since is None:
+            self._timed.discard(hosted.partition_id)
+
+    def _press(self, hosted: HostedPartition, held: int) -> None:
+        """A merge waits for its right side, since so many milliseconds."""
+        if held < HELD_MILLISECONDS_MAX:
+            self.process_soon(hosted)
+        else:
+            self.guard(hosted, lambda: self.rebuild(hosted))
+
+    def _node_down(self, node_id: str, reason: str) -> None:
+        """A node cannot be reached: its replicas are probed, and quiet groups that it led wake.
+
+        What was lost is sent again when the peers answer.
+        """
+        # When all of a cluster stops, every pod sees every other one go.
+        level = logging.DEBUG if self.is_ending else logging.INFO
+        logger.log(level, "no link to node %s: %s", node_id, reason)
+        now = self.now()
+        for hosted in tuple(self.partitions.values()):
+            if hosted.state is None:
+                continue
+            member = hosted.state.descriptor.replica_on(node_id)
+            if member is None:
+                continue
+            hosted.raft.unreachable(now, member.replica_id)
+            if hosted.raft.quiesced and hosted.raft.leader == member.replica_id:
+                hosted.raft.wake(now)
+            self.process_soon(hosted)

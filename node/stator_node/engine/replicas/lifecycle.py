@@ -1,0 +1,267 @@
+"""The lifecycle of a pod's replicas: created, split off, merged away, destroyed.
+
+In: what the disk holds at the start, the supervisor's requests, and splits and merges as they are
+applied (`applying.py`). Out: first records and tombstones, and replicas for `host.py` to run.
+Invariant: a destroyed replica is never brought back by a late message.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Protocol
+
+from stator_core.engine.partitions.changes import first_configuration
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats.log_format import REPLICA_MAX
+from stator_core.raft.messages import (
+    Configuration,
+)
+from stator_core.raft.refusals import ReplicaDamaged
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.owned_data import delete_owned
+from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage.log_store import (
+    NOTHING_PROMISED,
+    ReplicaRecord,
+    ended_record,
+    first_records,
+    read_replica,
+    replica_operation,
+    stored_partitions,
+)
+from stator_node.interfaces import ItemStore, Operation
+
+logger = logging.getLogger(__name__)
+
+CHILD_CAMPAIGN_SECONDS = 0.02  # until the peers have applied the split, too
+NEW_CAMPAIGN_SECONDS = 0.1  # until they have heard of a new partition
+
+
+class Host(Protocol):
+    """Who runs the replicas."""
+
+    node_id: str
+    sync: SyncLoop
+    store: ItemStore
+    loop: asyncio.AbstractEventLoop
+    partitions: dict[int, HostedPartition]
+
+    def now(self) -> int: ...
+
+    def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedPartition: ...
+
+    def drop(self, partition_id: int) -> None: ...
+
+    def campaign(self, hosted: HostedPartition) -> None: ...
+
+
+class ReplicaLifecycle:
+    """Which replicas are coming, leaving and gone."""
+
+    def __init__(self, host: Host) -> None:
+        self._host = host
+        self._store = host.store
+        self._partitions = host.partitions
+        self.on_gone: Callable[[int], None] = lambda _: None
+        # By partition id: the replica id of the last one here, or, where the partition is in
+        # another one, REPLICA_MAX.
+        self._destroyed: dict[int, int] = {}
+        self._leaving: set[int] = set()  # partitions whose destruction is not durable yet
+        self._coming: set[int] = set()  # and those whose first records are not
+
+    def take_up(self) -> None:
+        """Adopt what the disk holds. Raises log_format.LogDamaged."""
+        left: list[tuple[int, ReplicaRecord]] = []
+        for partition_id in stored_partitions(self._store):
+            record = read_replica(self._store, partition_id)
+            if record is None:
+                logger.error("partition %d has a log but no replica record", partition_id)
+            elif record.destroyed:
+                self._destroyed[partition_id] = record.replica_id
+                left.append((partition_id, record))
+            else:
+                self._host.adopt(partition_id, record)
+        for partition_id, record in left:
+            self._clear_destroyed(partition_id, record)
+
+    def create(self, state: PartitionState, done: Callable[[], None]) -> None:
+        """Begin a replica of a new partition, as its descriptor says; `done` when it is durable.
+
+        To be asked twice is nothing: the second time it is here already. Raises ValueError.
+        """
+        self.check_identifiers(state)
+        partition_id = state.descriptor.partition_id
+        member = state.descriptor.replica_on(self._host.node_id)
+        known = self._partitions.get(partition_id)
+        if partition_id in self._destroyed or member is None:
+            done()
+            return
+        record = ReplicaRecord(member.replica_id, state, first_configuration(state.descriptor))
+        if known is not None:
+            if is_blank(known, member.replica_id):
+                records = first_records(partition_id, record, known.log.promised)
+                self._store.write(records, sync=True)
+                del self._partitions[partition_id]
+                self._host.adopt(partition_id, record)
+            done()
+            return
+
+        def durable() -> None:
+            self._coming.discard(partition_id)
+            if partition_id not in self._partitions:
+                hosted = self._host.adopt(partition_id, record)
+                hosted.range_since = self._host.now()
+                if member is state.descriptor.voters[0]:
+                    self._host.loop.call_later(NEW_CAMPAIGN_SECONDS, self._host.campaign, hosted)
+            done()
+
+        self._coming.add(partition_id)
+        self._host.sync.append(first_records(partition_id, record), durable)
+
+    def check_identifiers(self, state: PartitionState) -> None:
+        """Raises ValueError for a partition whose id or identifier is another table's here."""
+        try:
+            for hosted in self._partitions.values():
+                if hosted.state is not None:
+                    hosted.state.check_beside(state)
+        except ValueError as error:
+            logger.error("a partition of %s is refused: %s", state.descriptor.table_name, error)
+            raise
+
+    def may_begin(self, partition_id: int, replica_id: int) -> bool:
+        """Whether a peer's message may bring about a replica of a partition that is not here."""
+        if self._destroyed.get(partition_id, 0) >= replica_id:
+            return False
+        if partition_id in self._leaving:
+            return False  # What is still to be written of the old replica would hit the new one.
+        # One that is coming is here in a moment, with its state: an empty one would take its place.
+        return partition_id not in self._coming
+
+    def begin_empty(self, partition_id: int, replica_id: int) -> HostedPartition:
+        """A replica that its peers count on and that is not here yet.
+
+        It is asked for its vote, too: where a parent's snapshot has passed over the split, nobody
+        else makes it, and without its vote the child might never have a leader. It has promised
+        nothing before, since nothing of it is on the disk.
+        """
+        record = ReplicaRecord(replica_id, None, Configuration())
+        self._store.write([replica_operation(partition_id, record)], sync=True)
+        return self._host.adopt(partition_id, record)
+
+    def destroy(self, partition_id: int, replica_id: int, done: Callable[[], None]) -> None:
+        """Take away a replica that is no member any more, with its data."""
+        hosted = self._partitions.get(partition_id)
+        if hosted is None or hosted.replica_id > replica_id:
+            done()
+            return
+        # Until its data is gone, the tombstone says what that is: the pod may end in between.
+        record = ReplicaRecord(hosted.replica_id, hosted.state, Configuration(), destroyed=True)
+        self._forget_replica(hosted, record)
+        self._leaving.add(partition_id)
+        operations = hosted.log.wipe()
+        operations.append(replica_operation(partition_id, record))
+
+        def durable() -> None:
+            self._leaving.discard(partition_id)
+            self._clear_destroyed(partition_id, record)
+            self.on_gone(partition_id)
+            done()
+
+        self._host.sync.append(operations, durable)
+
+    def _forget_replica(self, hosted: HostedPartition, tombstone: ReplicaRecord) -> None:
+        """It is no more: nothing is asked of it, and no late message brings it back."""
+        partition_id = hosted.partition_id
+        self._host.drop(partition_id)
+        self._destroyed[partition_id] = tombstone.replica_id
+        hosted.end()
+
+    def end(self, hosted: HostedPartition) -> None:
+        """The tombstone is written of a partition that is in another one now."""
+        record = ended_record(hosted.state)
+        self._forget_replica(hosted, record)
+        # At once: what another partition is about to get in its range must stay.
+        self._clear_destroyed(hosted.partition_id, record)
+        self._host.sync.append(hosted.log.wipe(), lambda: self.on_gone(hosted.partition_id))
+
+    def absorber_of(self, partition_id: int) -> HostedPartition | None:
+        """A replica here of what another partition is in by now."""
+        return next(
+            (
+                hosted
+                for hosted in self._partitions.values()
+                if hosted.state is not None and partition_id in hosted.state.absorbed
+            ),
+            None,
+        )
+
+    def _clear_destroyed(self, partition_id: int, record: ReplicaRecord) -> None:
+        """Delete what a destroyed replica has left; only its tombstone stays."""
+        if record.state is not None:
+            self.delete_data(record.state, None)
+            tombstone = replace(record, state=None)
+            self._store.write([replica_operation(partition_id, tombstone)], sync=False)
+
+    def delete_data(self, state: PartitionState, of: HostedPartition | None) -> None:
+        """Delete what a replica held, but for what another partition here owns by now."""
+        others = [
+            hosted.state
+            for hosted in self._partitions.values()
+            if hosted is not of and hosted.state is not None
+        ]
+        delete_owned(self._store, state, others)
+
+    # Splits and merges (`context.Lineage`).
+
+    def child_born(
+        self, child: PartitionState, operations: list[Operation], timestamp: int
+    ) -> bool:
+        partition_id = child.descriptor.partition_id
+        known = self._partitions.get(partition_id)
+        member = child.descriptor.replica_on(self._host.node_id)
+        if member is None or self._destroyed.get(partition_id, 0) >= member.replica_id:
+            return False
+        if known is not None and not is_blank(known, member.replica_id):
+            return False
+        record = ReplicaRecord(member.replica_id, child, first_configuration(child.descriptor))
+        # Where its peers were faster and have asked it for its vote, that vote stands.
+        promised = NOTHING_PROMISED if known is None else known.log.promised
+        operations += first_records(partition_id, record, promised, timestamp)
+        return True
+
+    def child_refused(self, child: PartitionState) -> None:
+        self.delete_data(child, None)
+
+    def child_stored(self, child: PartitionState) -> None:
+        partition_id = child.descriptor.partition_id
+        record = read_replica(self._store, partition_id)
+        assert record is not None
+        self._partitions.pop(partition_id, None)  # One that only waited for a snapshot.
+        hosted = self._host.adopt(partition_id, record)
+        hosted.range_since = self._host.now()
+        parent = self._partitions.get(child.descriptor.parent_id or 0)
+        if parent is not None and parent.raft.leads:
+            self._host.loop.call_later(CHILD_CAMPAIGN_SECONDS, self._host.campaign, hosted)
+
+    def absorb(self, right: PartitionState, operations: list[Operation]) -> bool:
+        partition_id = right.descriptor.partition_id
+        known = self._partitions.get(partition_id)
+        if self._destroyed.get(partition_id, 0) == REPLICA_MAX:
+            raise ReplicaDamaged(f"partition {partition_id} was ended here by another's snapshot")
+        if known is None or known.rebuilding or known.stopped or known.state is None:
+            return False
+        if known.state.frozen_for != right.frozen_for:
+            return False
+        operations.append(replica_operation(partition_id, ended_record(known.state)))
+        return True
+
+    def absorbed(self, right: PartitionState) -> None:
+        self.end(self._partitions[right.descriptor.partition_id])
+
+
+def is_blank(hosted: HostedPartition, replica_id: int) -> bool:
+    """Whether this is that very replica, and knows nothing yet but what it has promised."""
+    return hosted.replica_id == replica_id and hosted.state is None and not hosted.rebuilding

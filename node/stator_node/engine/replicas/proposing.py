@@ -1,0 +1,139 @@
+"""Proposes a leader's log entries: groups of writes, changes of the partition, new learners.
+
+In: what `commit/raft_commit.py` has collected, and entries of other kinds, through `hosted.py`.
+Out: stamped proposals to Raft. Invariants: timestamps grow with the index; no write is proposed
+behind a split or a freeze that is not applied yet.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from typing import Generic, Protocol, TypeVar
+
+from stator_core.engine.partitions.changes import WRITE_BARRIERS
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats.entry_format import EntryKind, encode_change, encode_writes
+from stator_core.raft.membership import Change, ChangeKind, MembershipChange
+from stator_core.raft.messages import (
+    Configuration,
+)
+from stator_core.raft.raft import Raft
+from stator_core.raft.ready import Ready
+from stator_core.raft.refusals import NotLeader, Refusal
+from stator_node.engine.commit.raft_commit import RaftCommit, stored_writes
+from stator_node.engine.replicas.context import ReplicaContext
+from stator_node.engine.storage.log_store import LogStore
+
+# Proposals on their way to this replica's own disk. While that many are, more wait and share one.
+PROPOSED_MAX = 2
+# Where a shard of the table's stream may end or begin: at the timestamp of the entry.
+CUTS_THE_FEED = frozenset((EntryKind.DESCRIBE, EntryKind.ROLL))
+
+
+class Proposer(Protocol):
+    """What proposing needs of a replica."""
+
+    raft: Raft
+    log: LogStore
+    commit: RaftCommit
+    state: PartitionState | None
+    configuration: Configuration
+    writing: int
+
+    @property
+    def may_propose(self) -> bool: ...
+
+    @property
+    def may_write(self) -> bool: ...
+
+    def handle(self, ready: Ready) -> None: ...
+
+
+Hosted = TypeVar("Hosted", bound=Proposer)
+
+
+class Proposing(Generic[Hosted]):
+    """The proposals of one replica."""
+
+    def __init__(self, hosted: Hosted, replica_context: ReplicaContext[Hosted]) -> None:
+        self._hosted = hosted
+        self._around = replica_context
+        self.term_start = 0  # the leader's first entry of its own term
+        self.wall = 0  # index of a split or a freeze that this leader has proposed and not applied
+
+    def lead(self) -> None:
+        """The replica has been elected."""
+        self.term_start = self._hosted.raft.state.term_start
+
+    def lead_no_more(self) -> None:
+        """What it has proposed is left to the next leader."""
+        self.term_start = self.wall = 0
+
+    def pass_barrier(self) -> None:
+        """The split or the freeze is applied: writes that were let in before it are refused."""
+        self.wall = 0
+        self._hosted.commit.refuse_all()
+
+    def propose_change(self, kind: EntryKind, body: bytes) -> int:
+        """Propose an entry that changes the partition itself. Raises raft.refusals.Refusal."""
+        hosted = self._hosted
+        if not hosted.may_propose:
+            raise NotLeader(hosted.raft.leader)
+        if kind in CUTS_THE_FEED:
+            # What was evaluated has older timestamps: it must stand before the cut in the log.
+            self.propose_writes(all_of_it=True)
+        index = hosted.raft.propose(
+            self._around.now(), encode_change(kind, self._timestamp(), body)
+        )
+        if kind in WRITE_BARRIERS:
+            self.wall = index
+        self._around.process_soon(hosted)
+        return index
+
+    def propose_writes(self, *, all_of_it: bool = False) -> None:
+        """Turn collected groups into entries, a few at a time.
+
+        None while a split or a freeze is under way: a write behind it in the log would be for keys
+        that another partition may hold by then.
+        """
+        hosted = self._hosted
+        commit = hosted.commit
+        while commit.has_more() and not self.wall:
+            if hosted.writing >= PROPOSED_MAX and not all_of_it:
+                return
+            if not hosted.may_write:
+                commit.lead_no_more(self._around.now(), hosted.raft.term)
+                return
+            group = commit.take()
+            if group is None:
+                return
+            try:
+                index = hosted.raft.propose(
+                    self._around.now(), encode_writes(self._timestamp(), stored_writes(group))
+                )
+            except Refusal:
+                commit.refuse(group)
+                continue
+            commit.was_proposed(index, hosted.raft.term, group)
+            ready = hosted.raft.ready()
+            if ready is not None:
+                hosted.handle(ready)
+
+    def _timestamp(self) -> int:
+        """For the next entry. All before it are applied or were stamped here."""
+        timestamp = self._around.stamps.next(self._around.now_milliseconds())
+        assert timestamp > self._hosted.log.newest_timestamp
+        return timestamp
+
+    def add_named_learner(self) -> None:
+        """Make a member of a replica that has been named and that Raft does not know yet."""
+        hosted = self._hosted
+        if hosted.state is None or not hosted.may_propose:
+            return
+        known = hosted.configuration.members
+        for member in hosted.state.descriptor.replicas:
+            if member.replica_id not in known:
+                change = MembershipChange((Change(ChangeKind.ADD_LEARNER, member.replica_id),))
+                with contextlib.suppress(Refusal):  # Another change is under way: later.
+                    hosted.raft.propose_change(self._around.now(), change)
+                return

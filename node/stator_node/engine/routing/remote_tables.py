@@ -1,0 +1,122 @@
+"""Forwards a gateway's table operations to the supervisor.
+
+In: operations from the servers, and who the supervisor is (`transport/seeds.py`). Each goes as one
+frame to `supervisor/requests.py` and comes back as its answer or as the error that it raised. While
+the supervisor is away, what changes nothing is answered from what the storage pods say; the rest
+waits a few seconds for it.
+Invariants: a change whose outcome nobody knows is not sent again; of a table that no pod speaks of
+it is not said that there is none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
+from typing import Any
+
+import orjson
+
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ResourceNotFoundException,
+    ServiceUnavailable,
+)
+from stator_core.services import IAM
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import refused_error
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.tables.lifecycle import OPERATIONS, SETTLING_SECONDS_AFTER
+from stator_node.engine.tables.reading import READS, TableReading
+from stator_node.engine.transport.frame_format import Hello, Status
+from stator_node.engine.transport.links import Address, Answer, Links
+from stator_node.interfaces import Caller
+from stator_node.pending import Pending, Tasks, wait
+
+REQUEST_SECONDS_MAX = 8.0
+READ_SECONDS_MAX = 2.0  # then the pods' own reports are good enough
+# A supervisor that listens is found within a look of `seeds.py` and the longest pause of a link.
+COMING_SECONDS_MAX = 4.0
+AGAIN_SECONDS = 0.1
+AWAY_STATUSES = (Status.UNAVAILABLE, Status.UNKNOWN)
+AWAY = "Tables cannot be changed or described at this moment: their supervisor is away."
+IAM_AWAY = "IAM cannot be answered at this moment: the supervisor is away."
+UNKNOWN_OUTCOME = "The request may or may not have taken effect: the supervisor did not answer."
+
+
+class RemoteTables:
+    """The table operations by name, each a call to the supervisor."""
+
+    def __init__(
+        self, links: Links, look: Callable[[], Awaitable[None]], reading: TableReading
+    ) -> None:
+        """`look`: have this gateway learn what the pods say now; `reading`: what they have said."""
+        self._links = links
+        self._look = look
+        self._reads = reading.operations()
+        self._supervisor: str | None = None
+        self._tasks = Tasks()
+
+    def joined(self, hello: Hello, address: Address) -> None:
+        """The supervisor is at this address. It is another one than before where it moved."""
+        if self._supervisor is not None and self._supervisor != hello.sender_id:
+            self._links.disconnect(self._supervisor)
+        self._supervisor = hello.sender_id
+        self._links.connect(hello.sender_id, address)
+
+    def has_supervisor(self) -> bool:
+        return self._supervisor is not None and self._links.is_up(self._supervisor)
+
+    def operations(self, of_features: Iterable[str] = ()) -> dict[str, StreamOperation]:
+        """The operations by DynamoDB's names."""
+        names = (*OPERATIONS, *of_features)
+        return {name: self.operation(name) for name in names}
+
+    def operation(self, name: str) -> Callable[[dict[str, Any], Caller], Pending[bytes]]:
+        return lambda body, caller: self._tasks.start(self.answer(name, body, caller))
+
+    async def answer(self, name: str, body: dict[str, Any], caller: Caller) -> bytes:
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + COMING_SECONDS_MAX
+        while True:
+            answer = await self._asked(name, body, caller)
+            if answer.status in AWAY_STATUSES and name in READS:
+                with suppress(ResourceNotFoundException):  # Maybe no pod has reported it yet.
+                    return self._reads[name](body, caller)
+            elif answer.status is not Status.UNAVAILABLE:
+                break
+            if loop.time() >= deadline:
+                raise ServiceUnavailable(IAM_AWAY if name.startswith(f"{IAM}:") else AWAY)
+            await asyncio.sleep(AGAIN_SECONDS)
+        if answer.status is not Status.RESULT:
+            raise _error(answer)
+        if name == "DescribeTable":
+            # A client that sees ACTIVE writes at once: this gateway must know the table by then.
+            await self._look()
+        return answer.body
+
+    async def ask(self, code: OperationCode, asked: bytes, seconds: float) -> Answer:
+        """One frame to the supervisor, and its answer."""
+        if self._supervisor is None:
+            return Answer(Status.UNAVAILABLE, b"")
+        return await wait(self._links.request(self._supervisor, 0, code, 0, asked, seconds))
+
+    async def _asked(self, name: str, body: dict[str, Any], caller: Caller) -> Answer:
+        asked = orjson.dumps(
+            {
+                "operation": name,
+                "body": body,
+                "caller": [caller.access_key, caller.account, caller.region, caller.endpoint],
+            }
+        )
+        seconds = READ_SECONDS_MAX if name in READS else REQUEST_SECONDS_MAX
+        if name == "DescribeTable":
+            seconds += SETTLING_SECONDS_AFTER  # The supervisor may wait for the next state.
+        return await self.ask(OperationCode.TABLE_OPERATION, asked, seconds)
+
+
+def _error(answer: Answer) -> DynamoDBError:
+    if answer.status is Status.REFUSED:
+        return refused_error(answer.body)
+    return InternalServerError(UNKNOWN_OUTCOME)

@@ -1,0 +1,49 @@
+"""What the supervisor's control requests share: their form, and which replica may obey them.
+
+In: a request that names a partition, and what it was planned for. Out: the replica, if it leads and
+the plan is not about an older state. `node_requests.py` turns what is raised into an answer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from stator_core.raft.refusals import NotLeader
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.transport.server import Request
+
+OK = b"{}"
+# Answers a request, now or later. Raises Refusal, ValueError or KeyError to refuse it.
+Handler = Callable[[Request], None]
+
+
+def led(
+    host: PartitionHost, request: Request, asked: dict[str, Any] | None = None
+) -> HostedPartition:
+    """The partition, if it is led here and `asked` is not about an older state of it.
+
+    Raises NotLeader, KeyError, or ValueError for an outdated plan.
+    """
+    hosted = host.partitions[request.partition_id]
+    if not hosted.may_propose:
+        raise NotLeader(hosted.raft.leader)
+    assert hosted.state is not None
+    epochs = hosted.state.descriptor.epochs
+    present = [epochs.range_epoch, epochs.members_epoch]
+    if asked is not None and asked.get("epochs", present) != present:
+        raise ValueError(f"planned for epochs {asked['epochs']}, these are {present}")
+    if asked is not None and asked.get("term", hosted.raft.term) != hosted.raft.term:
+        raise ValueError(f"planned for term {asked['term']}, this is {hosted.raft.term}")
+    return hosted
+
+
+def open_to_change(
+    host: PartitionHost, request: Request, asked: dict[str, Any] | None = None
+) -> HostedPartition:
+    """The same, if the partition takes changes now. Raises ValueError besides."""
+    hosted = led(host, request, asked)
+    if hosted.is_closed:
+        raise ValueError("it is being split, or frozen for a merge")
+    return hosted

@@ -1,0 +1,138 @@
+"""Handles a partition's requests for its items, its index entries and its feed.
+
+In: a replica that `partition_requests.py` is about to ask for the first time. Out: its operations
+by their codes, each from the bytes of a body to an answer.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+
+import orjson
+
+from stator_core.errors import (
+    ResourceNotFoundException,
+)
+from stator_core.model.expressions.translated import from_gateway
+from stator_core.model.formats.change_format import ChangeDamaged
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.operation_codes import NAMES, OperationCode
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.storage_errors import DAMAGED, StorageError, for_client
+from stator_node.engine.feeds.feed_reading import read_changes
+from stator_node.engine.feeds.index_writes import IndexWrites
+from stator_node.engine.feeds.read_positions import ReadPositions
+from stator_node.engine.operations.fence import Fence
+from stator_node.engine.operations.items import ItemOperation, ItemOperations
+from stator_node.engine.operations.plain import PlainOperations
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
+from stator_node.interfaces import StorageFailed
+
+logger = logging.getLogger(__name__)
+
+OF_INDEX = (OperationCode.QUERY, OperationCode.SCAN)  # what clients ask of a global index
+READS = frozenset(
+    (
+        OperationCode.GET_ITEM,
+        OperationCode.QUERY,
+        OperationCode.SCAN,
+        OperationCode.BATCH_GET_ITEM,
+        OperationCode.PLAIN_GET,
+        OperationCode.READ_CHANGES,
+    )
+)
+WRITES = frozenset((*NAMES, OperationCode.PLAIN_PUT, OperationCode.INDEX_WRITE)) - READS
+
+
+class ItemRequests:
+    """Puts the operations of a table's or an index's partition together."""
+
+    def __init__(
+        self, host: PartitionHost, writes: dict[int, int], read_positions: ReadPositions
+    ) -> None:
+        self._host = host
+        self._writes = writes
+        self._read_positions = read_positions
+
+    def kinds(self) -> RequestKinds:
+        """For `PartitionRequests.register`."""
+        in_steps, of_items = (OperationCode.BATCH_WRITE_ITEM,), READS - {OperationCode.READ_CHANGES}
+        return RequestKinds(self._of, READS, WRITES, in_steps, of_items=of_items)
+
+    def _of(self, hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+        host = self._host
+        assert hosted.state is not None
+        if hosted.state.is_of_index:
+            usual = ItemOperations(_serving(hosted), replica, fence).by_name()
+            operations: dict[int, OfBytes] = {
+                code: _of_json(usual[NAMES[code]]) for code in OF_INDEX
+            }
+            writes = IndexWrites(hosted.state.table, fence, hosted.commit, host.clock)
+            operations[OperationCode.INDEX_WRITE] = writes.write
+            return operations
+        usual = ItemOperations(_serving(hosted), replica, fence).by_name()
+        operations = {code: _of_json(usual[name]) for code, name in NAMES.items()}
+        plain = PlainOperations(
+            served_table(hosted),
+            fence,
+            hosted.commit,
+            host.stamps,
+            host.clock,
+            self._writes,
+            usual["PutItem"],
+            host.meters,
+        )
+        operations[OperationCode.PLAIN_PUT] = plain.put
+        operations[OperationCode.PLAIN_GET] = plain.get
+        operations[OperationCode.READ_CHANGES] = self._read_changes(hosted)
+        return operations
+
+    def _read_changes(self, hosted: HostedPartition) -> OfBytes:
+        """A part of the feed, for a stream's reader; also of a table that is deleted."""
+
+        def read(body: bytes) -> bytes:
+            assert hosted.state is not None
+            try:
+                found = read_changes(self._host.store, hosted.state, self._host.stamps.last, body)
+            except ChangeDamaged as error:
+                logger.error("partition %d: %s", hosted.partition_id, error)
+                raise StorageError(DAMAGED, damaged=True) from None
+            except StorageFailed as error:
+                raise for_client(error, (hosted.state.table,)) from None
+            if found.position is not None:
+                self._read_positions.note(hosted.partition_id, found.position)
+            return found.answer
+
+        return read
+
+
+def _of_json(operation: ItemOperation) -> OfBytes:
+    """An operation of the body's bytes."""
+    return lambda body: operation(from_gateway(orjson.loads(body)))
+
+
+def served_table(hosted: HostedPartition) -> Callable[[], Table]:
+    """The table of a partition while it serves; raises ResourceNotFoundException else."""
+
+    def table() -> Table:
+        state = hosted.state
+        if state is not None and state.table.is_served:
+            return state.table
+        raise ResourceNotFoundException("Requested resource not found")
+
+    return table
+
+
+def _serving(hosted: HostedPartition) -> Callable[[str], Table]:
+    table_of = served_table(hosted)
+
+    def serving(name: str) -> Table:
+        table = table_of()
+        if name in (table.name, table.arn):
+            return table
+        raise ResourceNotFoundException("Requested resource not found")
+
+    return serving

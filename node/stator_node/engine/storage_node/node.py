@@ -1,0 +1,188 @@
+"""The engine of one storage node, put together, and how it hands over the partitions that it leads.
+
+It serves frames to its peers and to gateways, and hosts replicas. Features add to it through
+`roles/storage.py`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import random
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from stator_core.raft.settings import Settings
+from stator_node.engine.cluster.members import ClusterMembers
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.feeds import tombstone_sweep
+from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
+from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS
+from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
+from stator_node.engine.feeds.index_feeder import IndexFeeder
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage_node import (
+    member_requests,
+    range_requests,
+    replica_requests,
+    transaction_requests,
+)
+from stator_node.engine.storage_node.catching_up import CatchingUp
+from stator_node.engine.storage_node.counter_requests import CounterRequests
+from stator_node.engine.storage_node.item_requests import ItemRequests
+from stator_node.engine.storage_node.node_requests import NodeRequests
+from stator_node.engine.storage_node.partition_load import PartitionLoads
+from stator_node.engine.storage_node.partition_requests import PartitionRequests
+from stator_node.engine.transactions.lock_resolver import LockResolver
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Links
+from stator_node.engine.transport.server import FrameServer
+from stator_node.engine.transport.tls_files import TlsFiles, for_connecting, for_listening
+from stator_node.engine.transport.tls_renewal import renewing
+from stator_node.engine.usage.deltas import Sources
+from stator_node.engine.usage.meters import Meters
+from stator_node.interfaces import Clock, ItemStore, StorageFailed
+from stator_node.movable_clock import MovableClock
+
+logger = logging.getLogger(__name__)
+
+ZONES = 3
+LEADERS_GONE_SECONDS = 2.0  # what a stopping pod waits for its leaders to move away
+LEADERSHIP_SECONDS = 0.2  # how often a draining pod looks whether it leads again
+REDIRECT_SECONDS = 1.0  # and then for gateways to hear of it, which ask for reports four times
+LAST_BYTES_SECONDS = 0.02  # for sockets to be written and closed before a disk holds up the loop
+
+
+@dataclass(slots=True)
+class Node:
+    """The parts of a running pod."""
+
+    host: PartitionHost
+    feeder: IndexFeeder
+    server: FrameServer
+    links: Links
+    requests: NodeRequests
+    items: PartitionRequests
+    members: ClusterMembers
+    calls_to_primaries: PartitionCalls
+    partition_calls: PartitionCalls
+    catching_up: CatchingUp
+    background: list[asyncio.Task[None]]
+    ended: asyncio.Event  # the pod must end: its disk refuses
+    free_bytes: Callable[[], int]  # of its volume
+    sources: Sources = field(default_factory=Sources)  # what it counts
+    failed: bool = False
+
+    async def hand_over(self) -> None:
+        """Lead nothing any more, and let gateways hear of it; nothing else changes.
+
+        The supervisor hears of it too, and gives this pod no leaders. What comes to it all the same
+        until it ends, by an election, goes on to a peer.
+        """
+        if not self.host.is_ending:
+            self.host.is_ending = True
+            self.background.append(asyncio.get_running_loop().create_task(self._lead_nothing()))
+        if self.host.transfer_all():
+            await self._leaders_gone()
+            await asyncio.sleep(REDIRECT_SECONDS)  # Until then who asks here is sent on.
+
+    async def stop(self) -> None:
+        """Hand leaders over, then stop answering."""
+        await self.hand_over()
+        for task in self.background:
+            task.cancel()
+        self.feeder.stop()
+        self.host.stop()
+        await self.server.stop()
+        self.links.close()
+        await asyncio.sleep(LAST_BYTES_SECONDS)
+
+    async def _lead_nothing(self) -> None:
+        """For as long as this pod runs."""
+        while True:
+            self.host.transfer_all()
+            await asyncio.sleep(LEADERSHIP_SECONDS)
+
+    async def _leaders_gone(self) -> None:
+        """Let a peer that has everything lead what this pod leads."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(LEADERS_GONE_SECONDS):
+                while self.host.transfer_all():  # noqa: ASYNC110  # Raft tells nobody.
+                    await asyncio.sleep(0.05)
+
+
+def build(
+    store: ItemStore,
+    hello: Hello,
+    clock: Clock,
+    settings: Settings,
+    chance: random.Random,
+    folder: Path | None = None,
+    tls: TlsFiles | None = None,
+    *,
+    ttl_round_seconds: float = ROUND_SECONDS,
+    enforce_capacity: bool = False,
+) -> Node:
+    """Put the parts of a pod together; `server.start` and `host.start` are the caller's.
+
+    `folder` says how much the disk has left; None: nobody asks. Raises TlsRefused.
+    """
+    loop = asyncio.get_running_loop()
+    links = Links(hello, clock, chance.random, tls=for_connecting(tls))
+
+    def disk_failed(error: StorageFailed) -> None:
+        if node.failed:
+            return
+        node.failed = True
+        logger.critical("this pod ends, its disk refuses: %s", error)
+        feeder.stop()
+        host.resign_all()  # It leaves with the links' last bytes.
+        host.stop()
+        node.ended.set()
+
+    sync = SyncLoop(store, loop, disk_failed)
+    host = PartitionHost(store, sync, links, clock, loop, settings, chance.randrange)
+    host.on_storage_failed = disk_failed
+    loads = PartitionLoads(store, clock, folder)
+    view = ClusterView(links, clock, hello.zone)
+    partition_calls = PartitionCalls(view, clock, chance.random)
+    feeder, lock_resolver = (
+        IndexFeeder(host, view, partition_calls, clock),
+        LockResolver(partition_calls),
+    )
+    host.on_feed_changed = feeder.wake
+    items = PartitionRequests(host, loads, feeder, lock_resolver)
+    members = ClusterMembers(store, view)
+    expiries = ClusterExpiries(host, feeder, items.writes, clock, round_seconds=ttl_round_seconds)
+    requests = NodeRequests(host, items, loads, members, feeder, expiries)
+    items.register(ItemRequests(host, items.writes, items.read_positions).kinds())
+    requests.register(replica_requests.handlers(host))
+    requests.register(member_requests.handlers(host))
+    requests.register(range_requests.handlers(host))
+    CounterRequests(host).register(requests)
+    host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
+    requests.reserve(OperationCode.TRACE)  # `traced_requests.py` takes it, where it is on.
+    links.own = requests.own
+    if isinstance(clock, MovableClock):
+        clock.on_moved = expiries.wake
+    background = [
+        loop.create_task(loads.run(host.partitions)),
+        loop.create_task(tombstone_sweep.run(host.partitions, clock)),
+        loop.create_task(FeedMaintenance(host.partitions, clock).run()),
+        loop.create_task(expiries.run()),
+        *transaction_requests.register(host, items, requests, lock_resolver),
+    ]
+    server = FrameServer(hello, requests, tls=for_listening(tls))
+    server.on_greeted = links.wake
+    background += renewing(tls, links, server)
+    catching_up = CatchingUp(host, view)
+    ended = asyncio.Event()
+    parts = host, feeder, server, links, requests, items, members
+    looking = PartitionCalls(view, clock, chance.random, lock_resolver.look)
+    node = Node(*parts, partition_calls, looking, catching_up, background, ended, loads.free_bytes)
+    return node

@@ -1,0 +1,149 @@
+"""Dispatches requests to the pod itself: its report, and changes to what it holds.
+
+In: REQUEST frames with the codes from 32 up, from the supervisor, from `stator cluster` and from
+peers (chunks of snapshots). Out: ANSWER frames whose body is JSON. Each is safe to ask twice: it
+says what shall be, and a pod where it is so already says so. The pod obeys only what fits its own
+log; nobody outside decides a range or a member (`partitions/changes.py`).
+
+Only what concerns the pod as a whole is answered here. Other kinds `register`, in `node.py`.
+"""
+
+from __future__ import annotations
+
+import logging
+import socket
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import orjson
+
+from stator_core.raft.refusals import NotLeader, Refusal
+from stator_node.engine.cluster.members import ClusterMembers
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
+from stator_node.engine.feeds.index_feeder import IndexFeeder
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.snapshot_transfer import ChunkRefused
+from stator_node.engine.storage_node.control_requests import OK, Handler
+from stator_node.engine.storage_node.partition_load import PartitionLoads
+from stator_node.engine.storage_node.partition_requests import PartitionRequests, redirect
+from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
+from stator_node.engine.transport.frame_format import Hello, Status
+from stator_node.engine.transport.links import Answer
+from stator_node.engine.transport.server import OwnRequest, Request
+from stator_node.movable_clock import MovableClock
+from stator_node.pending import Pending
+
+logger = logging.getLogger(__name__)
+
+
+class NodeRequests:
+    """The `transport.server.Inbound` of a storage pod."""
+
+    def __init__(
+        self,
+        host: PartitionHost,
+        items: PartitionRequests,
+        loads: PartitionLoads,
+        members: ClusterMembers,
+        feeder: IndexFeeder,
+        expiries: ClusterExpiries,
+    ) -> None:
+        self._reports = ReplicaReports(host, loads, items.read_positions, feeder, expiries)
+        self._members = members
+        self._host = host
+        self._items = items
+        self._loads = loads
+        self.reported: dict[str, Callable[[], Any]] = {}  # further members of every report
+        self._handlers: dict[int, Handler] = {}
+        self.register(
+            {
+                OperationCode.REPORT: self._report,
+                OperationCode.JOIN: self._join,
+                OperationCode.MOVE_CLOCK: self._move_clock,
+            }
+        )
+
+    def register(self, handlers: Mapping[int, Handler]) -> None:
+        """Have requests with these codes answered. Raises ValueError if one is taken."""
+        self._items.claim(handlers)
+        self._handlers.update(handlers)
+
+    def reserve(self, code: int) -> None:
+        """The same for one that is answered before it gets here."""
+        self._items.claim((code,))
+
+    def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
+        self._host.raft_received(sender, partition_id, message)
+
+    def request_received(self, _sender: Hello, request: Request) -> None:
+        handler = self._handlers.get(request.operation)
+        if handler is None:
+            self._items.handle(request)
+            return
+        try:
+            handler(request)
+        except NotLeader:
+            hosted = self._host.partitions[request.partition_id]
+            if hosted.state is None:  # It has no state yet, so it knows nobody to send on to.
+                request.answer(Status.UNAVAILABLE, orjson.dumps({"reason": "no state here yet"}))
+            else:
+                request.answer(Status.REDIRECT, redirect(hosted))
+        except (Refusal, ChunkRefused, ValueError, KeyError) as error:
+            reason = orjson.dumps({"reason": str(error)})
+            request.answer(Status.UNAVAILABLE, reason)
+
+    def own(self, partition_id: int, operation: int, flags: int, body: bytes) -> Pending[Answer]:
+        """Answer a request of this pod to itself."""
+        pending: Pending[Answer] = Pending()
+
+        def settle(status: Status, answer: bytes) -> None:
+            if not pending.done:
+                pending.resolve(Answer(status, answer))
+
+        request = OwnRequest(partition_id, operation, flags, body, settle)
+        self.request_received(self._host.links.hello, request)
+        return pending
+
+    def _report(self, request: Request) -> None:
+        """What the asker has not received yet, for supervisors, gateways and status pages."""
+        known = known_version(request.body)
+        news = self._pod() | self._reports.since(known)
+        if known is None or orjson.loads(request.body).get("members"):
+            news["members"] = self._members.known  # for who starts, and must know whom to ask
+        request.answer(Status.RESULT, orjson.dumps(news))
+
+    def report(self) -> dict[str, Any]:
+        """What this pod holds, for its own metrics."""
+        return {**self._pod(), "partitions": self._reports.all()}
+
+    def _pod(self) -> dict[str, Any]:
+        """What a report says of the pod itself. `life`: milliseconds, to reckon ages by."""
+        empty = [each for each in self._host.partitions.values() if each.state is None]
+        return {
+            **{name: told() for name, told in self.reported.items()},
+            "node_id": self._host.node_id,
+            "zone": self._host.links.hello.zone,
+            "pod": socket.gethostname(),
+            "ending": self._host.is_ending,
+            "free_bytes": self._loads.free_bytes(),
+            "life": self._host.now(),
+            "rebuilding": [hosted.partition_id for hosted in empty],
+            "empty": [
+                {"partition_id": hosted.partition_id, "replica_id": hosted.replica_id}
+                for hosted in empty
+            ],
+        }
+
+    def _join(self, request: Request) -> None:
+        """Who the pods of the cluster are, and where."""
+        self._members.learn(orjson.loads(request.body))
+        request.answer(Status.RESULT, OK)
+
+    def _move_clock(self, request: Request) -> None:
+        """The clock of a test is so far ahead. A pod that was not started for tests refuses."""
+        clock = self._host.clock
+        if not isinstance(clock, MovableClock):
+            raise ValueError("this pod's clock is not moved: it runs without --test-clock")
+        clock.follow(float(orjson.loads(request.body)))
+        request.answer(Status.RESULT, OK)

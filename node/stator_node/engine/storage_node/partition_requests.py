@@ -1,0 +1,330 @@
+"""Dispatches requests to this pod's replicas, and checks that the replica may answer.
+
+In: REQUEST frames from gateways and the supervisor (`transport/server.py`). A strong read or a
+write is for the leader: it answers under its lease, or after a round to a quorum; a read that may
+be eventual is answered by any replica from what it has applied. Out: ANSWER frames. A wrong guess
+of the sender costs one redirect that carries the fresh descriptor. Invariants: a key outside this
+partition's range is never read or written here; what is refused as unavailable or redirected was
+not begun. What a request does is said by the package that registers it, such as `item_requests.py`.
+
+A write or strong read that meets locks is set aside while their primary partitions are asked, and
+those that are decided are finished. Then it is handled once more: a write that still meets one is
+refused, and a read takes the old item. That was the latest when the primary answered, or when a
+newer lock was taken.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
+from functools import partial
+
+import orjson
+
+from stator_core.engine.partitions import descriptor as partition_descriptor
+from stator_core.engine.throttling import refusals
+from stator_core.engine.throttling.allowance import Limit
+from stator_core.engine.transactions.evaluation import ONGOING
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ServiceUnavailable,
+    TransactionConflictException,
+)
+from stator_core.model.feeds.index_entries import BatchRefused
+from stator_core.model.formats.item_format import Damaged
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.operation_codes import NAMES, OperationCode
+from stator_node.engine.cluster.partition_call import refusal
+from stator_node.engine.commit.open_records import ItemsLocked, LockCheck
+from stator_node.engine.commit.raft_commit import NotLeading, OutcomeUnknown
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.storage_errors import StorageError, for_client, key_refusal
+from stator_node.engine.feeds.index_feeder import IndexFeeder
+from stator_node.engine.feeds.read_positions import ReadPositions
+from stator_node.engine.operations.fence import Fence, OutsideRange
+from stator_node.engine.operations.items import Answer
+from stator_node.engine.replicas.host import Keys, PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.registration import check_free
+from stator_node.engine.storage_node.partition_load import PartitionLoads
+from stator_node.engine.transactions.lock_resolver import LockResolver
+from stator_node.engine.transport.frame_format import EVENTUAL, RESULT, Status
+from stator_node.engine.transport.server import Request
+from stator_node.interfaces import StorageFailed
+from stator_node.pending import Pending
+
+logger = logging.getLogger(__name__)
+
+TOO_MUCH_WAITS = "Too many writes of this partition wait for a disk. Nothing was begun: try again."
+HAND_OVER_MILLISECONDS = 2_000
+OF_CLIENTS = frozenset(NAMES) | {
+    *(OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT, OperationCode.WRITE_ONCE),
+    *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
+    OperationCode.READ_CHANGES,
+}
+OfBytes = Callable[[bytes], Answer]
+
+
+@dataclass(frozen=True, slots=True)
+class RequestKinds:
+    """The requests of one package. `of` makes their operations, once for each replica."""
+
+    of: Callable[[HostedPartition, Replica, Fence], Mapping[int, OfBytes]]
+    reads: Collection[int] = ()
+    writes: Collection[int] = ()
+    in_steps: Collection[int] = ()  # those of the writes that may fail when a part is done
+    give_reasons: Collection[int] = ()  # are not refused for a lock or a late index: they tell it
+    of_items: Collection[
+        int
+    ] = ()  # those of the reads that wait for a strong table's cross-Region log
+
+
+Served = tuple[HostedPartition, dict[int, OfBytes], Fence, Replica]
+
+
+class PartitionRequests:
+    """Executes item operations on the partitions of one pod."""
+
+    def __init__(
+        self,
+        host: PartitionHost,
+        loads: PartitionLoads,
+        feeder: IndexFeeder,
+        lock_resolver: LockResolver,
+    ) -> None:
+        self._host = host
+        self._feeder = feeder
+        self._lock_resolver = lock_resolver
+        self._loads = loads
+        self._operations: dict[int, Served] = {}
+        self.writes: dict[int, int] = {}  # by table identifier, for statistics
+        self.read_positions = ReadPositions(host.store)
+        self._registered: list[RequestKinds] = []
+        self._reads: set[int] = set()
+        self._give_reasons: set[int] = set()
+        self._of_items: set[int] = set()
+        self._claimed: set[int] = set()
+        self._keyless_until: dict[int, int] = {}  # by partition: when it may be handed over again
+
+    def register(self, kinds: RequestKinds) -> None:
+        """Have these answered; before the first request. Raises ValueError if a code is taken."""
+        self.claim((*kinds.reads, *kinds.writes))
+        self._registered.append(kinds)
+        self._reads.update(kinds.reads)
+        self._give_reasons.update(kinds.give_reasons)
+        self._of_items.update(kinds.of_items)
+
+    def claim(self, codes: Collection[int]) -> None:
+        """Requests to partitions and to the pod share their codes. Raises ValueError if taken."""
+        check_free(codes, self._claimed)
+        self._claimed.update(codes)
+
+    def handle(self, request: Request, asked: bool = False) -> None:
+        """Answer a request now or later. `asked`: after the Region log or lock resolution."""
+        hosted = self._host.partitions.get(request.partition_id)
+        if hosted is None:
+            absorber = self._host.lives.absorber_of(request.partition_id)
+            if absorber is None:
+                request.answer(Status.UNAVAILABLE, b"")
+            else:
+                request.answer(Status.REDIRECT, redirect(absorber))
+            return
+        if self._host.keys is not None and self._lacks_key(self._host.keys, hosted, request):
+            return
+        if hosted.rebuilding or hosted.stopped or hosted.state is None:
+            request.answer(Status.UNAVAILABLE, b"")
+            return
+        if request.flags & EVENTUAL and request.operation in self._reads:
+            self._execute(hosted, request, asked)
+            return
+        if not hosted.raft.leads:
+            request.answer(Status.REDIRECT, redirect(hosted))
+            return
+        if hosted.state.frozen_for is not None:
+            request.answer(Status.UNAVAILABLE, b"")
+            return
+        if request.operation in self._reads:
+            if hosted.state.table.strong and not asked and request.operation in self._of_items:
+                self._catch_up(hosted, hosted.state.table, request)
+            elif (waiting := hosted.confirm_lead()) is None:
+                self._execute(hosted, request, asked)
+            else:
+                waiting.listen(partial(self._confirmed, hosted, request, asked))
+            return
+        if not hosted.may_write:
+            request.answer(Status.UNAVAILABLE, b"")
+            return
+        if hosted.commit.is_full:
+            request.answer(Status.REFUSED, refusal(ServiceUnavailable(TOO_MUCH_WAITS)))
+            return
+        late = self.throttled(hosted)
+        if late is not None and request.operation not in self._give_reasons:
+            request.answer(Status.REFUSED, refusal(late))
+            return
+        self._execute(hosted, request, asked)
+
+    def _lacks_key(self, keys: Keys, hosted: HostedPartition, request: Request) -> bool:
+        """Refuse a client whose table's key is away here. What was begun before is finished."""
+        state = hosted.state
+        if state is None or (locked := keys.refusal(state.table)) is None:
+            return False
+        if request.operation not in OF_CLIENTS:
+            return False
+        # Other nodes may have the key. The gateway gives this answer when most replicas do.
+        request.answer(Status.UNAVAILABLE, refusal(key_refusal(locked, state.table)))
+        host, partition_id = self._host, hosted.partition_id
+        if hosted.raft.leads and self._keyless_until.get(partition_id, 0) <= host.now():
+            self._keyless_until[partition_id] = host.now() + HAND_OVER_MILLISECONDS
+            hosted.hand_over(host.links.is_up)
+        return True
+
+    def throttled(self, hosted: HostedPartition) -> DynamoDBError | None:
+        """Why a partition takes no write of a client now: an index is too far behind."""
+        assert hosted.state is not None
+        table = hosted.state.table
+        late = self._feeder.late(hosted.partition_id, table)
+        return None if late is None else refusals.refusal(table, late.name, True, Limit.KEY_RANGE)
+
+    def _catch_up(self, hosted: HostedPartition, table: Table, request: Request) -> None:
+        def go_on(done: Pending[bool]) -> None:
+            if done.error is None:
+                self.handle(request, asked=True)
+            else:
+                self._refuse(hosted, request, done.error)
+
+        try:
+            self._of(hosted)[3].strong_items.catch_up(table).listen(go_on)
+        except DynamoDBError as error:
+            self._refuse(hosted, request, error)
+
+    def _confirmed(
+        self, hosted: HostedPartition, request: Request, asked: bool, confirmed: Pending[None]
+    ) -> None:
+        if confirmed.error is not None:
+            request.answer(Status.REDIRECT, redirect(hosted))
+        elif hosted.state is None or hosted.state.frozen_for is not None:
+            request.answer(Status.UNAVAILABLE, b"")
+        else:
+            self._execute(hosted, request, asked)
+
+    def _execute(self, hosted: HostedPartition, request: Request, asked: bool) -> None:
+        try:
+            _, operations, fence, _ = self._of(hosted)
+            fence.guard = (
+                self._lock_check(hosted, request, asked) if hosted.commit.open.locks else None
+            )
+            fence.is_eventual = request.flags & EVENTUAL != 0
+            answer: Answer = operations[request.operation](request.body)
+        except ItemsLocked as met:
+            if asked:
+                self._refuse(hosted, request, TransactionConflictException(ONGOING))
+            else:
+                self._lock_resolver.settle(met.locks).listen(partial(self._heard, request))
+            return
+        except Exception as error:  # noqa: BLE001  # _refuse logs what is not an answer.
+            self._refuse(hosted, request, error)
+            return
+        if isinstance(answer, bytes):
+            request.answer(RESULT, answer)
+        else:
+            answer.listen(partial(self._settle, hosted, request))
+
+    def _lock_check(
+        self, hosted: HostedPartition, request: Request, asked: bool
+    ) -> LockCheck | None:
+        commit = hosted.commit
+        if request.operation in self._reads:
+            is_free = asked or request.flags & EVENTUAL
+            return None if is_free else LockCheck(commit.open.locks, commit.applied_record)
+        is_free = asked and request.operation in self._give_reasons
+        return None if is_free else LockCheck(commit.open.locks, commit.record)
+
+    def _heard(self, request: Request, settled: Pending[bool]) -> None:
+        code = request.operation
+        if not settled.value and code in self._reads and code not in self._give_reasons:
+            request.answer(Status.UNAVAILABLE, b"")  # Either item might be the wrong one.
+        else:
+            self.handle(request, asked=True)
+
+    def _settle(self, hosted: HostedPartition, request: Request, pending: Pending[bytes]) -> None:
+        if pending.error is None:
+            request.answer(RESULT, pending.result())
+        else:
+            self._refuse(hosted, request, pending.error)
+
+    def _refuse(self, hosted: HostedPartition, request: Request, error: BaseException) -> None:
+        """Say no in the way that tells the sender whether it may try elsewhere."""
+        match error:
+            case BatchRefused():
+                request.answer(Status.UNAVAILABLE, b"")
+            case OutsideRange() | NotLeading():
+                request.answer(Status.REDIRECT, redirect(hosted))
+            case OutcomeUnknown():
+                request.answer(Status.UNKNOWN, b"")
+            case Damaged() | StorageFailed():
+                self._refuse(hosted, request, for_client(error, ()))
+            case StorageError():
+                if error.damaged:
+                    self._host.rebuild(hosted)
+                # Single requests fail before they begin anything, batches maybe in the middle.
+                begun = any(request.operation in kinds.in_steps for kinds in self._registered)
+                request.answer(Status.UNKNOWN if begun else Status.UNAVAILABLE, b"")
+            case DynamoDBError():
+                request.answer(Status.REFUSED, refusal(error))
+            case _:
+                logger.error("partition %d failed", hosted.partition_id, exc_info=error)
+                request.answer(
+                    Status.REFUSED, refusal(InternalServerError("Internal server error"))
+                )
+
+    def _of(self, hosted: HostedPartition) -> Served:
+        """The operations of a replica by their codes."""
+        known = self._operations.get(hosted.partition_id)
+        if known is None or known[0] is not hosted:
+            known = self._operations[hosted.partition_id] = self._put_together(hosted)
+        return known
+
+    def _put_together(self, hosted: HostedPartition) -> Served:
+        host = self._host
+        replica = Replica(
+            hosted.commit,
+            host.loop,
+            host.clock,
+            host.stamps,
+            self.writes,
+            hosted.partition_id,
+            host.meters,
+        )
+        fence = Fence(_range_of(hosted), self._noter(hosted.partition_id))
+        operations: dict[int, OfBytes] = {}
+        for kinds in self._registered:
+            operations.update(kinds.of(hosted, replica, fence))
+        return hosted, operations, fence, replica
+
+    def _noter(self, partition_id: int) -> Callable[[int], None]:
+        """Notes the place of each key that is read or written, for the planner."""
+        note = self._loads.note
+        return lambda place: note(partition_id, place)
+
+
+def _range_of(hosted: HostedPartition) -> Callable[[], tuple[int, int]]:
+    def held() -> tuple[int, int]:
+        assert hosted.state is not None
+        hashes = hosted.state.descriptor.range
+        return hashes.start, hashes.end
+
+    return held
+
+
+def redirect(hosted: HostedPartition) -> bytes:
+    """What a REDIRECT carries: the descriptor as this replica has applied it, and who leads."""
+    assert hosted.state is not None
+    return orjson.dumps(
+        {
+            "descriptor": partition_descriptor.to_json(hosted.state.descriptor),
+            "leader": hosted.node_of(hosted.raft.leader),
+            "term": hosted.raft.term,
+        }
+    )

@@ -1,0 +1,95 @@
+"""Handles requests that create, scrub, rebuild and destroy this pod's replicas.
+
+In: requests of the supervisor and of peers, through `node_requests.py`. Out: work for
+`replicas/`; that a replica is made or destroyed is answered when it is durable.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+
+import orjson
+
+from stator_core.engine.partitions import state as partition_state
+from stator_core.model.formats.entry_format import EntryKind
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.snapshot_transfer import ALL_HERE, decode_chunk
+from stator_node.engine.storage_node.control_requests import OK, Handler, led
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+
+UNSYNCED_CHUNK_BYTES_MAX = 4 * 1024 * 1024
+
+
+def handlers(host: PartitionHost) -> dict[int, Handler]:
+    """For `NodeRequests.register`."""
+    return {
+        OperationCode.SNAPSHOT_CHUNK: _Chunks(host).receive,
+        OperationCode.CREATE_PARTITION: partial(_create_partition, host),
+        OperationCode.DESTROY_REPLICA: partial(_destroy_replica, host),
+        OperationCode.SCRUB: partial(_scrub, host),
+        OperationCode.REBUILD: partial(_rebuild, host),
+        OperationCode.SEND_STATE: partial(_send_state, host),
+    }
+
+
+def _create_partition(host: PartitionHost, request: Request) -> None:
+    state = partition_state.from_json(request.body)
+    host.lives.create(state, lambda: request.answer(Status.RESULT, OK))
+
+
+def _destroy_replica(host: PartitionHost, request: Request) -> None:
+    members = orjson.loads(request.body)
+    replica_id, hosted = members["replica_id"], host.partitions.get(request.partition_id)
+    if hosted is not None and hosted.state is not None and "table_id" in members:
+        hosted.state.check_table(members["table_id"])
+    host.lives.destroy(request.partition_id, replica_id, lambda: request.answer(Status.RESULT, OK))
+
+
+def _scrub(host: PartitionHost, request: Request) -> None:
+    """Have every replica take a digest of what it holds, at one index."""
+    led(host, request).propose_change(EntryKind.SCRUB, OK)
+    request.answer(Status.RESULT, OK)
+
+
+def _rebuild(host: PartitionHost, request: Request) -> None:
+    """The replica here holds other bytes than its peers: it takes over theirs."""
+    host.rebuild(host.partitions[request.partition_id])
+    request.answer(Status.RESULT, OK)
+
+
+def _send_state(host: PartitionHost, request: Request) -> None:
+    """A replica has lost its state and wants that of the leader."""
+    replica_id = orjson.loads(request.body)["replica_id"]
+    hosted = led(host, request)
+    message = hosted.snapshot_message(replica_id)
+    if message is None or hosted.node_of(replica_id) is None:
+        raise ValueError(f"replica {replica_id} gets no state from here")
+    host.send_snapshot(hosted, message)
+    request.answer(Status.RESULT, OK)
+
+
+class _Chunks:
+    """The chunks of all snapshots that arrive here."""
+
+    def __init__(self, host: PartitionHost) -> None:
+        self._host = host
+        self._unsynced_chunk_bytes = 0
+
+    def receive(self, request: Request) -> None:
+        """Now and then the answer waits for a sync: a sender is no faster than this disk."""
+        wanted = self._host.snapshots.chunk_received(
+            request.partition_id, decode_chunk(request.body)
+        )
+        answer = partial(request.answer, Status.RESULT, OK if wanted else ALL_HERE)
+        self._unsynced_chunk_bytes += len(request.body)
+        if self._unsynced_chunk_bytes <= UNSYNCED_CHUNK_BYTES_MAX:
+            answer()
+            return
+
+        def durable() -> None:
+            self._unsynced_chunk_bytes = 0
+            answer()
+
+        self._host.sync.append((), durable)

@@ -1,0 +1,68 @@
+"""Registers transactions on a storage node: their requests, report and background work."""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+
+import orjson
+
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.view import TRANSACTIONS
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.operations.fence import Fence
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage_node.control_requests import OK
+from stator_node.engine.storage_node.item_requests import served_table
+from stator_node.engine.storage_node.node_requests import NodeRequests
+from stator_node.engine.storage_node.partition_requests import (
+    OfBytes,
+    PartitionRequests,
+    RequestKinds,
+)
+from stator_node.engine.transactions import memo_sweep
+from stator_node.engine.transactions.lock_resolver import LockResolver
+from stator_node.engine.transactions.participant import Participant
+from stator_node.engine.transactions.recovery import Recovery
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+
+READS = (OperationCode.FATE, OperationCode.READ_TOGETHER, OperationCode.IS_SETTLED)
+STEPS = (OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.FINISH, OperationCode.ABORT)
+
+
+def register(
+    host: PartitionHost,
+    items: PartitionRequests,
+    requests: NodeRequests,
+    lock_resolver: LockResolver,
+) -> list[asyncio.Task[None]]:
+    """Returns what runs in the background."""
+
+    def of(hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+        throttled = partial(items.throttled, hosted)
+        it = Participant(hosted, replica, fence, host.stamps, served_table(hosted), throttled)
+        return {
+            OperationCode.PREPARE: it.prepare,
+            OperationCode.DECIDE: it.decide,
+            OperationCode.FINISH: it.finish,
+            OperationCode.ABORT: it.abort,
+            OperationCode.WRITE_ONCE: it.write_once,
+            OperationCode.FATE: it.resolution,
+            OperationCode.READ_TOGETHER: it.read,
+            OperationCode.IS_SETTLED: it.is_settled,
+        }
+
+    def tables_gone(request: Request) -> None:
+        lock_resolver.note_gone(orjson.loads(request.body))
+        request.answer(Status.RESULT, OK)
+
+    writes = (*STEPS, OperationCode.WRITE_ONCE)
+    items.register(RequestKinds(of, READS, writes, give_reasons=(*STEPS, *READS)))
+    requests.register({OperationCode.TABLES_GONE: tables_gone})
+    requests.reported[TRANSACTIONS] = lambda: {"missed": sorted(lock_resolver.missed)}
+    recovery = Recovery(host, lock_resolver)
+    host.on_open = recovery.watch
+    sweep = memo_sweep.run(host.partitions, host.clock, host.stamps)
+    return [host.loop.create_task(recovery.run()), host.loop.create_task(sweep)]

@@ -1,0 +1,118 @@
+"""The supervisor's maintenance outside the planner: scrubs, begun merges, empty replicas.
+
+In: the reports of pods. Out: requests to pods (`actions.py`). Called by `supervisor.py` in every
+round. Nothing here is on record: after a restart it all follows from the reports again.
+"""
+
+from __future__ import annotations
+
+import logging
+from typing import Any
+
+from stator_core.engine.partitions import merge_steps
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.reports import identifiers_of
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.replicas.scrub import outvoted
+from stator_node.engine.supervisor.actions import ClusterActions
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.interfaces import Clock
+
+logger = logging.getLogger(__name__)
+
+SCRUB_SECONDS = 3_600.0
+FROZEN_SECONDS_MAX = 3.0  # then a merge is given up: clients go before tidiness
+
+
+class Scrubs:
+    """When the replicas of each partition are compared."""
+
+    def __init__(self, view: ClusterView, actions: ClusterActions, clock: Clock) -> None:
+        self._view = view
+        self._actions = actions
+        self._clock = clock
+        self._scrub_seconds = SCRUB_SECONDS
+        self._scrub_at: dict[int, float] = {}  # by partition: when its replicas are compared next
+
+    def every(self, seconds: float) -> None:
+        """Compare the replicas of each partition this often, from now on."""
+        self._scrub_seconds = seconds
+        self._scrub_at.clear()
+
+    async def round(self) -> None:
+        """Have each partition's replicas compared now and then; rebuild the one that differs."""
+        by_partition: dict[int, list[tuple[str, dict[str, Any]]]] = {}
+        for node in self._view.fresh():
+            for partition_id, each in node.replicas.items():
+                by_partition.setdefault(partition_id, []).append((node.node_id, each.said))
+        now = self._clock.monotonic()
+        for partition_id, replicas in by_partition.items():
+            different = set(outvoted([replica for _, replica in replicas]))
+            for node_id, replica in replicas:
+                if replica["replica_id"] in different:
+                    logger.error("partition %d on node %s differs", partition_id, node_id)
+                    await self._actions.ask(node_id, partition_id, OperationCode.REBUILD, b"{}")
+                    self._scrub_at[partition_id] = now
+            if now >= self._scrub_at.setdefault(partition_id, now + self._scrub_seconds):
+                self._scrub_at[partition_id] = now + self._scrub_seconds
+                leaders = [node_id for node_id, replica in replicas if replica["leads"]]
+                for node_id in leaders:
+                    await self._actions.ask(node_id, partition_id, OperationCode.SCRUB, b"{}")
+
+
+class Merges:
+    """The merges that are under way."""
+
+    def __init__(self, view: ClusterView, actions: ClusterActions, clock: Clock) -> None:
+        self._view = view
+        self._actions = actions
+        self._clock = clock
+        self._frozen: dict[int, float] = {}  # by partition: since when it is seen to be frozen
+
+    async def round(self) -> None:
+        """Bring to an end, one way or the other, what is frozen."""
+        seen = [each.merged_by for node in self._view.fresh() for each in node.replicas.values()]
+        now = self._clock.monotonic()
+        frozen = merge_steps.frozen_partitions(seen)
+        self._frozen = {each: self._frozen.get(each, now) for each in frozen}
+        too_long = {
+            each for each, since in self._frozen.items() if now - since > FROZEN_SECONDS_MAX
+        }
+        for step in merge_steps.next_steps(seen, too_long):
+            logger.info("supervisor: %s", step)
+            await self._actions.go_on(step)
+
+    def is_frozen(self, partition_id: int) -> bool:
+        """Whether a partition waits for its neighbour to take it over."""
+        return partition_id in self._frozen
+
+    @property
+    def any_frozen(self) -> bool:
+        """Whether clients may be waiting for a merge."""
+        return bool(self._frozen)
+
+
+async def clear_empty(catalog: Catalog, view: ClusterView, actions: ClusterActions) -> None:
+    """Have replicas thrown away that were removed before they ever had a state.
+
+    The planner does not see them, since they cannot say of which table they are.
+    """
+    empty = [
+        (node.node_id, each["partition_id"], each["replica_id"])
+        for node in view.fresh()
+        for each in node.report.get("empty", ())
+    ]
+    if not empty:
+        return
+    led = {
+        replica.descriptor.partition_id: replica.descriptor
+        for table in (*catalog.tables.values(), *catalog.deleted.values())
+        for identifier in identifiers_of(table)
+        for replica in view.leaders_of(identifier)
+    }
+    for node_id, partition_id, replica_id in empty:
+        descriptor = led.get(partition_id)
+        if descriptor is None or descriptor.replica(replica_id) is not None:
+            continue
+        if replica_id < descriptor.next_replica_id:
+            await actions.destroy_empty(node_id, partition_id, replica_id)

@@ -1,0 +1,144 @@
+"""Tracks which nodes belong to the cluster, and the state of each.
+
+In: when each pod last reported, and a person's or the operator's request that one is drained or
+given up. Out: nodes as the planner takes them, and the list of members for the pods. Part of
+`supervisor.py`. Invariant: a change of members is on record before any pod hears of it.
+"""
+
+from __future__ import annotations
+
+import logging
+from typing import Any
+
+from stator_core.engine.placement.types import Node, NodeState
+from stator_node.engine.cluster.view import ClusterView, NodeView
+from stator_node.engine.supervisor.actions import ClusterActions
+from stator_node.engine.supervisor.record import SupervisorRecord
+from stator_node.engine.transport.links import Address
+from stator_node.interfaces import Clock, ItemStore
+
+logger = logging.getLogger(__name__)
+
+SUSPECT_SECONDS = 1.5
+DEAD_SECONDS = 5.0
+
+
+class Membership:
+    """The nodes of one cluster."""
+
+    def __init__(
+        self,
+        record: SupervisorRecord,
+        store: ItemStore,
+        view: ClusterView,
+        actions: ClusterActions,
+        clock: Clock,
+    ) -> None:
+        """The members on record join the view, so that one that is away is awaited."""
+        self._record = record
+        self._store = store
+        self._view = view
+        self._actions = actions
+        self._clock = clock
+        self._node_since: dict[str, tuple[NodeState, float]] = {}
+        for node_id, each in self._record.members.items():
+            if node_id not in view.nodes:  # One that was met may be elsewhere by now.
+                view.join(node_id, each["zone"], Address(each["host"], each["port"]))
+                view.nodes[node_id].pod = each["pod"]
+
+    @property
+    def members(self) -> dict[str, dict[str, Any]]:
+        """By node where it is, as pods are told."""
+        return self._record.members
+
+    @property
+    def draining(self) -> set[str]:
+        return self._record.draining
+
+    @property
+    def replaced(self) -> set[str]:
+        """Nodes that a person, or an empty folder, gave up."""
+        return self._record.replaced
+
+    def give_up(self, node_id: str) -> None:
+        """The node will never come back: replace what it held, at once."""
+        self.replaced.add(node_id)
+        self._record.write(self._store)
+
+    def drain(self, node_id: str) -> None:
+        """Move everything off a node."""
+        self.draining.add(node_id)
+        self._record.write(self._store)
+
+    def stay(self, node_id: str) -> None:
+        """The node is wanted after all: it may be given leaders and replicas again."""
+        self.draining.discard(node_id)
+        self._record.write(self._store)
+
+    def states(self) -> dict[str, NodeState]:
+        """How each node is, as the planner is told."""
+        return {node.node_id: self._state_of(node) for node in self._view.nodes.values()}
+
+    def observed(self, now: float, settled_seconds: float) -> tuple[Node, ...]:
+        """The nodes for the planner, each with the time since which it is in its state."""
+        return tuple(self._node(node, now, settled_seconds) for node in self._view.nodes.values())
+
+    def _node(self, node: NodeView, now: float, settled_seconds: float) -> Node:
+        state = self._state_of(node)
+        before = self._node_since.get(node.node_id)
+        if before is None or before[0] is not state:
+            # A node that was never seen before has been there for all that anybody knows.
+            since = now if before is not None else now - settled_seconds
+            before = self._node_since[node.node_id] = state, since
+        used = sum(each.said["size_bytes"] for each in node.replicas.values())
+        free = node.report.get("free_bytes", 0)
+        replaced = node.node_id in self.replaced
+        return Node(node.node_id, node.zone, state, before[1], free + used, free, replaced)
+
+    def _state_of(self, node: NodeView) -> NodeState:
+        if node.node_id in self.replaced:
+            return NodeState.DEAD
+        silent = float("inf") if node.heard_at is None else self._clock.monotonic() - node.heard_at
+        if silent > DEAD_SECONDS:
+            return NodeState.DEAD
+        if silent > SUSPECT_SECONDS or node.report.get("ending"):
+            return NodeState.SUSPECT  # Who ends says so, and is given nothing.
+        return NodeState.DRAINING if node.node_id in self.draining else NodeState.ALIVE
+
+    async def introduce(self) -> None:
+        """Tell the pods of each other, whenever that has changed."""
+        members = self._view.members(without=self.replaced)
+        if members != self._record.members:
+            self._record.members = members
+            self._record.write(self._store)
+        await self._actions.introduce(members)
+
+    def forget_emptied(self) -> None:
+        """A drained node that holds nothing and has gone is no member; it is met if it returns."""
+        silent = [
+            node.node_id
+            for node in self._view.nodes.values()
+            if node.node_id in self.draining - self.replaced
+            and node.heard_at is not None  # One that has just been met is about to report.
+            and self._state_of(node) is NodeState.DEAD
+        ]
+        if not silent:
+            return
+        named = {
+            node_id
+            for node in self._view.nodes.values()
+            for each in node.replicas.values()
+            for node_id in each.descriptor.node_ids
+        }
+        for node_id in silent:
+            if node_id not in named and not self._view.nodes[node_id].replicas:
+                logger.info("node %s was drained, holds nothing and has gone", node_id)
+                self._view.leave(node_id)
+                self._node_since.pop(node_id, None)
+
+    def let_go(self, node_id: str) -> None:
+        """A node holds nothing: one that was given up is forgotten, a drained one idles."""
+        if node_id in self.replaced:
+            logger.info("node %s was given up and holds nothing any more", node_id)
+            self._view.leave(node_id)
+            self._node_since.pop(node_id, None)

@@ -1,0 +1,82 @@
+"""Turns the catalog into the planner's specification, where a global index counts as a table.
+
+In: the catalog, the partitions that were begun, and who reports shards. Out: what is wanted.
+Called by `supervisor.py`; nothing is changed here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator
+
+from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.placement.types import TableSpecification
+from stator_core.model.tables.status import DELETED
+from stator_core.model.tables.table import Index, Table
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.supervisor.record import SupervisorRecord
+from stator_node.engine.tables.catalog import Catalog
+
+
+def specified_tables(
+    catalog: Catalog, view: ClusterView, record: SupervisorRecord
+) -> tuple[TableSpecification, ...]:
+    """A table that is DELETING stays whole until its identifier is on record as leaving."""
+    with_shards = {
+        each.descriptor.table_identifier
+        for node in view.nodes.values()
+        for each in node.replicas.values()
+        if each.shards
+    }
+    recorded: dict[int, list[PartitionDescriptor]] = {}
+    for descriptor in record.recorded.values():
+        recorded.setdefault(descriptor.table_identifier, []).append(descriptor)
+    tables = []
+    for name, identifier, status, partitions in _wanted(catalog, record.leaving):
+        assert status in ("CREATING", "ACTIVE", "UPDATING", "DELETING")
+        wanted = TableSpecification(
+            name=name,
+            identifier=identifier,
+            status=status,  # type: ignore[arg-type]  # asserted just before
+            recorded=tuple(recorded.get(identifier, ())),
+            has_shards=identifier in with_shards,
+            partitions_on_creation=partitions,
+        )
+        tables.append(wanted)
+    return tuple(tables)
+
+
+def _wanted(catalog: Catalog, leaving: Container[int]) -> Iterator[tuple[str, int, str, int]]:
+    """Name, identifier, status and first partitions of tables and of global indexes."""
+    for table in catalog.tables.values():
+        if table.status == "DELETING" and table.identifier not in leaving:
+            table = table.changed(status="ACTIVE")
+        # The partitions of a table that had a stream stay for its readers.
+        stays = table.status == "DELETING" and table.latest_stream_label is not None
+        partitions = table.partitions_on_creation
+        yield table.name, table.identifier, "ACTIVE" if stays else table.status, partitions
+        for index in table.global_indexes:
+            name = f"{table.name}/{index.name}"  # No table can have this name.
+            yield name, index.identifier, _status_of(table, index), partitions
+    for table in catalog.deleted.values():
+        status = "ACTIVE" if table.status == DELETED else table.status
+        yield f"{table.name}/{table.identifier}", table.identifier, status, 1
+
+
+def _status_of(table: Table, index: Index) -> str:
+    """The status of an index as that of a table."""
+    if "DELETING" in (table.status, index.status):
+        return "DELETING"
+    return "CREATING" if "CREATING" in (table.status, index.status) else "ACTIVE"
+
+
+def made_before(catalog: Catalog) -> set[int]:
+    """The identifiers of tables and global indexes that had all their leaders once.
+
+    The planner marks what is CREATING; what has been made it looks after silently.
+    """
+    made = set()
+    for table in catalog.tables.values():
+        if table.status != "CREATING":
+            made.add(table.identifier)
+            made.update(i.identifier for i in table.global_indexes if i.status != "CREATING")
+    return made

@@ -1,0 +1,291 @@
+"""The supervisor's loop: observes the cluster, runs the planner, and carries out its actions.
+
+In: the view of the cluster (`cluster/view.py`) and the tables on record (`specification.py`). Out:
+requests to pods (`actions.py`), and which tables are ready or gone. Each round also gives a turn to
+`membership.py`, `descriptions.py` and `maintenance.py`. What has to survive (partition ids, the
+partitions that were begun, the members) is in the control store before anybody hears of it.
+Invariants: one plan at a time; the supervisor may die between any two requests and goes on from
+what it sees; nothing is done by a record that may be an old copy (`record_check.py`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import Callable
+from typing import Any
+
+from stator_core.engine.placement import planner as placement
+from stator_core.engine.placement.types import (
+    Action,
+    Configuration,
+    CreatePartition,
+    DeletePartition,
+    InFlight,
+    MarkTableActive,
+    MarkTableDeleted,
+    MergePartitions,
+    NodeState,
+    Observation,
+    Reason,
+    RemoveNode,
+    Specification,
+    SplitPartition,
+    TransferLeader,
+)
+from stator_core.model.tables import status as table_status
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.action_text import describe_action
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.supervisor import record as supervisor_record
+from stator_node.engine.supervisor.actions import ClusterActions
+from stator_node.engine.supervisor.descriptions import Descriptions
+from stator_node.engine.supervisor.maintenance import Merges, Scrubs, clear_empty
+from stator_node.engine.supervisor.membership import Membership
+from stator_node.engine.supervisor.record import SupervisorRecord
+from stator_node.engine.supervisor.record_check import RecordCheck
+from stator_node.engine.supervisor.specification import made_before, specified_tables
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.transactions import deleted_tables
+from stator_node.interfaces import Clock, ItemStore
+
+logger = logging.getLogger(__name__)
+
+ROUND_SECONDS = 0.25
+HURRIED_SECONDS = 0.02
+EFFECT_SECONDS = 2 * ROUND_SECONDS + 0.2
+ACTION_ROUNDS = 40  # after which an action that shows no effect is planned anew
+PLAN_RESTS = 4  # times as long as it took: clients and pods are to be heard meanwhile
+PLAN_REST_SECONDS_MAX = 2.0
+
+
+class Supervisor:
+    """Keeps the cluster as the tables want it. One per cluster."""
+
+    def __init__(
+        self,
+        store: ItemStore,
+        catalog: Catalog,
+        view: ClusterView,
+        clock: Clock,
+        configuration: Configuration,
+    ) -> None:
+        """Take up what is on record. Raises log_format.LogDamaged."""
+        self._store = store
+        self._catalog = catalog
+        self._view = view
+        self._clock = clock
+        self._configuration = configuration
+        self._actions = ClusterActions(view)
+        self._in_flight: list[InFlight] = []
+        self._tasks: set[asyncio.Task[bool]] = set()
+        self.reasons: tuple[Reason, ...] = ()
+        self._plan_at = 0.0  # not before this
+        self.ready = made_before(catalog)  # identifiers of tables whose partitions all have leaders
+        self.gone: set[int] = set()  # identifiers of tables of which nothing is left
+        self._record = supervisor_record.read(store) or SupervisorRecord()
+        lost_seconds = configuration.dead_node_seconds
+        self.check = RecordCheck(store, catalog, self._record, view, clock, lost_seconds)
+        catalog.doubt = self.check.doubt()
+        self.on_outdated: Callable[[], None] = lambda: None  # the process is to start again
+        self.membership = Membership(self._record, store, view, self._actions, clock)
+        self.descriptions = Descriptions(catalog, view, self._actions, self.ready)
+        self.merges = Merges(view, self._actions, clock)
+        self.scrubs = Scrubs(view, self._actions, clock)
+        # The actions for which no pod is asked.
+        self._done_at_once: dict[type[Action], Callable[[Any], None]] = {
+            MarkTableActive: lambda action: self.ready.add(action.table_identifier),
+            MarkTableDeleted: lambda action: self._forget(action.table_identifier),
+            RemoveNode: lambda action: self.membership.let_go(action.node_id),
+        }
+
+    async def run(self) -> None:
+        """Round after round, until a node that was away shows that the record is an old copy."""
+        while True:
+            try:
+                await self._view.poll()
+                await self.round()
+                if self.check.outdated is not None:
+                    self.check.mark_outdated()
+                    logger.critical("%s; the next start brings it up to date", self._catalog.doubt)
+                    self.on_outdated()
+                    return
+            except Exception:
+                # A bug must not end the care of everything else; the next round sees anew.
+                logger.exception("a round of the supervisor failed")
+            # Clients wait for what is frozen.
+            await asyncio.sleep(HURRIED_SECONDS if self.merges.any_frozen else ROUND_SECONDS)
+
+    async def stop(self) -> None:
+        """End what is under way; it is seen again at the next start."""
+        for task in tuple(self._tasks):
+            task.cancel()
+            with contextlib.suppress(asyncio.CancelledError):
+                await task
+
+    async def round(self) -> None:
+        """Observe, plan, begin what is planned."""
+        doubt = self._catalog.doubt = self.check.doubt()
+        if self.check.outdated is None:
+            await self.membership.introduce()
+        if doubt is not None:
+            self.reasons = (Reason("nothing is changed", doubt),)
+            return
+        self.check.publish()
+        await clear_empty(self._catalog, self._view, self._actions)
+        await self.descriptions.round()
+        self.descriptions.let_deleted_go(self.gone)
+        deleted_tables.announce_gone(self._view, self._catalog, self._record.leaving)
+        self.membership.forget_emptied()
+        await self.merges.round()
+        await self.scrubs.round()
+        if self._clock.monotonic() >= self._plan_at:
+            self._plan()
+
+    def _plan(self) -> None:
+        """Decide what is next, and begin it. With thousands of partitions this takes its time."""
+        began = self._clock.monotonic()
+        decision = placement.decide(self.specification(), self.observation(), self._clock.now())
+        self.reasons = decision.reasons
+        for action in decision.actions:
+            self._begin(action)
+        ended = self._clock.monotonic()
+        self._plan_at = ended + min(PLAN_RESTS * (ended - began), PLAN_REST_SECONDS_MAX)
+
+    async def carry_out(self, action: SplitPartition | MergePartitions | TransferLeader) -> bool:
+        """Do what a person asks for, as if the planner had decided it. False: it was refused."""
+        if self._catalog.doubt is not None:
+            return False
+        self._take_on(action)
+        return await self._execute(action)
+
+    async def let_go(self, table: Table) -> None:
+        """Have the partitions of a table in DELETING thrown away, once no lock needs them.
+
+        They know of their end first, so a lost record can be rebuilt (`record_recovery.py`).
+        """
+        record = self._record
+        if table.identifier not in record.leaving:
+            partition_calls = PartitionCalls(self._view, self._clock, lambda: 0.5)
+            await deleted_tables.until_settled(partition_calls, table, self.descriptions.describe)
+        record.leaving &= {each.identifier for each in self._catalog.tables.values()}
+        record.leaving.add(table.identifier)
+        record.write(self._store)
+        self.descriptions.saved(table)
+
+    @property
+    def next_partition_id(self) -> int:
+        """An id that no partition has or had."""
+        return self._record.next_partition_id
+
+    def awaited_nodes(self) -> list[Reason]:
+        """For how long each silent node is still waited for. It counts down, so no plan has it."""
+        now, limits = self._clock.now(), self._configuration
+        text = (
+            "is silent, and waited for {:.0f} s more before its replicas are made anew elsewhere;"
+            " `stator cluster remove {}` gives it up now"
+        )
+        return [
+            Reason(f"node {node.node_id}", text.format(left, node.node_id))
+            for node in self.membership.observed(now, limits.settled_seconds)
+            if node.state is NodeState.DEAD and not node.replace_now
+            if (left := node.since + limits.dead_node_seconds - now) > 0
+        ]
+
+    def served_names(self) -> list[str]:
+        """The tables and global indexes that are to be whole, as their partitions name them."""
+        return [
+            name
+            for table in self._catalog.tables.values()
+            if table.status != "DELETING" and table.partitions_on_creation
+            for name in (
+                table.name,
+                *(f"{table.name}/{i.name}" for i in table.global_indexes if i.status != "DELETING"),
+            )
+        ]
+
+    # What is wanted, and what is seen.
+
+    def specification(self) -> Specification:
+        """The tables on record, as the planner needs them."""
+        tables = specified_tables(self._catalog, self._view, self._record)
+        return Specification(tables, self._configuration)
+
+    def observation(self) -> Observation:
+        """The nodes and their replicas as they last reported."""
+        now = self._clock.now()
+        nodes = self.membership.observed(now, self._configuration.settled_seconds)
+        replicas = tuple(
+            each.planned_by for node in self._view.nodes.values() for each in node.replicas.values()
+        )
+        self._in_flight = [
+            each for each in self._in_flight if now - each.started < ACTION_ROUNDS * ROUND_SECONDS
+        ]
+        return Observation(nodes, replicas, self._record.next_partition_id, tuple(self._in_flight))
+
+    # What is done.
+
+    def _begin(self, action: Action) -> None:
+        if at_once := self._done_at_once.get(type(action)):
+            at_once(action)
+            return
+        self._take_on(action)
+        task = asyncio.get_running_loop().create_task(self._execute(action))
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def _execute(self, action: Action) -> bool:
+        # Tables come and go by clients' requests, and say so themselves.
+        is_table = isinstance(action, CreatePartition | DeletePartition)
+        logger.log(logging.DEBUG if is_table else logging.INFO, "%s", describe_action(action))
+        taken = False
+        if isinstance(action, CreatePartition):
+            table = self._table(action.table_identifier)
+            if table is not None and table.status != "DELETING":
+                # Gateways serve whatever partitions describe as ACTIVE.
+                described = table if table.fill else table_status.table_active(table)
+                taken = await self._actions.create(action, described)
+        elif isinstance(action, DeletePartition):
+            table = self._table(action.table_identifier)
+            table = table or self._catalog.deleted.get(action.table_identifier)
+            taken = table is not None and await self._actions.delete(action, table)
+        else:
+            taken = await self._actions.execute(action)  # type: ignore[arg-type]  # _begin filters
+        if taken:
+            await asyncio.sleep(EFFECT_SECONDS)  # What it did is in the reports by then.
+        self._in_flight = [each for each in self._in_flight if each.action != action]
+        return taken
+
+    def _table(self, identifier: int) -> Table | None:
+        """The table of this identifier, or that has a global index of it."""
+        for table in self._catalog.tables.values():
+            indexes = table.global_indexes
+            if table.identifier == identifier or any(i.identifier == identifier for i in indexes):
+                return table
+        return None
+
+    # What is on record.
+
+    def _take_on(self, action: Action) -> None:
+        """The action is under way; a partition that it makes is on record first."""
+        if isinstance(action, CreatePartition):
+            self._record.recorded[action.descriptor.partition_id] = action.descriptor
+            self._take_id(action.descriptor.partition_id)
+        elif isinstance(action, SplitPartition):
+            self._take_id(action.child_id)
+        self._in_flight.append(InFlight(action, self._clock.now()))
+
+    def _take_id(self, partition_id: int) -> None:
+        self._record.next_partition_id = max(self._record.next_partition_id, partition_id + 1)
+        self._record.write(self._store)
+
+    def _forget(self, identifier: int) -> None:
+        self.gone.add(identifier)
+        self._record.recorded = {
+            partition_id: descriptor
+            for partition_id, descriptor in self._record.recorded.items()
+            if descriptor.table_identifier != identifier
+        }
+        self._record.write(self._store)

@@ -1,0 +1,440 @@
+"""The table lifecycle: executes table operations and drives tables through their states.
+
+In: table operations from `router.py`; those that change nothing are `reading.py`'s. It makes
+each change durable in the catalog, answers, and does the work behind the states, which `TableWork`
+knows how to do: a new table becomes ACTIVE, a new index is filled from the table while writes go
+on, a deleted one is emptied. Work that a crash interrupted is found by its state at the next start
+(`resume`). Invariant: a state is shown only after it is durable.
+
+The waiters of AWS's SDKs sleep for 20 seconds when their first DescribeTable finds a passing state.
+So a DescribeTable that the next state is about to overtake waits for it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import logging
+import uuid
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any, Protocol
+
+import orjson
+
+from stator_core.errors import LimitExceededException
+from stator_core.features.capacity.strict import change_limits, quotas
+from stator_core.features.capacity.strict.rules import EASY, Rules
+from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
+from stator_core.model.tables import status as table_status
+from stator_core.model.tables.description import TableStatistics
+from stator_core.model.tables.table import Index, Table
+from stator_core.requests.tables import (
+    create_table,
+    delete_table,
+    describe_table,
+    resource_policies,
+    tags,
+    time_to_live,
+    update_table,
+)
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.tables import no_regions
+from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
+from stator_node.engine.tables.reading import READS, TableReading
+from stator_node.engine.tables.stale_counts import StaleCounts
+from stator_node.interfaces import Caller, Clock, StorageFailed
+from stator_node.pending import Pending, Tasks, as_pending, wait
+
+logger = logging.getLogger(__name__)
+RETRY_SECONDS = 1.0
+# DescribeTable waits from this long before a table's delay is over until this long after. Who has
+# set a longer delay wants to see the states, and a table that is stuck is described at once.
+SETTLING_SECONDS_BEFORE = 0.1
+SETTLING_SECONDS_AFTER = 4.0
+LOOK_SECONDS = 0.01
+
+CHANGES = (
+    "CreateTable",
+    "UpdateTable",
+    "DeleteTable",
+    "TagResource",
+    "UntagResource",
+    "UpdateTimeToLive",
+    "PutResourcePolicy",
+    "DeleteResourcePolicy",
+)
+WITH_WORK = ("CreateTable", "UpdateTable", "DeleteTable")  # the others are done when they answer
+OPERATIONS = (*CHANGES, *READS, *no_regions.OPERATIONS)
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """What an operation makes of a table, and its answer; nothing of it is durable yet."""
+
+    before: Table | None
+    after: Table
+    answer: bytes
+
+
+Preparing = Callable[[dict[str, Any], Caller, Iterator[int]], Change]
+
+
+class TableWork(Protocol):
+    """What the states of tables ask for. `local/table_work.py` does it in one process."""
+
+    async def activate(self, table: Table) -> None:
+        """A table in CREATING or UPDATING: make it ready, then save it as it is then."""
+
+    async def delete(self, table: Table) -> None:
+        """Take away the items of a table and of its indexes, then the table."""
+
+    async def remove_index(self, table: Table, index: Index) -> None:
+        """Take away the entries of a global index, then the index."""
+
+    async def fill_index(self, table: Table, index: Index) -> None:
+        """Backfill a new global index, then save it as ACTIVE."""
+
+    def statistics(self, table: Table) -> TableStatistics:
+        """How many items a table has and how large it is, as far as it has been counted."""
+
+    def storage_failed(self, error: StorageFailed) -> None:
+        """The store refused a change of the catalog."""
+
+
+class Keys:
+    """The keys of tables where nothing is encrypted; else `encryption/table_keys.py` has them."""
+
+    encrypts = False
+
+    def state(self, name: str) -> str | None:
+        """KMS's KeyState of the key of this name; None: there is none."""
+        return "Enabled"
+
+    def selected(self, table: Table) -> Table:
+        """With the key that its SSESpecification names. Raises ValidationException."""
+        return table
+
+    def away_since(self, table: Table) -> float | None:
+        return None
+
+
+class TableLifecycle:
+    """Executes table operations and the work that follows from them."""
+
+    def __init__(
+        self,
+        catalog: Catalog,
+        work: TableWork,
+        clock: Clock,
+        *,
+        delay_seconds: float,
+        account: str,
+        rules: Rules = EASY,
+    ) -> None:
+        """`delay_seconds`: how long a table is seen in a passing state at least."""
+        self._catalog = catalog
+        self._work = work
+        self._clock = clock
+        self._delay_seconds = delay_seconds
+        self.account = account
+        self.rules = rules
+        # Who repeats here what another Region has allowed: `rules` refuse it nothing.
+        self.follower: Caller | None = None
+        self.keys = Keys()
+        self._counts = work.statistics
+        if rules.count_seconds:
+            old = StaleCounts(catalog.tables, work.statistics, clock, rules.count_seconds)
+            self._counts = old.of
+        self._reading = TableReading(lambda: catalog.tables, self.shown, clock, account)
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+        self._due: dict[str, float] = {}  # when the delay of a table's change ends: loop time
+        # Awaited before the items of a table in DELETING go; again after a crash.
+        self.before_deletion: Callable[[Table], Awaitable[None]] | None = None
+        # What a change becomes for a global table. Raises DynamoDBError.
+        self.amend: Callable[[Change, Caller], Change] = lambda change, _: change
+        self.statistics = work.statistics
+        self.storage_failed = work.storage_failed
+
+    def operations(self) -> dict[str, StreamOperation]:
+        """The operations by DynamoDB's names."""
+
+        def change(operation: str) -> StreamOperation:
+            return lambda body, caller: self.carry_out(operation, body, caller)
+
+        return {
+            **{operation: change(operation) for operation in CHANGES},
+            **{name: partial(no_regions.answer, name) for name in no_regions.OPERATIONS},
+            **self._reading.operations(),
+            "DescribeTable": self._describe,
+        }
+
+    def answered_when_done(
+        self, others: Mapping[str, StreamOperation]
+    ) -> dict[str, StreamOperation]:
+        """Without a delay: `WITH_WORK`, holding their answers back until the table has no work.
+
+        For clients that do not wait for ACTIVE. The answer still tells the passing state. Work that
+        takes long, such as a large backfill, goes on after `SETTLING_SECONDS_AFTER`.
+        `others` take the place of this class's own operations, as those of global tables do.
+        """
+        if self._delay_seconds:
+            return {}
+        operations, waiting = {**self.operations(), **others}, Tasks()
+
+        async def held_back(answer: Pending[bytes]) -> bytes:
+            content = await wait(answer)
+            name = orjson.loads(content)["TableDescription"]["TableName"]
+            if (work := self._tasks.get(name)) is not None:
+                await asyncio.wait([work], timeout=SETTLING_SECONDS_AFTER)
+            return content
+
+        def held(operation: StreamOperation) -> StreamOperation:
+            return lambda body, caller: waiting.start(
+                held_back(as_pending(operation(body, caller)))
+            )
+
+        return {name: held(operations[name]) for name in WITH_WORK}
+
+    def new_table(self, body: dict[str, Any], caller: Caller) -> Table:
+        """The table of a CreateTable, for `save`. Raises DynamoDBError."""
+        self._catalog.check_current()
+        return self._creation(body, caller, self._catalog.identifiers()).after
+
+    def prepare(self, operation: str, body: dict[str, Any], caller: Caller) -> Change:
+        """What one of `CHANGES` would do now: nothing is done, or given away, by asking.
+
+        Raises DynamoDBError where it would be refused.
+        """
+        return self._prepared(operation)(body, caller, itertools.count(FIRST_IDENTIFIER))
+
+    def carry_out(self, operation: str, body: dict[str, Any], caller: Caller) -> bytes:
+        """Do one of `CHANGES`, and give its answer. Raises DynamoDBError, StorageFailed."""
+        change = self._prepared(operation)(body, caller, self._catalog.identifiers())
+        self.save(change.after)
+        return change.answer
+
+    def resume(self) -> None:
+        """Take up the work that the states found at start ask for."""
+        for name in list(self._catalog.tables):
+            self._work_on(name)
+
+    async def stop(self) -> None:
+        """End the work under way; its state on disk says how to go on."""
+        tasks = list(self._tasks.values())
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+    # Operations.
+
+    def _prepared(self, operation: str) -> Preparing:
+        preparing: dict[str, Preparing] = {
+            "CreateTable": self._creation,
+            "UpdateTable": self._update,
+            "DeleteTable": self._deletion,
+            "TagResource": self._tagging,
+            "UntagResource": self._untagging,
+            "UpdateTimeToLive": self._time_to_live,
+            "PutResourcePolicy": self._policy_put,
+            "DeleteResourcePolicy": self._policy_deletion,
+        }
+
+        def prepared(body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
+            self._catalog.check_current()
+            change = preparing[operation](body, caller, identifiers)
+            return self.amend(self._within_quotas(change, caller), caller)
+
+        return prepared
+
+    def shown(self, table: Table) -> TableStatistics:
+        """What a description says beyond the descriptor."""
+        counts, since = self._counts(table), self.keys.away_since(table)
+        return counts if since is None else replace(counts, key_away_since=since)
+
+    def _rules_for(self, caller: Caller) -> Rules:
+        return EASY if caller is self.follower else self.rules
+
+    def _within_quotas(self, change: Change, caller: Caller) -> Change:
+        if not self._rules_for(caller).has_quotas:
+            return change
+        quotas.check(change.before, change.after, self._catalog.tables.values())
+        if change.before is None:
+            return change
+        return replace(
+            change, after=change_limits.noted(change.before, change.after, self._clock.now())
+        )
+
+    def _describe(self, body: dict[str, Any], caller: Caller) -> bytes | Pending[bytes]:
+        table = self._reading.table(describe_table.parse(body).table_name)
+        due = self._due.get(table.name)
+        if due is None or not self._is_settling(table, due):
+            return self._reading.describe_table(body, caller)
+        answer: Pending[bytes] = Pending()
+
+        def look() -> None:
+            if self._is_settling(table, due):
+                asyncio.get_running_loop().call_later(LOOK_SECONDS, look)
+                return
+            try:
+                described = self._reading.describe_table(body, caller)
+            except Exception as error:  # noqa: BLE001  # The server that waits answers it.
+                answer.fail(error)
+            else:
+                answer.resolve(described)
+
+        look()
+        return answer
+
+    def _is_settling(self, table: Table, due: float) -> bool:
+        """Whether a table is still in this passing state, whose end is near."""
+        present = self._catalog.tables.get(table.name)
+        if present is None or present.status != table.status:
+            return False
+        if present.status == "ACTIVE" and present.change_under_way is None:
+            return False
+        late = asyncio.get_running_loop().time() - due
+        return -SETTLING_SECONDS_BEFORE <= late < SETTLING_SECONDS_AFTER
+
+    def _creation(self, body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
+        request = create_table.parse(body)
+        tables = self._catalog.tables
+        table_status.check_absent(tables.get(request.table_name))
+        if len(tables) >= TABLES_MAX:
+            raise LimitExceededException(
+                f"Subscriber limit exceeded: There is a limit of {TABLES_MAX} tables per subscriber"
+            )
+        self._check_operations()
+        table = request.table(
+            identifiers, str(uuid.uuid4()), self._clock.now(), caller.region, self.account
+        )
+        table = self.keys.selected(table)
+        return Change(None, table, orjson.dumps(request.answer(table)))
+
+    def _update(self, body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
+        request = update_table.parse(body)
+        now = self._clock.now()
+        before = self._reading.table(request.table_name)
+        if request.replicas is not None:
+            request.replicas.check(before, caller.region, [caller.region])
+            raise no_regions.refusal("A change of replicas")
+        self._check_operations()
+        updated = request.apply(before, now, identifiers)
+        if request.sse_given:
+            self._catalog.check_key(before)
+            updated = self.keys.selected(updated)
+        answer = request.answer(before, updated, self.shown(updated))
+        return Change(before, updated, orjson.dumps(answer))
+
+    def _deletion(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
+        request = delete_table.parse(body)
+        table = self._reading.table(request.table_name)
+        self._check_operations()
+        deleting = request.apply(table)
+        answer = request.answer(deleting, self.shown(table))
+        return Change(table, deleting, orjson.dumps(answer))
+
+    def _tagging(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
+        request = tags.parse_tag_resource(body)
+        before = self._reading.tagged(request.resource)
+        return Change(before, request.apply(before), b"")
+
+    def _untagging(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
+        request = tags.parse_untag_resource(body)
+        before = self._reading.tagged(request.resource)
+        return Change(before, request.apply(before), b"")
+
+    def _policy_put(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
+        request = resource_policies.parse_put(body)
+        before = self._reading.with_policy(request.resource)
+        after, answer = request.put(before, self._clock.now())
+        return Change(before, after, orjson.dumps(answer))
+
+    def _policy_deletion(self, body: dict[str, Any], _: Caller, _ids: Iterator[int]) -> Change:
+        request = resource_policies.parse_delete(body)
+        before = self._reading.with_policy(request.resource)
+        after, answer = request.delete(before)
+        return Change(before, after, orjson.dumps(answer))
+
+    def _time_to_live(self, body: dict[str, Any], caller: Caller, _ids: Iterator[int]) -> Change:
+        request = time_to_live.parse_update_time_to_live(body)
+        before = self._reading.table(request.table_name)
+        self._catalog.check_key(before)
+        pause = self._rules_for(caller).time_to_live_pause_seconds
+        after = request.apply(before, self._clock.now(), cooldown_seconds=pause)
+        return Change(before, after, orjson.dumps(request.answer()))
+
+    def _check_operations(self) -> None:
+        """Refuse one table operation too many at a time (AWS: LimitExceededException)."""
+        if len(self._tasks) >= CONTROL_PLANE_OPERATIONS_MAX:
+            raise LimitExceededException(
+                f"Subscriber limit exceeded: Only {CONTROL_PLANE_OPERATIONS_MAX} tables can be "
+                "created, updated, or deleted simultaneously"
+            )
+
+    def save(self, table: Table) -> None:
+        """Make a change durable and have its work done. Raises StorageFailed."""
+        try:
+            self._catalog.save(table)
+        except StorageFailed as error:
+            self._work.storage_failed(error)
+            raise
+        self._work_on(table.name)
+
+    # The work behind the states.
+
+    def _work_on(self, name: str) -> None:
+        """See to it that somebody works on this table, if there is work."""
+        if not _has_work(self._catalog.tables[name]):
+            return
+        loop = asyncio.get_running_loop()
+        self._due[name] = loop.time() + self._delay_seconds
+        if name not in self._tasks:
+            self._tasks[name] = loop.create_task(self._settle(name))
+
+    async def _settle(self, name: str) -> None:
+        """Take one step after the other until the table rests."""
+        try:
+            while name in self._catalog.tables and _has_work(self._catalog.tables[name]):
+                await asyncio.sleep(self._delay_seconds)
+                try:
+                    await self._step(self._catalog.tables[name])
+                except StorageFailed as error:
+                    logger.error("table %s waits for storage: %s", name, error)
+                    self._work.storage_failed(error)
+                    await asyncio.sleep(RETRY_SECONDS)
+                except Exception:
+                    # A bug. The state on disk says what is left to do; a restart tries it again.
+                    logger.exception("table %s is stuck in its state", name)
+                    return
+        finally:
+            # In the same turn as the last look at the state: work that comes now gets a new task.
+            del self._tasks[name], self._due[name]
+
+    def _step(self, table: Table) -> Coroutine[Any, Any, None]:
+        """The next piece of work of a table."""
+        if table.status == "DELETING":
+            return self._delete(table)
+        if table_status.awaits_table_active(table):
+            return self._work.activate(table)
+        for index in table.global_indexes:
+            if index.status == "DELETING":
+                return self._work.remove_index(table, index)
+            if index.status == "CREATING":
+                return self._work.fill_index(table, index)
+        raise AssertionError("a table at rest was worked on")
+
+    async def _delete(self, table: Table) -> None:
+        if self.before_deletion is not None:
+            await self.before_deletion(table)
+        await self._work.delete(self._catalog.tables[table.name])
+
+
+def _has_work(table: Table) -> bool:
+    """Whether the table, or an index of it, is in a passing state that ends by itself."""
+    return not table.is_being_filled and (
+        table.status == "DELETING"
+        or table_status.awaits_table_active(table)
+        or any(index.status in ("CREATING", "DELETING") for index in table.global_indexes)
+    )

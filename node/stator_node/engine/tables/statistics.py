@@ -1,0 +1,190 @@
+"""Counts each table's items and bytes in the background, in one process.
+
+    figures/IDENTIFIER   in the family "meta", in the item format, JSON: the last walks over a
+                         large table and its indexes. Not synced: what is lost is walked again.
+
+In: the number of writes to each table, from `replica.py`. Out: `TableStatistics` for DescribeTable.
+DynamoDB refreshes these counts about every six hours. Here a small table is counted when it is
+asked for; a large one is walked seldom, in the background, and carried on by `range_count.py`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from dataclasses import dataclass, field
+
+import orjson
+
+from stator_core.model.formats import item_format
+from stator_core.model.keys import keys
+from stator_core.model.tables.description import NOTHING_COUNTED, IndexStatistics, TableStatistics
+from stator_core.model.tables.table import Index, Table
+from stator_node.engine.tables.range_count import (
+    CountedRange,
+    RangeSize,
+    Sample,
+    Walk,
+    carried_on,
+    is_walk_due,
+)
+from stator_node.interfaces import Clock, ItemStore, StorageFailed, StorageLocked
+
+logger = logging.getLogger(__name__)
+
+COUNTS_PREFIX = b"figures/"
+SLICE_ENTRIES = 200
+REST_FACTOR = 10  # after counting for t seconds, rest ten times as long
+ROUND_SECONDS = 1.0
+
+Moment = tuple[Table, int]  # a table's descriptor, and the number of writes to it so far
+
+
+@dataclass(slots=True)
+class _Counted:
+    """What is known of one table. Dictionaries go by the identifier of the table or of an index."""
+
+    walks: dict[int, Walk]
+    walked_writes: dict[int, int] = field(default_factory=dict)
+    samples: dict[int, Sample] = field(default_factory=dict)
+    sampled: Moment | None = None
+    looked: Moment | None = None  # by the last round
+    unreadable: Moment | None = None
+    shown: TableStatistics = NOTHING_COUNTED
+
+
+class TableCounter:
+    """The counts of all tables of one process."""
+
+    def __init__(self, store: ItemStore, clock: Clock) -> None:
+        self._store = store
+        self._clock = clock
+        self._known: dict[int, _Counted] = {}
+        # Writes since the start, by table identifier; counted up by the replica.
+        self.writes: dict[int, int] = {}
+
+    def statistics(self, table: Table) -> TableStatistics:
+        """Exact for a table that is small, or has not changed since its walk."""
+        counted = self._counted(table)
+        if self._moment(table) not in (counted.sampled, counted.unreadable):
+            try:
+                self._sample(table, counted)
+            except StorageFailed as error:
+                self._give_up(table, counted, error)
+        return counted.shown
+
+    def forget(self, table: Table) -> None:
+        """The table's items are gone. Raises StorageFailed."""
+        self._store.write([("meta", _key(table), None)], sync=False)
+        self._known.pop(table.identifier, None)
+        self.writes.pop(table.identifier, None)
+
+    async def run(self, tables: dict[str, Table]) -> None:
+        """Walk what is due, forever. `tables` is the catalog's own dictionary."""
+        while True:
+            await asyncio.sleep(ROUND_SECONDS)
+            for name in list(tables):
+                if (table := tables.get(name)) is None:
+                    continue
+                counted = self._counted(table)
+                try:
+                    if self._moment(table) != counted.unreadable:
+                        await self._look(table, counted)
+                except StorageFailed as error:
+                    self._give_up(table, counted, error)
+
+    async def _look(self, table: Table, counted: _Counted) -> None:
+        if counted.looked != self._moment(table):
+            began = self._clock.monotonic()
+            self._sample(table, counted)
+            counted.looked = counted.sampled
+            await self._rest(began)
+        for index in (None, *table.indexes):
+            identifier = (index or table).identifier
+            sample = counted.samples.get(identifier)
+            if sample is None or sample.is_whole or (index and index.backfilling is not None):
+                continue
+            writes = self.writes.get(table.identifier, 0)
+            # Nobody knows what was written between a stored walk and the start: one change.
+            changes = writes - counted.walked_writes.get(identifier, -1)
+            if is_walk_due(counted.walks.get(identifier), sample, changes, self._clock.now()):
+                counted.walks[identifier] = await self._walk(_range_of(table, index))
+                counted.walked_writes[identifier], counted.sampled = writes, None
+                if table.identifier not in self._known:
+                    return  # Deleted meanwhile.
+                self._keep(table, counted)
+
+    async def _walk(self, walked: CountedRange) -> Walk:
+        began, found = self._clock.monotonic(), RangeSize()
+        estimate = walked.sample(self._store).estimate
+        for entries in walked.slices(self._store, SLICE_ENTRIES):
+            found = found.plus(walked.figures(entries))
+            await self._rest(began)
+            began = self._clock.monotonic()
+        return Walk(found, estimate, self._clock.now())
+
+    async def _rest(self, began: float) -> None:
+        await asyncio.sleep((self._clock.monotonic() - began) * REST_FACTOR)
+
+    def _sample(self, table: Table, counted: _Counted) -> None:
+        counted.samples = {
+            (index or table).identifier: _range_of(table, index).sample(self._store)
+            for index in (None, *table.indexes)
+        }
+        large = {each for each, sample in counted.samples.items() if not sample.is_whole}
+        for identifier in counted.walks.keys() - large:
+            del counted.walks[identifier]
+        own, *others = (
+            carried_on(counted.walks.get(each), sample) for each, sample in counted.samples.items()
+        )
+        indexes = zip(table.indexes, others, strict=True)
+        counted.shown = TableStatistics(
+            *own, {index.name: IndexStatistics(*figures) for index, figures in indexes}
+        )
+        counted.sampled = self._moment(table)
+
+    def _moment(self, table: Table) -> Moment:
+        return table, self.writes.get(table.identifier, 0)
+
+    def _give_up(self, table: Table, counted: _Counted, error: StorageFailed) -> None:
+        """The table cannot be read whole: keep what is known, until it changes again."""
+        if isinstance(error, StorageLocked):
+            return  # It is counted when its key is back.
+        logger.error("the items of table %s cannot be counted: %s", table.name, error)
+        counted.unreadable = self._moment(table)
+
+    # What is on the disk.
+
+    def _counted(self, table: Table) -> _Counted:
+        if table.identifier not in self._known:
+            self._known[table.identifier] = _Counted(self._kept(table))
+        return self._known[table.identifier]
+
+    def _keep(self, table: Table, counted: _Counted) -> None:
+        key, payload = _key(table), orjson.dumps(list(counted.walks.items()), default=list)
+        stored = item_format.encode(key, payload, len(payload), 0)
+        self._store.write([("meta", key, stored)], sync=False)
+
+    def _kept(self, table: Table) -> dict[int, Walk]:
+        key = _key(table)
+        try:
+            stored = self._store.get_from("meta", key)
+            walks = [] if stored is None else orjson.loads(item_format.payload_of(key, stored))
+            return {
+                identifier: Walk(RangeSize(*found), estimate and RangeSize(*estimate), ended)
+                for identifier, (found, estimate, ended) in walks
+            }
+        except (StorageFailed, item_format.Damaged, ValueError, TypeError) as error:
+            logger.warning("table %s is counted anew: %s", table.name, error)
+            return {}
+
+
+def _key(table: Table) -> bytes:
+    return COUNTS_PREFIX + str(table.identifier).encode()
+
+
+def _range_of(table: Table, index: Index | None) -> CountedRange:
+    ((start, end),) = keys.scan_bounds(table, index)
+    if index is None or index.is_global:
+        return CountedRange("items", start, end)
+    return CountedRange("indexes", start, end, index, len(table.local_indexes) + 1)

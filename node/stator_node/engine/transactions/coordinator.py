@@ -1,0 +1,224 @@
+"""The gateway's two-phase commit: prepare elsewhere, decide at the primary partition, finish.
+
+The primary partition is that of the least stored key. The gateway keeps nothing that matters: it
+may die or sleep at any moment, and `recovery.py` ends what it has left. Invariants: an attempt is
+decided at most once; its locks are released from here only when it surely was not committed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from typing import Any
+
+from stator_core.clock import HybridClock
+from stator_core.engine.transactions import steps
+from stator_core.engine.transactions.messages import (
+    ABORTED,
+    Finish,
+    Outcome,
+    Verdict,
+    Votes,
+    read_verdict,
+    step_body,
+)
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ServiceUnavailable,
+    TransactionInProgressException,
+)
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, Attempt
+from stator_core.model.tables.table import Table
+from stator_core.requests.transactions.actions import Action, Reason, Token, Written, cancelled
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import TOTAL_SECONDS_MAX, PartitionCalls, Scattered
+from stator_node.engine.operations.transaction_engine import Found
+from stator_node.engine.transactions import fan_out
+from stator_node.engine.transactions.deduplication import Repeatable
+from stator_node.engine.transactions.reading import read_together
+from stator_node.pending import Pending, Tasks, wait
+
+ATTEMPTS_MAX = 5
+STEP_SECONDS_MIN = 1.0
+FINISH_SECONDS = 1.0  # then recovery takes over
+PIGGYBACK_SECONDS = 0.002
+SAME_TOKEN_TRIES_MAX = 25
+SAME_TOKEN_SECONDS = 0.02
+TOO_SLOW = "The transaction's partitions did not answer in time. Nothing was written: try again."
+UPGRADING = "Transactions are served once all storage nodes run a version that has them."
+
+
+class Coordinator:
+    """The `transaction_engine.TransactionEngine` of a gateway."""
+
+    def __init__(self, partition_calls: PartitionCalls) -> None:
+        self._calls = partition_calls
+        self._stamps = HybridClock()
+        self._tasks = Tasks()
+        self._committed: list[Finish] = []
+        self._finishing: asyncio.TimerHandle | None = None
+
+    def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
+        self._check_versions()
+        self._finish()
+        return self._tasks.start(self._write(actions, token))
+
+    def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
+        self._check_versions()
+        return self._tasks.start(read_together(self._calls, [key for _, key in items]))
+
+    def write_once(self, write: Repeatable) -> Pending[bytes]:
+        code = OperationCode.WRITE_ONCE
+        return fan_out.send(self._calls, code, (write.key,), write.sent, TOTAL_SECONDS_MAX)
+
+    def _check_versions(self) -> None:
+        if not self._calls.view.all_know_transactions():
+            raise ServiceUnavailable(UPGRADING)
+
+    async def _write(self, actions: Sequence[Action], token: Token | None) -> Written:
+        partition_calls, clock = self._calls, self._calls.clock
+        deadline = clock.monotonic() + TOTAL_SECONDS_MAX
+        primary = min(each.key for each in actions)[:ANCHOR_BYTES]
+        for _ in range(ATTEMPTS_MAX):
+            began = self._stamps.next(int(clock.now() * 1000))
+            own_id = steps.attempt_id(began, int(partition_calls.chance() * 2**53))
+            run = AttemptRun(
+                partition_calls, Attempt(own_id, primary, *(token or ())), actions, deadline
+            )
+            verdict = await run.to_verdict()
+            self._stamps.observe(verdict.stamp)  # An attempt is late by the primary's clock.
+            if verdict.outcome is Outcome.DONE:
+                # The client need not wait: whoever meets a lock asks the primary.
+                if run.anchors and self._finishing is None:
+                    self._finishing = partition_calls.loop.call_later(
+                        PIGGYBACK_SECONDS, self._finish
+                    )
+                self._committed += run.finishes(verdict.stamp)
+                return Written(verdict.answers)
+            await run.finish(ABORTED)
+            if verdict.outcome is Outcome.REPLAYED:
+                return Written(verdict.answers, replayed=True)
+            if verdict.outcome is Outcome.CANCELLED:
+                raise cancelled(run.reasons)
+            if clock.monotonic() >= deadline:
+                break
+        raise ServiceUnavailable(TOO_SLOW)
+
+    def _finish(self) -> None:
+        """Commits share a request to each partition, and a packet with the next transaction."""
+        if self._finishing is not None:
+            self._finishing.cancel()
+            self._tasks.start(fan_out.finish(self._calls, self._committed, FINISH_SECONDS))
+            self._finishing, self._committed = None, []
+
+
+class AttemptRun:
+    """One attempt. Actions go by their numbers; `anchors` are where it may have locks."""
+
+    def __init__(
+        self,
+        partition_calls: PartitionCalls,
+        attempt: Attempt,
+        actions: Sequence[Action],
+        deadline: float,
+    ) -> None:
+        self._calls = partition_calls
+        self._attempt = attempt
+        self._actions = actions
+        self._deadline = deadline
+        self._answers: list[dict[str, Any] | None] = [None] * len(actions)
+        self._stamp = 0
+        self.reasons: list[Reason | None] = [None] * len(actions)
+        self.anchors: dict[bytes, None] = {}
+
+    async def to_verdict(self) -> Verdict:
+        """Raises DynamoDBError; InternalServerError where the attempt may be committed."""
+        by_key = sorted(range(len(self._actions)), key=self._key)
+        at_primary, *others = fan_out.divide(self._calls.view, by_key, self._key)
+        away = [number for part in others for number in part]
+        try:
+            while await self._prepare(away):
+                verdict = await self._decide(sorted(at_primary))
+                if verdict is not None:
+                    return verdict
+                away, at_primary = at_primary, []
+        except InternalServerError:
+            raise
+        except DynamoDBError:
+            await self.finish(ABORTED)
+            raise
+        return Verdict(Outcome.GIVEN_UP, self._stamp)
+
+    def finishes(self, resolution: int) -> list[Finish]:
+        return [Finish(anchor, self._attempt.id, resolution) for anchor in self.anchors]
+
+    async def finish(self, resolution: int) -> None:
+        await fan_out.finish(self._calls, self.finishes(resolution), FINISH_SECONDS)
+
+    async def _prepare(self, numbers: list[int]) -> bool:
+        """False: a vote was lost on its way, so this attempt cannot go on."""
+        for _ in range(SAME_TOKEN_TRIES_MAX):
+            answers = await fan_out.send_parts(
+                self._calls,
+                OperationCode.PREPARE,
+                sorted(numbers),
+                self._key,
+                lambda part: step_body(self._attempt, self._sent(part)),
+                self._seconds(),
+            )
+            numbers = [each for part, answer in answers for each in self._note(part, answer)]
+            errors = [answer for _, answer in answers if not isinstance(answer, bytes)]
+            for error in errors:
+                if not isinstance(error, InternalServerError):
+                    raise error
+            if errors or not numbers:
+                return not errors
+            await asyncio.sleep(SAME_TOKEN_SECONDS)
+        raise TransactionInProgressException(steps.IN_PROGRESS)
+
+    def _note(self, part: list[int], answer: bytes | DynamoDBError) -> list[int]:
+        """Take a partition's vote. Returns the actions that have to be sent again."""
+        if isinstance(answer, bytes):
+            verdict = read_verdict(answer)
+            self._stamp = max(self._stamp, verdict.stamp)
+            if verdict.outcome is Outcome.WAIT:
+                return part
+            if verdict.outcome is Outcome.CANCELLED:
+                self._note_reasons(part, verdict)
+                return []
+            for number, told in zip(part, verdict.answers, strict=True):
+                self._answers[number] = told
+        for number in part:
+            self.anchors[self._key(number)[:ANCHOR_BYTES]] = None
+        return []
+
+    async def _decide(self, numbers: list[int]) -> Verdict | None:
+        """None: these actions cannot go with the decision, and nothing was done.
+
+        The primary is asked after a refusal too: it knows the token, and has reasons of its own.
+        """
+        votes = Votes(self._answers, list(self.anchors), self._stamp, not any(self.reasons))
+        body = step_body(self._attempt, self._sent(numbers), votes)
+        keys = [self._attempt.primary, *map(self._key, numbers)]
+        answer = fan_out.send(self._calls, OperationCode.DECIDE, keys, body, self._seconds())
+        try:
+            verdict = read_verdict(await wait(answer))
+        except Scattered:
+            return None
+        if verdict.outcome is Outcome.CANCELLED:
+            self._note_reasons(numbers, verdict)
+        return None if verdict.outcome is Outcome.TOO_LARGE else verdict
+
+    def _note_reasons(self, part: list[int], verdict: Verdict) -> None:
+        for number, reason in zip(part, verdict.reasons, strict=True):
+            self.reasons[number] = reason
+
+    def _key(self, number: int) -> bytes:
+        return self._actions[number].key
+
+    def _sent(self, numbers: list[int]) -> list[Any]:
+        return [self._actions[number].sent for number in numbers]
+
+    def _seconds(self) -> float:
+        return max(STEP_SECONDS_MIN, self._deadline - self._calls.clock.monotonic())

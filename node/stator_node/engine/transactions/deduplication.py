@@ -1,0 +1,78 @@
+"""Deduplicates an SDK's retries of a single write: done once, answered alike for ten minutes.
+
+Used where a server has put the SDK's id of the call into the `Caller`. The answer is stored with
+the write, as a transaction's token is. A write that was refused is not remembered.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from hashlib import blake2b
+from typing import Any, Final
+
+import orjson
+
+from stator_core.engine.partitions.partition import WriteRequest
+from stator_core.engine.transactions import steps
+from stator_core.engine.transactions.evaluation import WriteView
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, DIGEST_BYTES, MEMO
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.requests.items import delete_item, put_item, update_item
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.operations.fence import Fence
+from stator_node.engine.transactions.staging import run_step
+from stator_node.interfaces import Caller
+from stator_node.pending import Pending
+
+Body = dict[str, Any]
+SINGLE_WRITES: Final[dict[str, Callable[[Body], WriteRequest]]] = {
+    "PutItem": put_item.parse,
+    "UpdateItem": update_item.parse,
+    "DeleteItem": delete_item.parse,
+}
+
+
+class Repeatable:
+    """A checked write. Raises DynamoDBError.
+
+    `sent` is the JSON of the first three arguments. Only a call that has the same is a repeat.
+    """
+
+    __slots__ = ("key", "request", "sent", "table")
+
+    def __init__(
+        self, operation: str, body: Body, call: str, serving: Callable[[str], Table]
+    ) -> None:
+        self.request = SINGLE_WRITES[operation](body)
+        self.table = serving(self.request.table_name)
+        self.request.check(self.table)
+        self.key = keys.item_key(self.table, self.request.key_item())
+        # Some SDKs write the members of a map in another order each time.
+        self.sent = orjson.dumps((operation, body, call), option=orjson.OPT_SORT_KEYS)
+
+    def write(self, replica: Replica, fence: Fence | None = None) -> Pending[bytes]:
+        """Write, or answer as before. Raises what the fence does."""
+        if self.table.strong is not None:  # Its cross-Region log carries no answers.
+            if fence is not None:
+                fence.check(self.key)
+            return replica.write(self.table, self.request)
+        name = blake2b(self.sent, digest_size=DIGEST_BYTES).digest()
+        memo_key = MEMO + self.key[:ANCHOR_BYTES] + name
+
+        def step(write_view: WriteView) -> bytes:
+            if (memo := steps.remembered(memo_key, write_view)) is not None:
+                return memo.answer  # Whoever holds the item by now.
+            if fence is not None:
+                fence.check(self.key)
+            writes, answer = steps.write_and_remember(
+                self.table, self.request, memo_key, write_view
+            )
+            replica.stage(writes)
+            return answer
+
+        return run_step(replica, (self.table,), step)
+
+
+def call_of(caller: Caller) -> str:
+    return f"{caller.access_key} {caller.invocation}"

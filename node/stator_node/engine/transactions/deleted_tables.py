@@ -1,0 +1,88 @@
+"""Delays a table's deletion until no lock needs its transaction decisions.
+
+So a lock whose primary partition is gone was never committed, and nodes are told which tables are
+gone.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Awaitable, Callable, Container
+
+import orjson
+
+from stator_core.engine.partitions.state import place_key
+from stator_core.engine.transactions.messages import keys_body
+from stator_core.errors import DynamoDBError
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
+from stator_node.engine.cluster.view import TRANSACTIONS, ClusterView
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.transactions import fan_out
+from stator_node.pending import wait
+
+ANSWER_SECONDS = 1.0
+LOOK_SECONDS = 0.05
+# So long a partition that cannot be asked is waited for; then its decisions count as lost.
+AWAY_SECONDS_MAX = 300.0
+LOST_SECONDS_MAX = 2.0
+
+
+async def until_settled(
+    partition_calls: PartitionCalls, table: Table, describe: Callable[[Table], Awaitable[bool]]
+) -> None:
+    """Tell the partitions of a table that it is DELETING, and wait until no decision is open."""
+    view, clock = partition_calls.view, partition_calls.clock
+    heard_at = clock.monotonic()
+    while True:
+        settled: bool | None = await describe(table) or None
+        if view.all_know_transactions():
+            settled = await is_settled(partition_calls, table.identifier)
+        if settled is not None:
+            heard_at = clock.monotonic()
+        patience = LOST_SECONDS_MAX if _is_lost(view, table.identifier) else AWAY_SECONDS_MAX
+        if settled or clock.monotonic() - heard_at > patience:
+            return
+        await asyncio.sleep(LOOK_SECONDS)
+
+
+def _is_lost(view: ClusterView, identifier: int) -> bool:
+    """Whether every node is reachable, and some of the table has no majority left on them."""
+    copies = Counter(each.descriptor.partition_id for each in view.replicas_of(identifier))
+    held = sum(
+        each.range.end - each.range.start
+        for each in view.partitions_of(identifier, 0, HASH_SPACE)
+        if 2 * copies[each.partition_id] > len(each.voters)
+    )
+    return held < HASH_SPACE and len(view.fresh()) == len(view.nodes)
+
+
+async def is_settled(partition_calls: PartitionCalls, identifier: int) -> bool | None:
+    """Whether every partition of a table in DELETING says so. None: one cannot be asked."""
+    place, is_whole = 0, True
+    for partition in partition_calls.view.partitions_of(identifier, 0, HASH_SPACE):
+        is_whole &= partition.range.start == place
+        place = partition.range.end
+        ends = [place_key(identifier, each) for each in (partition.range.start, place - 1)]
+        asked = fan_out.send(
+            partition_calls, OperationCode.IS_SETTLED, ends, keys_body(ends), ANSWER_SECONDS
+        )
+        try:
+            if not orjson.loads(await wait(asked)):
+                return False
+        except (DynamoDBError, Scattered):
+            is_whole = False
+    return True if is_whole and place == HASH_SPACE else None
+
+
+def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) -> None:
+    """Tell nodes which of the tables that they miss are gone. `leaving` ones are settled."""
+    for node in view.fresh():
+        if missed := node.report.get(TRANSACTIONS, {}).get("missed"):
+            living = {table.identifier for table in catalog.tables.values()}
+            if gone := [each for each in missed if each not in living or each in leaving]:
+                code, body = OperationCode.TABLES_GONE, orjson.dumps(gone)
+                view.links.request(node.node_id, 0, code, 0, body, ANSWER_SECONDS)

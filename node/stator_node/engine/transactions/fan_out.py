@@ -1,0 +1,90 @@
+"""Fans a request out to each partition that holds some of several items, all at once.
+
+Used by the coordinator and by recovery. A part whose partition has split is divided again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TypeVar
+
+from stator_core.engine.transactions.messages import Finish, finish_body
+from stator_core.errors import DynamoDBError
+from stator_core.model.keys.key_format import hash_of, identifier_of
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.pending import Pending, wait
+
+T = TypeVar("T")
+# A late copy of one of these would lock, or commit, a second time.
+NEVER_TWICE = frozenset((OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.WRITE_ONCE))
+
+
+def divide(view: ClusterView, things: Sequence[T], key_of: Callable[[T], bytes]) -> list[list[T]]:
+    """The things by the partitions that seem to hold their keys."""
+    parts: dict[object, list[T]] = {}
+    for thing in things:
+        key = key_of(thing)
+        partition = view.partition_of(identifier_of(key), hash_of(key))
+        # Of a split that is half known, both halves may still go by the parent's id.
+        known = partition and (partition.partition_id, partition.range_epoch)
+        parts.setdefault(known or identifier_of(key), []).append(thing)
+    return list(parts.values())
+
+
+def send(
+    partition_calls: PartitionCalls,
+    code: OperationCode,
+    keys: Sequence[bytes],
+    body: bytes,
+    seconds: float,
+) -> Pending[bytes]:
+    """To the leader that holds all these keys, or anchors. Fails with DynamoDBError, Scattered."""
+    places, once = list(map(hash_of, keys)), code in NEVER_TWICE
+    return partition_calls.send(
+        identifier_of(keys[0]), places, code, body, is_write=once, seconds=seconds
+    )
+
+
+async def send_parts(
+    partition_calls: PartitionCalls,
+    code: OperationCode,
+    things: Sequence[T],
+    key_of: Callable[[T], bytes],
+    body_of: Callable[[list[T]], bytes],
+    seconds: float,
+) -> list[tuple[list[T], bytes | DynamoDBError]]:
+    """Each part with its answer, when all have one."""
+    answers: list[tuple[list[T], bytes | DynamoDBError]] = []
+    while things:
+        parts = divide(partition_calls.view, things, key_of)
+        sent = [
+            send(partition_calls, code, [*map(key_of, each)], body_of(each), seconds)
+            for each in parts
+        ]
+        scattered: list[T] = []
+        for part, answer in zip(parts, sent, strict=True):
+            try:
+                answers.append((part, await wait(answer)))
+            except DynamoDBError as error:
+                answers.append((part, error))
+            except Scattered:
+                scattered += part
+        things = scattered
+    return answers
+
+
+async def finish(
+    partition_calls: PartitionCalls, finishes: Sequence[Finish], seconds: float
+) -> list[Finish]:
+    """Have locks meet their fates. Returns those that were not confirmed in time."""
+    answers = await send_parts(
+        partition_calls,
+        OperationCode.FINISH,
+        finishes,
+        lambda each: each.anchor,
+        finish_body,
+        seconds,
+    )
+    return [each for part, answer in answers if not isinstance(answer, bytes) for each in part]

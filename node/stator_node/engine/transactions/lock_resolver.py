@@ -1,0 +1,96 @@
+"""Resolves locks: asks the transaction's primary partition for the outcome, and ends them.
+
+Used for requests that meet a lock, and by `recovery.py`. A table that does not answer may be
+deleted, and only the supervisor can tell: the node names it in its report, and is told.
+Invariant: a lock ends only as its primary partition says, or when that partition's table is gone.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Iterable, Sequence
+
+from stator_core.engine.transactions.messages import ABORTED, UNDECIDED, Finish, step_body
+from stator_core.errors import DynamoDBError
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, Attempt, Lock
+from stator_core.model.keys.key_format import identifier_of
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.view import POLL_SECONDS
+from stator_node.engine.transactions import fan_out
+from stator_node.pending import Pending, Tasks, wait
+
+ANSWER_SECONDS = 0.5
+
+
+class LockResolver:
+    """One per storage node. `missed` and `gone` are identifiers of tables."""
+
+    def __init__(self, partition_calls: PartitionCalls) -> None:
+        self._calls = partition_calls
+        self._looked_at = -math.inf
+        self._gone: set[int] = set()
+        self.missed: set[int] = set()
+        self.tasks = Tasks()
+
+    def note_gone(self, identifiers: Iterable[int]) -> None:
+        """These tables are deleted, and none of their decisions was open."""
+        self._gone.update(identifiers)
+        self.missed -= self._gone
+
+    def settle(self, locks: Sequence[Lock], *, abort: bool = False) -> Pending[bool]:
+        """End those of the locks that are decided; with `abort`, decide the others first.
+
+        True: each is gone, or was undecided at some moment since this call.
+        """
+        anchors: dict[Attempt, list[bytes]] = {}
+        for lock in locks:
+            anchors.setdefault(lock.attempt, []).append(lock.item_key[:ANCHOR_BYTES])
+        code = OperationCode.ABORT if abort else OperationCode.FATE
+
+        async def settle_all() -> bool:
+            return all(await asyncio.gather(*(self._settle(code, *of) for of in anchors.items())))
+
+        return self.tasks.start(settle_all())
+
+    async def finish(self, finishes: Sequence[Finish]) -> list[Finish]:
+        """Returns those that were not confirmed."""
+        living = [each for each in finishes if identifier_of(each.anchor) not in self._gone]
+        tables = {identifier_of(each.anchor) for each in living}
+        self._seek(tables)
+        failed = await fan_out.finish(self._calls, living, ANSWER_SECONDS)
+        self.missed -= tables - {identifier_of(each.anchor) for each in failed}
+        return failed
+
+    async def _settle(self, code: OperationCode, attempt: Attempt, anchors: list[bytes]) -> bool:
+        try:
+            resolution = await self._resolution(code, attempt)
+        except DynamoDBError:
+            return False
+        if resolution == UNDECIDED:
+            return True
+        return not await self.finish([Finish(anchor, attempt.id, resolution) for anchor in anchors])
+
+    async def _resolution(self, code: OperationCode, attempt: Attempt) -> int:
+        table = identifier_of(attempt.primary)
+        if table in self._gone:
+            return ABORTED
+        self._seek({table})
+        asked = fan_out.send(
+            self._calls, code, (attempt.primary,), step_body(attempt), ANSWER_SECONDS
+        )
+        resolution = int(await wait(asked))
+        self.missed.discard(table)
+        return resolution
+
+    def _seek(self, tables: set[int]) -> None:
+        self.missed |= tables
+        self.look()
+
+    def look(self) -> None:
+        """A node's view is kept fresh only while it is needed. Calls wait for what it finds."""
+        now = self._calls.clock.monotonic()
+        if now >= self._looked_at + POLL_SECONDS:
+            self._looked_at = now
+            self.tasks.start(self._calls.view.poll(eagerly=True))

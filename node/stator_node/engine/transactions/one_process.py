@@ -1,0 +1,55 @@
+"""Transactions where one process holds everything: one turn of the loop, one batch, one sync.
+
+Nothing is locked, so nothing conflicts. A repeat of a token that is on its way to the disk waits
+for it, and is a replay.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from stator_core.engine.transactions import steps
+from stator_core.engine.transactions.evaluation import WriteView
+from stator_core.engine.transactions.messages import NO_VOTES, Outcome
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, NO_DIGEST, Attempt
+from stator_core.model.tables.table import Table
+from stator_core.requests.transactions.actions import Action, Token, Written, cancelled, reason_of
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.operations.transaction_engine import Found
+from stator_node.engine.transactions.staging import charge_reads, read_items, run_step
+from stator_node.pending import Pending, as_pending, then
+
+PRIMARY = bytes(ANCHOR_BYTES)  # of all tokens; no table has the identifier 0
+
+
+class OneProcess:
+    """The `transaction_engine.TransactionEngine` of `stator local`."""
+
+    def __init__(self, replica: Replica) -> None:
+        self._replica = replica
+
+    def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
+        written: Written
+
+        def decide(write_view: WriteView) -> bytes:
+            nonlocal written
+            attempt = Attempt(NO_DIGEST, PRIMARY, *(token or ()))
+            writes, verdict = steps.decide(attempt, actions, NO_VOTES, write_view)
+            if verdict.outcome is Outcome.CANCELLED:
+                raise cancelled(verdict.reasons)
+            self._replica.stage(writes)
+            written = Written(verdict.answers, verdict.outcome is Outcome.REPLAYED)
+            return b""
+
+        durable = run_step(self._replica, (each.table for each in actions), decide)
+        return then(durable, lambda _: written)
+
+    def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
+        def read(_: bytes) -> list[Found]:
+            found = read_items(self._replica.store, items)
+            if any(refusals := charge_reads(self._replica, items, found)):
+                raise cancelled([None if each is None else reason_of(each) for each in refusals])
+            return [None if each is None else (each.payload, each.size) for each in found]
+
+        durable = self._replica.read_durable([key[:ANCHOR_BYTES] for _, key in items], bytes)
+        return then(as_pending(durable), read)

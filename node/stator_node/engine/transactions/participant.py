@@ -1,0 +1,197 @@
+"""A leader's side of transactions: each request is one of the core's `transactions/steps.py`.
+
+In: bodies of `messages.py`, through `storage_node/transaction_requests.py`. Each method raises, or
+fails with, DynamoDBError and what the fence does. Invariants: a decision and the primary's items
+are one entry of the log; a table that is being deleted takes no new step, and ends those that were
+begun.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import orjson
+
+from stator_core.clock import HybridClock
+from stator_core.engine.transactions import messages, steps
+from stator_core.engine.transactions.evaluation import WriteView
+from stator_core.engine.transactions.messages import ABORTED, Outcome, Verdict
+from stator_core.errors import DynamoDBError
+from stator_core.model.expressions.translated import from_gateway
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK
+from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
+from stator_core.requests.transactions.action_parsing import parse_action
+from stator_core.requests.transactions.actions import Action
+from stator_node.engine.commit.raft_commit import size_of
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.operations.fence import Fence
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.transactions.deduplication import Repeatable
+from stator_node.engine.transactions.staging import charge_reads, read_items, run_step
+from stator_node.pending import Pending
+
+# A hundred small updates of large items write 40 MB, and a frame carries 18.
+DECISION_BYTES_MAX = 2 * 1024 * 1024
+PIGGYBACK_SECONDS = 0.003
+OLD_ITEMS_BYTES_MAX = 16 * 1024 * 1024
+
+
+class Participant:
+    """The steps of one replica."""
+
+    def __init__(
+        self,
+        hosted: HostedPartition,
+        replica: Replica,
+        fence: Fence,
+        stamps: HybridClock,
+        serving: Callable[[], Table],
+        throttled: Callable[[], DynamoDBError | None],
+    ) -> None:
+        """`serving` raises ResourceNotFoundException where the table serves nobody now."""
+        self._hosted = hosted
+        self._commit = hosted.commit
+        self._replica = replica
+        self._fence = fence
+        self._stamps = stamps
+        self._serving = serving
+        self._throttled = throttled
+
+    def prepare(self, body: bytes) -> Pending[bytes]:
+        attempt, sent, _ = messages.read_step(body)
+        actions = self._actions(sent)
+
+        def step(write_view: WriteView) -> bytes:
+            write_view.throttled = self._throttled()
+            locks, verdict = steps.prepare(attempt, actions, write_view)
+            for lock in locks:  # They need not share an entry.
+                self._replica.stage((lock,))
+            return _told(verdict)
+
+        return self._run(step)
+
+    def decide(self, body: bytes) -> Pending[bytes]:
+        attempt, sent, votes = messages.read_step(body)
+        self._fence.check_held(attempt.primary)
+        actions = self._actions(sent)
+
+        def step(write_view: WriteView) -> bytes:
+            write_view.throttled = self._throttled()
+            self._stamps.observe(votes.stamp)
+            writes, verdict = steps.decide(attempt, actions, votes, write_view)
+            if actions and size_of(writes) > DECISION_BYTES_MAX:
+                return _told(Verdict(Outcome.TOO_LARGE, verdict.stamp))
+            self._replica.stage(writes)
+            return _told(verdict)
+
+        return self._run(step)
+
+    def finish(self, body: bytes) -> Pending[bytes]:
+        """Safe to ask twice. The answer says that none of these locks is left."""
+        resolutions = {
+            (anchor, of): resolution for anchor, of, resolution in messages.read_finishes(body)
+        }
+        anchors = {anchor for anchor, _ in resolutions}
+        for anchor in anchors:
+            self._fence.check_held(anchor)
+
+        commit, write_view, has_committed = self._commit, self._replica.write_view(), False
+        self._stamps.observe(max(resolutions.values()))
+        for key in [each for each in commit.open.locks if each[:ANCHOR_BYTES] in anchors]:
+            lock = write_view.lock(key)
+            if (
+                lock
+                and (resolution := resolutions.get((key[:ANCHOR_BYTES], lock.attempt.id)))
+                is not None
+            ):
+                self._replica.stage(steps.finish(self._table(), lock, resolution, write_view))
+                has_committed |= resolution != ABORTED
+        if has_committed:  # No client waits. A reader who does will ask again, and that hurries it.
+            return commit.answer_piggybacked(b"", PIGGYBACK_SECONDS)
+        return commit.answer_after(commit.collecting, b"")
+
+    def abort(self, body: bytes) -> Pending[bytes]:
+        attempt, _, _ = messages.read_step(body)
+        self._fence.check_held(attempt.primary)
+
+        def step(write_view: WriteView) -> bytes:
+            writes, resolution = steps.abort(attempt, write_view)
+            self._replica.stage(writes)
+            return orjson.dumps(resolution)
+
+        return self._run(step)
+
+    def write_once(self, body: bytes) -> Pending[bytes]:
+        operation, members, call = orjson.loads(body)
+        write = Repeatable(operation, from_gateway(members), call, lambda _: self._serving())
+        self._fence.check_held(write.key)
+        return write.write(self._replica, self._fence)
+
+    # Strong reads.
+
+    def resolution(self, body: bytes) -> bytes:
+        attempt, _, _ = messages.read_step(body)
+        self._fence.check_held(attempt.primary)
+        return orjson.dumps(steps.resolution_of(attempt, self._commit.applied_record))
+
+    def read(self, body: bytes) -> bytes:
+        """A `reading.Seen` for each key."""
+        table, commit = self._serving(), self._commit
+        asked = messages.read_keys(body.removeprefix(messages.AGAIN))
+        self._fence.check_all(asked)
+        items = [(table, key) for key in asked]
+        found = read_items(commit.store, items)
+        if not body.startswith(messages.AGAIN):
+            for refusal in filter(None, charge_reads(self._replica, items, found)):
+                raise refusal
+        seen: list[tuple[object, object, int]] = []
+        for key, item in zip(asked, found, strict=True):
+            if key in commit.open.locks and commit.applied_record(LOCK + key) is not None:
+                seen.append((None, None, 0))
+            elif item is None:
+                seen.append((self._version_of_absent(key), None, 0))
+            else:
+                version = item.timestamp, item.origin_region
+                seen.append((version, orjson.Fragment(item.payload), item.size))
+        return orjson.dumps(seen)
+
+    def is_settled(self, body: bytes) -> bytes:
+        """Whether no lock anywhere needs the range between two anchors, now or ever."""
+        for anchor in messages.read_keys(body):
+            self._fence.check_held(anchor)
+        return orjson.dumps(self._table().status == "DELETING" and not self._commit.open.decisions)
+
+    def _version_of_absent(self, key: bytes) -> object:
+        """It may have come and gone. Deletions are counted by one leader, for one range."""
+        hosted = self._hosted
+        assert hosted.state is not None
+        epoch = hosted.state.descriptor.range_epoch
+        return hosted.partition_id, epoch, hosted.raft.term, self._commit.deletions_near(key)
+
+    def _actions(self, sent: list[Any]) -> list[Action]:
+        table = self._serving()
+        actions = [
+            Action(table, keys.item_key(table, request.key_item()), request, None)
+            for request in map(parse_action, sent)
+        ]
+        self._fence.check_all([each.key for each in actions])
+        return actions
+
+    def _table(self) -> Table:
+        assert self._hosted.state is not None
+        return self._hosted.state.table
+
+    def _run(self, step: Callable[[WriteView], bytes]) -> Pending[bytes]:
+        return run_step(self._replica, (self._table(),), step)
+
+
+def _told(verdict: Verdict) -> bytes:
+    """The verdict's JSON, without the old items that no frame would hold."""
+    size = 0
+    for reason in filter(None, verdict.reasons):
+        size += len(orjson.dumps(reason))
+        if size > OLD_ITEMS_BYTES_MAX:
+            reason.pop("Item", None)
+    return orjson.dumps(verdict)

@@ -1,0 +1,149 @@
+"""Finishes abandoned transactions: resolves old locks, and completes recorded commits.
+
+In: the led partitions that have a lock or a decision; nothing runs while there is none.
+Invariant: a decision is forgotten only when the logs of all its items say that its locks are gone.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import logging
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from functools import partial
+
+from stator_core.engine.transactions.messages import Finish
+from stator_core.model.formats import transaction_format as records
+from stator_core.model.formats.item_format import Damaged
+from stator_core.model.formats.transaction_format import DECISION, LOCK, Decision, Lock
+from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.transactions.lock_resolver import LockResolver
+from stator_node.interfaces import StorageDamaged
+from stator_node.pending import Pending
+
+logger = logging.getLogger(__name__)
+
+ROUND_SECONDS = 0.2
+LOCK_SECONDS_MAX = 1.0
+BYTES_PER_FURTHER_SECOND = 4 * 1024 * 1024  # Small updates of large items lock up to 40 MB.
+DECISIONS_AT_ONCE_MAX = 1_000
+
+
+@dataclass(slots=True)
+class Watched:
+    """Of one partition: when each attempt's locks were first seen, and what is under way."""
+
+    since: dict[bytes, float] = field(default_factory=dict)
+    busy: set[bytes] = field(default_factory=set)  # attempts, and DECISION for all decisions
+
+
+class Recovery:
+    """One per storage node."""
+
+    def __init__(self, host: PartitionHost, lock_resolver: LockResolver) -> None:
+        self._host = host
+        self._lock_resolver = lock_resolver
+        self._watched: dict[HostedPartition, Watched] = {}
+        self._woken = asyncio.Event()
+
+    def watch(self, hosted: HostedPartition) -> None:
+        """This partition has a lock or a decision."""
+        if hosted not in self._watched:
+            self._watched[hosted] = Watched()
+            self._woken.set()
+
+    async def run(self) -> None:
+        """Round after round, until cancelled."""
+        try:
+            while True:
+                if not self._watched:
+                    self._woken.clear()
+                    await self._woken.wait()
+                for hosted, watched in tuple(self._watched.items()):
+                    self._look(hosted, watched)
+                await asyncio.sleep(ROUND_SECONDS)
+        finally:
+            self._lock_resolver.tasks.cancel()
+
+    def _look(self, hosted: HostedPartition, watched: Watched) -> None:
+        is_here = self._host.partitions.get(hosted.partition_id) is hosted
+        if not is_here or not (hosted.commit.open.locks or hosted.commit.open.decisions):
+            del self._watched[hosted]
+            return
+        try:
+            self._end_old_locks(hosted, watched)
+            self._confirm_decisions(hosted, watched)
+        except STORAGE_ERRORS as error:
+            logger.error("partition %d: %s", hosted.partition_id, error)
+            if isinstance(error, Damaged | StorageDamaged):
+                self._host.guard(hosted, partial(self._host.rebuild, hosted))
+
+    def _end_old_locks(self, hosted: HostedPartition, watched: Watched) -> None:
+        now, taken_up = self._host.clock.monotonic(), hosted.commit.open.locks
+        held: dict[bytes, list[Lock]] = {}
+        for key, stored in _applied(hosted, LOCK, taken_up):
+            lock = records.read_lock(key, stored)
+            held.setdefault(lock.attempt.id, []).append(lock)
+        watched.since = {each: watched.since.get(each, now) for each in held}
+        for attempt, locks in held.items():
+            further = sum(each.size for each in locks) // BYTES_PER_FURTHER_SECOND
+            age = now - watched.since[attempt] - further
+            is_old = taken_up[locks[0].item_key] or age >= LOCK_SECONDS_MAX
+            if is_old and attempt not in watched.busy:
+                _occupy(watched, attempt, self._lock_resolver.settle(locks, abort=True))
+
+    def _confirm_decisions(self, hosted: HostedPartition, watched: Watched) -> None:
+        if DECISION in watched.busy:
+            return
+        found = _applied(hosted, DECISION, hosted.commit.open.decisions)
+        decisions = {
+            key: records.read_decision(key, stored)
+            for key, stored in itertools.islice(found, DECISIONS_AT_ONCE_MAX)
+        }
+        if decisions:
+            _occupy(
+                watched, DECISION, self._lock_resolver.tasks.start(self._confirm(hosted, decisions))
+            )
+
+    async def _confirm(self, hosted: HostedPartition, decisions: dict[bytes, Decision]) -> bool:
+        finishes = [
+            Finish(anchor, each.attempt_id, each.commit_time)
+            for each in decisions.values()
+            for anchor in each.anchors
+        ]
+        unconfirmed = {each.attempt_id for each in await self._lock_resolver.finish(finishes)}
+        commit = hosted.commit
+        over = [
+            records.removal(key)
+            for key, each in decisions.items()
+            # After a split it may be another partition's.
+            if each.attempt_id not in unconfirmed and key[len(DECISION) :] in commit.open.decisions
+        ]
+        if over and hosted.may_write:
+            commit.answer_after(commit.stage_together(over), b"")
+        return not unconfirmed
+
+
+def _applied(
+    hosted: HostedPartition, kind: bytes, known: dict[bytes, bool]
+) -> Iterator[tuple[bytes, bytes]]:
+    """The stored records of known keys. A key whose write came to nothing is dropped."""
+    for key in tuple(known):
+        stored = hosted.commit.applied_record(kind + key)
+        if stored is not None:
+            yield kind + key, stored
+        elif not hosted.commit.is_in_flight(kind + key):
+            del known[key]
+
+
+def _occupy(watched: Watched, name: bytes, work: Pending[bool]) -> None:
+    def ended(done: Pending[bool]) -> None:
+        watched.busy.discard(name)
+        if done.error is not None:
+            logger.error("a transaction could not be ended", exc_info=done.error)
+
+    watched.busy.add(name)
+    work.listen(ended)

@@ -1,0 +1,74 @@
+"""Runs one step of a transaction on a replica, and answers once its writes are durable.
+
+Used by both engines. Invariant: a refusal waits like a success. It tells of writes in flight, and
+in a cluster only the log proves that this replica still led.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+from stator_core.engine.throttling.bill import Bill
+from stator_core.engine.throttling.refusals import THROTTLED
+from stator_core.engine.transactions.evaluation import WriteView
+from stator_core.errors import DynamoDBError, ValidationException
+from stator_core.limits import TRANSACTION_BYTES_MAX
+from stator_core.model.formats import item_format
+from stator_core.model.formats.item_format import StoredItem
+from stator_core.model.tables.table import Table
+from stator_core.requests.transactions.actions import RESPONSE_TOO_LARGE
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.interfaces import ItemStore
+from stator_node.pending import Pending
+
+
+def run_step(
+    replica: Replica, tables: Iterable[Table], step: Callable[[WriteView], bytes]
+) -> Pending[bytes]:
+    """`step` stages its writes with the replica, and gives the answer or raises DynamoDBError."""
+    write_view = replica.write_view()
+    answer: bytes | DynamoDBError
+    try:
+        answer = step(write_view)
+    except DynamoDBError as error:
+        answer = error
+    except STORAGE_ERRORS as error:
+        raise for_client(error, tables) from None
+    return replica.commit.answer_after(replica.commit.collecting, answer)
+
+
+def read_items(store: ItemStore, items: Sequence[tuple[Table, bytes]]) -> list[StoredItem | None]:
+    """What is stored under these keys now. Raises DynamoDBError."""
+    found: list[StoredItem | None] = []
+    size = 0
+    for table, key in items:
+        try:
+            stored = store.get(key)
+            item = None if stored is None else item_format.read(key, stored)
+        except STORAGE_ERRORS as error:
+            raise for_client(error, (table,)) from None
+        size += item.size if item else 0
+        check_read_size(size)
+        found.append(item)
+    return found
+
+
+def charge_reads(
+    replica: Replica, items: Sequence[tuple[Table, bytes]], found: Sequence[StoredItem | None]
+) -> list[DynamoDBError | None]:
+    """For each item why it is throttled. If any is, nothing is charged."""
+    bill, refusals = Bill(replica.meters.of), list[DynamoDBError | None]()
+    for (table, key), item in zip(items, found, strict=True):
+        try:
+            bill.read(table, key, item.size if item else 0)
+            refusals.append(None)
+        except THROTTLED as error:
+            refusals.append(error)
+    bill.settle()
+    return refusals
+
+
+def check_read_size(size: int) -> None:
+    if size > TRANSACTION_BYTES_MAX:
+        raise ValidationException(RESPONSE_TOO_LARGE)

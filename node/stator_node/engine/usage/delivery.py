@@ -1,0 +1,54 @@
+"""Delivers deltas to the supervisor: it pulls them from storage nodes, and gateways push theirs.
+
+While the supervisor is away, a process keeps what it counts, and sends it all on its return.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable
+from typing import Final
+
+import orjson
+
+from stator_core.errors import DynamoDBError
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+from stator_node.engine.usage.deltas import ROUND_SECONDS, Deltas, Sinks, Sources
+from stator_node.pending import wait
+
+PUSH_DELTAS: Final = (
+    "TellUsage"  # from gateways to their supervisor; no server knows this operation
+)
+COUNTS: Final = "counts"  # a member of the report of every node that has deltas
+FETCH_SECONDS_MAX: Final = 2.0
+
+
+def answer(sources: Sources, request: Request) -> None:
+    """A storage node's answer to `OperationCode.USAGE`."""
+    request.answer(Status.RESULT, orjson.dumps(sources.drain()))
+
+
+async def fetch(view: ClusterView, sinks: Sinks) -> None:
+    """Take the deltas of every storage node that answers."""
+
+    async def of(node_id: str) -> None:
+        asked = view.links.request(node_id, 0, OperationCode.USAGE, 0, b"", FETCH_SECONDS_MAX)
+        if (told := await wait(asked)).status is Status.RESULT:
+            sinks.take(orjson.loads(told.body))
+
+    await asyncio.gather(*(of(node.node_id) for node in view.fresh() if COUNTS in node.report))
+
+
+async def push(
+    sources: Sources, is_there: Callable[[], bool], tell: Callable[[Deltas], Awaitable[object]]
+) -> None:
+    """A gateway's part, forever."""
+    while True:
+        await asyncio.sleep(ROUND_SECONDS)
+        if is_there() and (deltas := sources.drain()):
+            with contextlib.suppress(DynamoDBError):
+                await tell(deltas)

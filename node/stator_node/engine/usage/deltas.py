@@ -1,0 +1,92 @@
+"""Deltas: what a process has counted since its last report, as lists of JSON by topic.
+
+Each process has `Sources`; the one with the catalog has `Sinks` too. Invariant: a delta is sent at
+most once. A lost message or process loses a few seconds of metrics, and none is counted twice.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import deque
+from collections.abc import Callable, Iterable
+from typing import Any, Final, Protocol
+
+from stator_core.model import samples
+from stator_core.model.samples import Point, Sample, Series
+
+logger = logging.getLogger(__name__)
+
+Deltas = dict[str, list[Any]]
+SAMPLES: Final = "samples"
+ROUND_SECONDS: Final = 5.0
+SAMPLES_AT_ONCE: Final = 500  # in one turn of the loop: a few milliseconds
+
+
+class MinuteHistory(Protocol):
+    """The samples of all processes, by minute."""
+
+    def minutes(self, series: Series, start: float, end: float) -> list[tuple[int, Point]]:
+        """The minutes with a point that begin in [start, end), oldest first, in epoch seconds."""
+
+
+class Sources:
+    """Everything that counts in one process."""
+
+    def __init__(self) -> None:
+        self._drains: list[tuple[str, Callable[[], Iterable[Any]]]] = []
+
+    def add(self, topic: str, drain: Callable[[], Iterable[Any]]) -> None:
+        """`drain` gives what is new since it was last called."""
+        self._drains.append((topic, drain))
+
+    def add_samples(self, drain: Callable[[], Iterable[Sample]]) -> None:
+        self.add(SAMPLES, lambda: map(samples.to_json, drain()))
+
+    def drain(self) -> Deltas:
+        deltas: Deltas = {}
+        for topic, drain in self._drains:
+            if encoded := list(drain()):
+                deltas.setdefault(topic, []).extend(encoded)
+        return deltas
+
+
+class Sinks:
+    """Everything that keeps deltas. A topic that nobody keeps is of a later release."""
+
+    def __init__(self) -> None:
+        self._takers: list[tuple[str, Callable[[list[Any]], None]]] = []
+        self._waiting: deque[list[Any]] = deque()
+
+    def add(self, topic: str, take: Callable[[list[Any]], None]) -> None:
+        self._takers.append((topic, take))
+
+    def add_samples(self, take: Callable[[list[Sample]], None]) -> None:
+        self.add(SAMPLES, lambda encoded: take([samples.from_json(each) for each in encoded]))
+
+    def take(self, deltas: Deltas) -> None:
+        """Of many samples, all but the first wait for `settle`."""
+        encoded, most = deltas.get(SAMPLES), SAMPLES_AT_ONCE
+        if isinstance(encoded, list) and len(encoded) > most:
+            self._waiting.extend(encoded[at : at + most] for at in range(most, len(encoded), most))
+            deltas = deltas | {SAMPLES: encoded[:most]}
+        self._hand_out(deltas)
+
+    def take_waiting(self) -> bool:
+        """Some of the samples that wait. False: there are none."""
+        if not self._waiting:
+            return False
+        self._hand_out({SAMPLES: self._waiting.popleft()})
+        return True
+
+    async def settle(self) -> None:
+        while self.take_waiting():  # noqa: ASYNC110  # It works, and lets others in between.
+            await asyncio.sleep(0)
+
+    def _hand_out(self, deltas: Deltas) -> None:
+        for topic, take in self._takers:
+            if topic in deltas:
+                try:
+                    take(deltas[topic])
+                except Exception:  # Metrics must not end the process that keeps the tables.
+                    logger.exception("the deltas of %s were dropped", topic)

@@ -1,0 +1,257 @@
+"""Stores the account beside the catalog, and applies IAM requests and declarations to it.
+
+    account/KIND/NAME   an entity that the API made (the core's `accounts/entities.py`)
+    account/secret      what encrypts sessions; written with the first of the others
+    account/declared    the last declaration, if it was to be kept
+    account/role-ids    of the roles of a declaration that is not kept
+    account/uses/KEY    when a key was last used
+
+These are `storage/records.py`. Secrets of keys are in them as they are. Invariant: a change is
+synced before a gateway or its client learns of it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import secrets
+from collections import OrderedDict
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+import orjson
+
+from stator_core.errors import InternalServerError
+from stator_core.features.access.accounts import declared
+from stator_core.features.access.accounts.account import BYTES_MAX, Account, Change
+from stator_core.features.access.accounts.actions import OPERATIONS
+from stator_core.features.access.accounts.declared import Problem
+from stator_core.features.access.accounts.entities import (
+    KINDS,
+    Entity,
+    Key,
+    Members,
+    Role,
+    entity_of,
+    identifier,
+)
+from stator_core.features.access.accounts.references import References
+from stator_core.services import ServiceError
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.storage.records import Record, Records
+from stator_node.features.access.accounts.account_cache import AccountCache, Use
+from stator_node.interfaces import Caller, Clock, ItemStore, StorageFailed
+
+logger = logging.getLogger(__name__)
+
+USES_SECONDS: Final = 300.0  # between two savings of when keys were used
+CHANGES_KEPT_MAX: Final = 4_096  # A gateway that is further behind gets the whole account.
+_SECRET, _DECLARED, _ROLE_IDS, _USES = "secret", "declared", "role-ids", "uses/"
+
+
+class AccountStore:
+    """`directory` is that of this process' servers: it has each change at once."""
+
+    account: Account
+    _references: References
+
+    def __init__(
+        self,
+        store: ItemStore,
+        storage_failed: Callable[[StorageFailed], None],
+        clock: Clock,
+        number: str,
+        noise: Callable[[int], bytes] = secrets.token_bytes,
+        *,
+        directory: AccountCache | None = None,
+    ) -> None:
+        """`number`: the 12 digits of the account. Raises StorageFailed."""
+        self._records = records = Records(store, "account", storage_failed)
+        self._clock, self._number, self._noise = clock, number, noise
+        self._secret = (
+            bytes.fromhex(records[_SECRET]["secret"]) if _SECRET in records else noise(32)
+        )
+        self._made = _entities(records)
+        self._bytes = _size({name: records[name] for name in self._made})
+        self._declaration: Members = records.get(_DECLARED, {})
+        self._declared, self._refused = declared.read(self._declaration, number)
+        self._role_ids: dict[str, str] = records.get(_ROLE_IDS, {})
+        self.directory = directory or AccountCache(clock)
+        self._told = b""  # the JSON of the account, once a gateway has asked for it
+        # By version: the next one, and the changes that lead there.
+        self._changes: OrderedDict[str, tuple[str, list[Change]]] = OrderedDict()
+        self._publish()
+
+    def declare(self, declaration: Members, *, keep: bool = False) -> list[Problem]:
+        """All that is declared now, in the form of the core's `accounts/declared.py`.
+
+        Returns `problems()`. With `keep` it holds after a restart too. The same again costs little
+        and changes nothing. Raises DeclarationRefused, and with `keep` StorageFailed.
+        """
+        if declaration != self._declaration:
+            read = declared.read(declaration, self._number)
+            copy = orjson.loads(orjson.dumps(declaration))
+            if keep:
+                self._save({_DECLARED: copy})
+            else:
+                read = self._with_role_ids(read[0]), read[1]
+            self._declaration, (self._declared, self._refused) = copy, read
+            self._publish()
+        return self.problems()
+
+    def problems(self) -> list[Problem]:
+        """What of the declaration does not hold. IAM's requests may free a name."""
+        return [*self._refused, *declared.conflicts(self.account, self._declared)]
+
+    def operations(self) -> dict[str, StreamOperation]:
+        return {name: partial(self._answer, name.partition(":")[2]) for name in OPERATIONS}
+
+    def tell(self, asked: Members) -> bytes:
+        """The answer to `account_sync.py`. Raises KeyError, TypeError."""
+        for key, told in asked["uses"].items():
+            use = Use(*told)
+            self.directory.uses[key] = max(use, self.directory.uses.get(key, use))
+        if asked["version"] == self.account.version:
+            return b"{}"
+        if asked.get("takes_changes") and asked["version"] in self._changes:
+            return orjson.dumps(self._changes_since(asked["version"]))
+        self._told = self._told or orjson.dumps(self.account.members())
+        return self._told
+
+    async def run(self) -> None:
+        while True:
+            await asyncio.sleep(USES_SECONDS)
+            self.save_uses()
+
+    def save_uses(self) -> None:
+        uses: dict[str, Record | None] = {
+            name: None
+            for name in self._records
+            if name.startswith(_USES) and name.removeprefix(_USES) not in self.account.keys
+        }
+        for key in self.directory.uses.keys() & self.account.keys.keys():
+            uses[_USES + key] = self._last_use(key)
+        with suppress(StorageFailed):  # It has been told, and the next round tries again.
+            self._records.save(uses)
+            self.directory.uses.clear()
+
+    def _changes_since(self, version: str) -> Members:
+        told: list[tuple[str, str, Members | None]] = []
+        while version in self._changes:
+            version, changes = self._changes[version]
+            told += (
+                (kind, it.name, it.members()) if it else (kind, name, None)
+                for kind, name, it in changes
+            )
+        return {"version": version, "changes": told}
+
+    def _with_role_ids(self, entities: list[Entity]) -> list[Entity]:
+        """A role that returns to a file gets a new id, so its old sessions do not return too."""
+        ids = {
+            each.id: self._role_ids.get(each.id) or identifier(Role.PREFIX, self._noise(11))
+            for each in entities
+            if isinstance(each, Role)
+        }
+        if ids != self._role_ids:
+            self._role_ids = ids
+            with suppress(StorageFailed):  # It has been told, and the change must hold anyway.
+                self._save({_ROLE_IDS: ids})
+        return [replace(each, id=ids[each.id]) if each.id in ids else each for each in entities]
+
+    def _last_use(self, key: str) -> Record | None:
+        known = [Use(**self._records[_USES + key])] if _USES + key in self._records else []
+        known += [self.directory.uses[key]] if key in self.directory.uses else []
+        return max(known)._asdict() if known else None
+
+    def _answer(self, operation: str, body: Members, caller: Caller) -> bytes:
+        from stator_core.features.access.accounts.calls import Call
+        from stator_core.features.access.accounts.operations import perform
+
+        now = int(self._clock.now())
+        key, noise = caller.access_key, self._noise(64)
+        call = Call(self.account, self._references, key, now, noise, self._last_use)
+        answer = perform(operation, body, call)
+        if call.changes:
+            self._change(call.changes)
+        return orjson.dumps(answer)
+
+    def _change(self, changes: Mapping[tuple[str, str], Entity | None]) -> None:
+        named = {f"{kind}/{name}": entity for (kind, name), entity in changes.items()}
+        records = {name: each.members() if each else None for name, each in named.items()}
+        size = self._size_with(records)
+        try:
+            self._save(records)
+        except StorageFailed as error:
+            logger.error("the account cannot be changed: %s", error)
+            raise InternalServerError("Internal server error") from error
+        self._bytes = size
+        for name, entity in named.items():
+            if entity is None:
+                del self._made[name]
+            else:
+                self._made[name] = entity
+        # A name that is freed goes to what is declared, unless a renaming takes it in another case.
+        freed = [(kind, name) for (kind, name), each in changes.items() if each is None]
+        self._advance(
+            [(kind, name, self._of_declared.find(KINDS[kind], name)) for kind, name in freed]
+            + [(kind, name, each) for (kind, name), each in changes.items() if each is not None]
+        )
+
+    def _advance(self, changes: list[Change]) -> None:
+        before, version = self.account, self._noise(12).hex()
+        self.account = before.changed(changes, version)
+        for kind, name in {(KINDS[kind], name.lower()): None for kind, name, _ in changes}:
+            if old := before.find(kind, name):
+                self._references.remove(old)
+            if new := self.account.find(kind, name):
+                self._references.add(new)
+        self._changes[before.version] = version, changes
+        if len(self._changes) > CHANGES_KEPT_MAX:
+            self._changes.popitem(last=False)
+        self._told = b""
+        self.directory.take(self.account)
+
+    def _size_with(self, records: Mapping[str, Record | None]) -> int:
+        """What makes nothing larger is always taken, and so is the disabling of a key."""
+        before = {name: self._records[name] for name in records if name in self._made}
+        size = self._bytes
+        after = size - _size(before) + _size(records)
+        is_of_keys = all(name in before and name.startswith(Key.KIND) for name in records)
+        if after > max(size, BYTES_MAX) and not is_of_keys and all(records.values()):
+            message = f"Cannot exceed quota for the size of an account: {BYTES_MAX} bytes"
+            raise ServiceError("LimitExceededException", message, "LimitExceeded", 409)
+        return after
+
+    def _save(self, records: Mapping[str, Record | None]) -> None:
+        secret = {} if _SECRET in self._records else {_SECRET: {"secret": self._secret.hex()}}
+        self._records.save({**records, **secret})
+
+    def _publish(self) -> None:
+        version, made = self._noise(12).hex(), self._made.values()
+        self.account = Account.of(self._number, made, self._declared, version, self._secret)
+        self._of_declared = Account.of(self._number, (), self._declared)
+        self._references = References(self.account.entities())
+        self._changes.clear()
+        self._told = b""
+        self.directory.take(self.account)
+
+
+def _size(records: Mapping[str, Record | None]) -> int:
+    """Bytes that they take in one JSON object."""
+    return sum(len(orjson.dumps({name: each})) - 1 for name, each in records.items() if each)
+
+
+def _entities(records: Records) -> dict[str, Entity]:
+    """One that cannot be read is missing, and who names it is refused everything."""
+    made = {}
+    for place, record in records.items():
+        kind, _, name = place.partition("/")
+        try:
+            if kind in KINDS:
+                made[place] = entity_of(kind, name, record)
+        except TypeError as error:
+            logger.error("the record of %s is passed over: %s", place, error)
+    return made

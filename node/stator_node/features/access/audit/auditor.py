@@ -1,0 +1,131 @@
+"""The executor that writes an audit record for each request, refused or not.
+
+A management change is on record before it is carried out, and is answered when its outcome is too,
+or cannot be. All else is recorded when it has ended, and never waits.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import uuid
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from stator_core.errors import ServiceUnavailable
+from stator_core.features.access.audit import event_selection, records
+from stator_core.features.access.audit.event_selection import Body, EventSelector
+from stator_core.features.access.audit.records import AuditEvent, Outcome, Record, Recorder, Who
+from stator_core.model.tables.table import Table
+from stator_node.api.request_ids import RequestIds
+from stator_node.features.access.audit.record_queue import NotRecorded, RecordQueue
+from stator_node.interfaces import Caller, Clock
+from stator_node.pending import Pending, Tasks, as_pending, pass_on, wait
+from stator_node.roles.settings import AuditSettings
+
+log = logging.getLogger(__name__)
+
+Execute = Callable[[str, dict[str, Any], Caller], bytes | Pending[bytes]]
+
+
+class Auditor:
+    """An `interfaces.Executor`."""
+
+    def __init__(
+        self,
+        operations: frozenset[str],
+        execute: Execute,
+        trail: RecordQueue,
+        settings: AuditSettings,
+        tables: Callable[[], Mapping[str, Table]],
+        clock: Clock,
+    ) -> None:
+        self.operations = operations
+        self._execute = execute
+        self._trail = trail
+        self._choice = EventSelector(settings.kinds, settings.tables)
+        self._passed_over = self._choice.passed_over()
+        self._values = settings.values
+        self._tables = tables
+        self._clock = clock
+        self._request_id = RequestIds(os.urandom).next
+        self._tasks = Tasks()
+
+    def execute(self, operation: str, body: Body, caller: Caller) -> bytes | Pending[bytes]:
+        if operation in self._passed_over:
+            return self._execute(operation, body, caller)
+        if operation not in event_selection.DATA and not event_selection.only_reads(
+            operation, body
+        ):
+            return self._tasks.start(self._change(operation, body, caller))
+        note = partial(self._note, operation, body, caller, self._clock.now())
+        try:
+            answer = self._execute(operation, body, caller)
+        except Exception as error:
+            note(error)
+            raise
+        if not isinstance(answer, Pending):
+            note(answer)
+            return answer
+        noted: Pending[bytes] = Pending()
+
+        def ended(done: Pending[bytes]) -> None:
+            note(done.error or done.result())
+            pass_on(noted, done)
+
+        answer.listen(ended)
+        return noted
+
+    def _note(
+        self, operation: str, body: Body, caller: Caller, at: float, end: bytes | BaseException
+    ) -> None:
+        try:
+            if isinstance(end, BaseException):
+                outcome = records.failed(end)
+            else:
+                outcome = records.answered(operation, end)
+            if self._choice.takes(operation, body, is_refused=outcome.is_refused):
+                self._trail.offer(self._record(self._act(operation, body, caller, at), outcome))
+        except Exception:  # The request has been carried out, and must be answered.
+            log.exception("no record could be made of a %s", operation)
+            self._trail.dropped += 1
+
+    async def _change(self, operation: str, body: Body, caller: Caller) -> bytes:
+        act = self._act(operation, body, caller, self._clock.now())
+        try:
+            await self._trail.insist(self._record(act, None))
+        except NotRecorded as why:
+            refusal = ServiceUnavailable(
+                f"{operation} was not carried out, because it cannot be put on record: {why}"
+            )
+            self._trail.offer(self._ending(act, records.failed(refusal)))
+            raise refusal from None
+        try:
+            answer = await wait(as_pending(self._execute(operation, body, caller)))
+        except Exception as error:
+            await self._conclude(act, records.failed(error))
+            raise
+        await self._conclude(act, Outcome(answer))
+        return answer
+
+    async def _conclude(self, act: AuditEvent, outcome: Outcome) -> None:
+        with suppress(NotRecorded):
+            await self._trail.insist(self._ending(act, outcome), keeps=True)
+
+    def _ending(self, act: AuditEvent, outcome: Outcome) -> Record:
+        return self._record(act._replace(at=self._clock.now()), outcome)
+
+    def _act(self, operation: str, body: Body, caller: Caller, at: float) -> AuditEvent:
+        receipt, (address, _, agent) = caller.receipt, caller.origin
+        request_id = (receipt and receipt.request_id) or self._request_id()
+        if receipt is not None:
+            receipt.request_id = request_id
+        who = Who(
+            caller.principal, caller.access_key, caller.account, caller.region, address, agent
+        )
+        return AuditEvent(operation, body, who, at, request_id.decode())
+
+    def _record(self, act: AuditEvent, outcome: Outcome | None) -> Record:
+        return Recorder(self._tables(), self._values).record(act, outcome, str(uuid.uuid4()))

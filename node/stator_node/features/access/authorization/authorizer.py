@@ -1,0 +1,132 @@
+"""The authorizer: an executor that passes on what the caller may do, and refuses the rest.
+
+Only the servers call it, and Regions for what they forward, so what processes ask of each other is
+not evaluated again. The usual request on items takes the fast path (`fast_path.py`), which can only
+let through. Whatever it does not goes to `full_evaluation.py`, which is not even imported until it
+is needed.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final
+
+from stator_core.features.access.authorization.leading_keys import OF_BATCHES, OF_ONE_TABLE, UNUSUAL
+from stator_core.services import SCALING, named
+from stator_node.features.access.accounts.account_cache import AccountCache
+from stator_node.features.access.authorization.definitions import (
+    EXPLAIN_OPERATIONS,
+    POLICY_MEMBERS,
+    LookUp,
+    Place,
+)
+from stator_node.interfaces import Caller, Clock, Executor, RefusalCallback, ignore_refusal
+from stator_node.pending import Pending
+from stator_node.roles.gateway import KnownTables
+
+if TYPE_CHECKING:
+    from stator_core.model.policies.principal import Principal
+    from stator_node.features.access.authorization.fast_path import FastPath
+    from stator_node.features.access.authorization.full_evaluation import FullEvaluation
+
+__all__ = ["Authorizer", "KnownTables", "LookUp", "Place"]
+
+KEPT_MAX: Final = 8_192  # fast paths, and as many plans
+# These can touch a table in another Region, whose policy binds administrators too.
+_ACROSS_REGIONS: Final = frozenset(
+    (
+        *("UpdateTable", "UpdateTimeToLive", "UpdateTableReplicaAutoScaling"),
+        *("CreateGlobalTable", "UpdateGlobalTable", "UpdateGlobalTableSettings"),
+        *("RestoreTableToPointInTime", "StatorRestore", "StatorUpdateReplication"),
+        *named(SCALING, "RegisterScalableTarget", "PutScalingPolicy", "PutScheduledAction"),
+        *named(SCALING, "DeregisterScalableTarget", "DeleteScalingPolicy", "DeleteScheduledAction"),
+    )
+)
+
+
+class Authorizer:
+    """An `interfaces.Executor`."""
+
+    def __init__(
+        self,
+        executor: Executor,
+        known: KnownTables,
+        directory: AccountCache,
+        place: Place,
+        clock: Clock,
+        turned_away: RefusalCallback = ignore_refusal,
+        look_up: LookUp | None = None,
+        kept_max: int = KEPT_MAX,
+    ) -> None:
+        self._look_up = look_up
+        self._kept_max = kept_max
+        self.operations = executor.operations | EXPLAIN_OPERATIONS
+        self._execute = executor.execute
+        self._known = known
+        self._directory = directory
+        self._place = place
+        self._others = place.others or ()
+        self._always_evaluated = EXPLAIN_OPERATIONS.union(POLICY_MEMBERS)
+        if place.others is not None:
+            self._always_evaluated |= _ACROSS_REGIONS
+        self._clock = clock
+        self._turned_away = turned_away
+        self._fast_paths: dict[tuple[Principal | None, str, str, str | None], FastPath] = {}
+        directory.watch(self._fast_paths.clear)
+
+    def execute(
+        self, operation: str, body: dict[str, Any], caller: Caller
+    ) -> bytes | Pending[bytes]:
+        principal = caller.principal
+        if principal is None and not self._known.with_policies:
+            if operation not in self._always_evaluated or (
+                operation in POLICY_MEMBERS and POLICY_MEMBERS[operation] not in body
+            ):
+                return self._execute(operation, body, caller)
+        try:
+            if caller.region in self._others:
+                passes = False
+            elif operation in OF_ONE_TABLE:
+                name, index = body["TableName"], body.get("IndexName")
+                fast_path = self._fast_paths.get((principal, operation, name, index))
+                if fast_path is None or fast_path.table is not self._known.tables[name]:
+                    fast_path = self._fast_path(principal, operation, name, index)
+                passes = fast_path.passes(body, caller)
+            else:
+                passes = operation in OF_BATCHES and self._batch_passes(operation, body, caller)
+        except UNUSUAL:
+            passes = False
+        if passes:
+            return self._execute(operation, body, caller)
+        return self._full_evaluation.execute(operation, body, caller)
+
+    def _batch_passes(self, operation: str, body: dict[str, Any], caller: Caller) -> bool:
+        parts = body["RequestItems"].items()
+        return bool(parts) and all(
+            self._fast_path(caller.principal, operation, name, None).passes(part, caller)
+            for name, part in parts
+        )
+
+    def _fast_path(
+        self, who: Principal | None, operation: str, name: str, index: str | None
+    ) -> FastPath:
+        """Raises KeyError for what is not the name of a table, or of an index that is read."""
+        table, fast_path = (
+            self._known.tables[name],
+            self._fast_paths.get((who, operation, name, index)),
+        )
+        if fast_path is None or fast_path.table is not table:
+            fast_path = self._full_evaluation.fast_path(who, operation, table, index)
+            if len(self._fast_paths) >= self._kept_max:
+                del self._fast_paths[next(iter(self._fast_paths))]
+            self._fast_paths[who, operation, name, index] = fast_path
+        return fast_path
+
+    @cached_property
+    def _full_evaluation(self) -> FullEvaluation:
+        from stator_node.features.access.authorization.full_evaluation import FullEvaluation
+
+        parts = self._known, self._directory, self._place, self._clock
+        return FullEvaluation(
+            self._execute, *parts, self._turned_away, self._kept_max, self._look_up
+        )

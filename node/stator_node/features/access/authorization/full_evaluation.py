@@ -1,0 +1,296 @@
+"""Full evaluation: parses a request, checks each required permission, and refuses as AWS does.
+
+What is signed for another Region is evaluated here by the caller's own policies, and there by the
+table's (`links/callers.py`). What else a request touches is looked up first (`resource_lookup.py`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from functools import lru_cache, partial
+from typing import Any, Final
+
+import orjson
+
+from stator_core.errors import AccessDeniedException, DynamoDBError
+from stator_core.features.access.authorization import evaluator, one_region, requester, statements
+from stator_core.features.access.authorization.leading_keys import OF_BATCHES, OF_ONE_TABLE
+from stator_core.features.access.authorization.lookups import Found, completed, found_of
+from stator_core.features.access.authorization.operations import (
+    OF_THE_ACCOUNT,
+    READERS,
+    permissions_in_account,
+)
+from stator_core.features.access.authorization.required import (
+    TABLE,
+    Body,
+    Lookup,
+    Permission,
+    TableLookup,
+)
+from stator_core.features.access.authorization.shapes import Shapes
+from stator_core.model.policies.context import Context
+from stator_core.model.policies.principal import Principal, administrator
+from stator_core.model.tables.arn import region_in_arns, table_arn
+from stator_core.model.tables.table import Table
+from stator_core.requests.members.return_values import NONE
+from stator_core.requests.tables.resource_policies import CONFIRM
+from stator_core.requests.transactions.actions import cancelled, reason_of
+from stator_core.services import IAM, MONITORING
+from stator_node.api.origins import connection_keys
+from stator_node.engine.operations.items import Answer
+from stator_node.features.access.accounts.account_cache import AccountCache
+from stator_node.features.access.authorization import explain
+from stator_node.features.access.authorization.definitions import (
+    EXPLAIN_OPERATIONS,
+    POLICY_MEMBERS,
+    LookUp,
+    Place,
+)
+from stator_node.features.access.authorization.fast_path import FastPath, fast_path_of
+from stator_node.features.access.authorization.resource_lookup import as_authorized
+from stator_node.features.global_tables.links.callers import is_stand_in
+from stator_node.interfaces import Caller, Clock, RefusalCallback
+from stator_node.pending import Tasks, as_pending, then, wait
+from stator_node.roles.gateway import KnownTables
+
+TABLE_LOOKUPS_MAX: Final = (
+    8  # Each keeps the plans of statements, and a client may sign for any Region.
+)
+_IN_NO_REGION: Final = (f"{MONITORING}:", f"{IAM}:")
+Refusals = dict[int, tuple[Permission, AccessDeniedException]]  # by the number of the statement
+
+
+class FullEvaluation:
+    def __init__(
+        self,
+        execute: Callable[[str, Body, Caller], Answer],
+        known: KnownTables,
+        directory: AccountCache,
+        place: Place,
+        clock: Clock,
+        turned_away: RefusalCallback,
+        plans_max: int,
+        look_up: LookUp | None,
+    ) -> None:
+        self._execute = execute
+        self._known = known
+        self._directory = directory
+        self._place = place
+        self._clock = clock
+        self._turned_away = turned_away
+        self._look_up = look_up
+        self._tasks = Tasks()
+        self._evaluator = evaluator.Evaluator(plans_max)
+        self._shapes = Shapes()
+        self._administrator = administrator(place.account)
+        self._table_lookup = lru_cache(TABLE_LOOKUPS_MAX)(self._new_table_lookup)
+        directory.watch(self._evaluator.plans.clear)
+
+    def fast_path(
+        self, who: Principal | None, operation: str, table: Table, index: str | None
+    ) -> FastPath:
+        """Raises KeyError for an index that is not there, or that the operation ignores."""
+        read = table if index is None else table.index(index)
+        if read is None or (index is not None and operation not in ("Query", "Scan")):
+            raise KeyError(index)
+        table_lookup, schema = self._own_table_lookup(), read.key_schema
+        need = table_lookup.on_table(operation, table.name, index=index)
+        plan = self._evaluator.plan_of(who or self._administrator, need)
+        shared = partial(
+            self._shapes.keys_of, operation, table_lookup, (table.key_names, schema.names)
+        )
+        if operation in OF_BATCHES:
+            return fast_path_of(plan, table, schema, OF_BATCHES[operation], None, self._clock)
+        return fast_path_of(plan, table, schema, OF_ONE_TABLE[operation], shared, self._clock)
+
+    def execute(self, operation: str, body: Body, caller: Caller) -> Answer:
+        """Raises AccessDeniedException, and what the operation's parser raises."""
+        if operation in EXPLAIN_OPERATIONS:
+            parts = self._directory.account(), self._own_table_lookup(), self._evaluator
+            return explain.answer(operation, body, caller, *parts, self._clock.now())
+        with self._counting(operation, body):
+            table_lookup = self._table_lookup_of(operation, caller)
+            if caller.principal is None and (table_lookup.is_remote or operation not in READERS):
+                needs = []
+            else:
+                needs = self._permissions(operation, body, caller, table_lookup)
+        # Only a table has a policy that can bind an administrator.
+        asked = dict.fromkeys(it.lookup for it in needs)
+        if lookups := [it for it in asked if it and (caller.principal or it.kind == TABLE)]:
+            return self._tasks.start(
+                self._after(lookups, operation, body, caller, table_lookup, needs)
+            )
+        return self._authorized(operation, body, caller, table_lookup, needs)
+
+    async def _after(
+        self,
+        lookups: list[Lookup],
+        operation: str,
+        body: Body,
+        caller: Caller,
+        table_lookup: TableLookup,
+        needs: list[Permission],
+    ) -> bytes:
+        with self._counting(operation, body):
+            found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
+            needs = list(completed(needs, found, self._place.account))
+        return await wait(
+            as_pending(self._authorized(operation, body, caller, table_lookup, needs))
+        )
+
+    async def _found(self, lookups: list[Lookup], caller: Caller) -> list[Found]:
+        if self._look_up is None:
+            return [None] * len(lookups)
+        answer = await wait(as_pending(self._look_up({"Lookups": [*map(list, lookups)]}, caller)))
+        return [*map(found_of, orjson.loads(answer)["Found"])]
+
+    def _authorized(
+        self,
+        operation: str,
+        body: Body,
+        caller: Caller,
+        table_lookup: TableLookup,
+        needs: list[Permission],
+    ) -> Answer:
+        with self._counting(operation, body):
+            refused = self._refusals(operation, body, caller, table_lookup, needs) if needs else {}
+        if refused:
+            return self._partly(operation, body, caller, refused)
+        who = caller.principal
+        if operation in requester.OPERATIONS and who is not None and not is_stand_in(who):
+            setting = connection_keys(caller, self._clock.now(), table_lookup.region)
+            body = requester.with_requester(body, who, setting)
+        return self._execute(operation, body, caller)
+
+    @contextmanager
+    def _counting(self, operation: str, body: Body) -> Iterator[None]:
+        try:
+            yield
+        except DynamoDBError as error:
+            self._turned_away(operation, body, error)
+            raise
+
+    def _refusals(
+        self,
+        operation: str,
+        body: Body,
+        caller: Caller,
+        table_lookup: TableLookup,
+        needs: list[Permission],
+    ) -> Refusals:
+        """Of a batch's statements. Raises DynamoDBError where the whole request is refused."""
+        principal, now = caller.principal or self._administrator, self._clock.now()
+        refused: Refusals = {}
+        settings: dict[str, Context] = {}
+        for need in needs:
+            region = need.requested_region or need.region or table_lookup.region
+            if region not in settings:
+                settings[region] = connection_keys(caller, now, region)
+            error = self._evaluator.refusal(principal, need, settings[region])
+            if error is not None and operation not in (statements.BATCH, statements.TRANSACTION):
+                raise error
+            if error is not None:
+                refused.setdefault(need.member, (need, error))
+        if refused and operation == statements.TRANSACTION:
+            numbers = range(len(body["TransactStatements"]))
+            raise cancelled([reason_of(refused[n][1]) if n in refused else None for n in numbers])
+        document = body.get(POLICY_MEMBERS[operation]) if operation in POLICY_MEMBERS else None
+        if document is not None and not table_lookup.is_remote:
+            evaluator.check_principals(document, self._directory.account())
+            evaluator.check_effective(document, needs[-1].resource, self._place.account)
+            if operation == "PutResourcePolicy" and not body.get(CONFIRM):
+                evaluator.check_not_shut_out(
+                    principal, needs[0], document, settings[needs[0].region]
+                )
+        return refused
+
+    def _permissions(
+        self, operation: str, body: Body, caller: Caller, table_lookup: TableLookup
+    ) -> list[Permission]:
+        principal = caller.principal or self._administrator
+        if operation in READERS:
+            needs = READERS[operation](body, table_lookup)
+            if self._are_regions_one(operation) and any(it.table is None for it in needs):
+                for region in one_region.denied_in(principal):
+                    there = READERS[operation](body, replace(table_lookup, region=region))
+                    needs += one_region.renamed(needs, there, table_lookup.region)
+            return needs
+        if operation in OF_THE_ACCOUNT:
+            return permissions_in_account(
+                operation, body, self._directory.account(), caller.access_key
+            )
+        raise AccessDeniedException(
+            f"User: {principal.arn} is not authorized to perform: {operation} on resource: * "
+            "because only administrators may"
+        )
+
+    def _partly(self, operation: str, body: Body, caller: Caller, refused: Refusals) -> Answer:
+        """The other statements of the batch run."""
+        rest = [each for number, each in enumerate(body["Statements"]) if number not in refused]
+        if not rest:
+            is_counted = (body.get("ReturnConsumedCapacity") or NONE) != NONE
+            none = b'{"Responses":[],"ConsumedCapacity":[]}' if is_counted else b'{"Responses":[]}'
+            return _with_refusals(refused, none)
+        answer = self._execute(operation, {**body, "Statements": rest}, caller)
+        return then(as_pending(answer), partial(_with_refusals, refused))
+
+    def _are_regions_one(self, operation: str) -> bool:
+        """`--strict` keeps apart only what belongs to a table, and not for Stator's operations."""
+        place = self._place
+        is_apart = place.is_strict and not operation.startswith(("Stator", *_IN_NO_REGION))
+        return place.others is None and not is_apart
+
+    def _table_lookup_of(self, operation: str, caller: Caller) -> TableLookup:
+        place, signed = self._place, region_in_arns(caller.region)
+        if place.others is not None:
+            is_remote = caller.region in place.others and operation not in OF_THE_ACCOUNT
+            return (
+                self._table_lookup(caller.region, caller.region)
+                if is_remote
+                else self._own_table_lookup()
+            )
+        if self._are_regions_one(operation):
+            principal = caller.principal or self._administrator
+            return self._table_lookup(
+                one_region.evaluated_in(principal, place.region, signed), signed
+            )
+        return self._table_lookup(signed, signed)
+
+    def _own_table_lookup(self) -> TableLookup:
+        return self._table_lookup(self._place.region, self._place.region)
+
+    def _new_table_lookup(self, region: str, signed: str) -> TableLookup:
+        others, where = self._place.others, (self._place.account, region, signed)
+        if others is not None and region in others:
+            find = partial(self._replica, region)
+            return TableLookup(find, tuple, *where, has_regions=True, is_remote=True)
+        return TableLookup(self._table, lambda: self._known.tables, *where, others is not None)
+
+    def _table(self, name: str) -> Table | None:
+        table = self._known.tables.get(name)
+        if table is None:
+            self._known.check_informed()
+        return table and as_authorized(table)
+
+    def _replica(self, region: str, name: str) -> Table | None:
+        """Another Region's table has the keys of this one's only if they are one global table."""
+        table = self._known.tables.get(name)
+        if table is None or table.replication is None:
+            return None
+        if all(peer.region != region for peer in table.replication.peers):
+            return None
+        arn, own = table_arn(region, self._place.account, name), table.replication
+        peers = (replace(it, region=own.region) if it.region == region else it for it in own.peers)
+        seen_there = replace(own, region=region, peers=tuple(peers))
+        return table.changed(arn=arn, tags=(), policies=(), replication=seen_there)
+
+
+def _with_refusals(refused: Refusals, answer: bytes) -> bytes:
+    response: dict[str, Any] = orjson.loads(answer)
+    for number, (need, error) in sorted(refused.items()):
+        name = need.resource.split("/")[1]
+        response["Responses"].insert(number, {"Error": reason_of(error), "TableName": name})
+    return orjson.dumps(response)

@@ -1,0 +1,97 @@
+"""Looks up the ARNs, tags and policies that gateways need to authorize. Runs with the catalog.
+
+    asked      {"Lookups": [[REGION, KIND, NAME]]}
+    answered   {"Found": [[[ARN, TAGS, POLICY]], or why the Region is away, or null]}
+
+Another Region is sent {"resources": [[KIND, NAME]]}. An earlier release ignores that member.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, Final
+
+import orjson
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.access.authorization.lookups import Resource
+from stator_core.features.access.authorization.required import EVERY, TABLE, Lookup
+from stator_core.model.tables.table import ResourcePolicy, Table
+from stator_node.features.backups.jobs.rehearsals import SCRATCH
+from stator_node.interfaces import AskRegion, Caller
+from stator_node.pending import Pending, Tasks
+
+MESSAGE: Final = "resources"
+ANSWER_SECONDS: Final = 3.0
+# A rehearsal's table has all items of another, and none of the Denies that name that one.
+_OF_REHEARSALS: Final = ResourcePolicy(
+    '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*",'
+    '"Condition":{"StringNotEquals":{"aws:PrincipalType":"Account"}}}}',
+    "0",
+)
+
+Members = dict[str, Any]
+Finder = Callable[[str], Iterable[Resource]]
+
+
+def as_authorized(table: Table) -> Table:
+    is_rehearsal = table.name == SCRATCH + table.table_id
+    return table.changed(policies=(_OF_REHEARSALS,)) if is_rehearsal else table
+
+
+class ResourceLookup:
+    """`finders` has a function for each kind but tables. `ask_region` is None without Regions."""
+
+    def __init__(
+        self,
+        tables: Mapping[str, Table],
+        region: str,
+        finders: Mapping[str, Finder],
+        ask_region: AskRegion | None,
+    ) -> None:
+        self._finders = {**finders, TABLE: self._tables_named}
+        self._ask_region = ask_region
+        self._tables = tables
+        self._region = region
+        self._tasks = Tasks()
+
+    def look_up(self, body: Members, _: Caller) -> Pending[bytes]:
+        """The operation `LOOK_UP`."""
+        return self._tasks.start(self._look_up([Lookup(*each) for each in body["Lookups"]]))
+
+    async def receive(self, _sender: str, asked: list[list[str]]) -> Members:
+        """Another Region's `MESSAGE`."""
+        return {MESSAGE: [self._find(kind, name) for kind, name in asked]}
+
+    async def _look_up(self, lookups: list[Lookup]) -> bytes:
+        by_region: dict[str, list[Lookup]] = {}
+        for each in lookups:
+            by_region.setdefault(each.region, []).append(each)
+        found: dict[Lookup, Any] = {}
+        answers = await asyncio.gather(*(self._ask(*each) for each in by_region.items()))
+        for asked, answer in zip(by_region.values(), answers, strict=True):
+            found |= zip(asked, answer, strict=True)
+        return orjson.dumps({"Found": [found[each] for each in lookups]})
+
+    async def _ask(self, region: str, lookups: list[Lookup]) -> list[Any]:
+        asked = [[each.kind, each.name] for each in lookups]
+        if region in ("", self._region):
+            return [self._find(*each) for each in asked]
+        try:
+            async with asyncio.timeout(ANSWER_SECONDS):
+                answer = self._ask_region and await self._ask_region(region, {MESSAGE: asked})
+        except TimeoutError:
+            return [f"Region {region} does not answer in time"] * len(asked)
+        except DynamoDBError as error:
+            return [str(error)] * len(asked)
+        return (answer or {}).get(MESSAGE) or [None] * len(asked)
+
+    def _find(self, kind: str, name: str) -> list[tuple[Any, ...]] | None:
+        find = self._finders.get(kind)
+        return None if find is None else [tuple(each) for each in find(name)]
+
+    def _tables_named(self, name: str) -> Iterable[Resource]:
+        for each in self._tables if name == EVERY else {name} & self._tables.keys():
+            table = as_authorized(self._tables[each])
+            yield Resource(table.arn, table.tags, table.policy_text(None))

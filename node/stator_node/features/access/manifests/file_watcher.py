@@ -1,0 +1,94 @@
+"""Loads the access files into the `AccountStore` at the start and after each change.
+
+Invariant: a change is taken when two looks in a row have found the same files, and only if all of
+it is sound. So a file that is being written, or has become bad, changes nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final
+
+from stator_core.features.access.accounts.entities import Members
+from stator_node.features.access.accounts.account_store import AccountStore
+from stator_node.features.access.manifests.documents import FileRefused
+from stator_node.features.access.manifests.files import files_of, read
+
+logger = logging.getLogger(__name__)
+
+LOOK_SECONDS: Final = 0.5
+
+_Seen = dict[Path, tuple[int, ...]] | str  # a text: why the folder cannot be read
+
+
+class AccessFiles:
+    """A file or folder. Raises FileRefused. `number`: the 12 digits of the account."""
+
+    def __init__(self, path: Path, number: str) -> None:
+        self._path, self._number = path, number
+        self._opened: set[Path] = set()
+        self._declaration = read(path, number, self._opened)
+        self._seen = self._now()
+        self._last_read: _Seen | None = None
+
+    def hand_to(self, book: AccountStore, is_administrators: Callable[[str], bool]) -> None:
+        """Now, and after each change that `run` finds."""
+        self._store, self._is_administrators = book, is_administrators
+        self._declare(self._declaration)
+
+    async def run(self) -> None:
+        while True:
+            await asyncio.sleep(LOOK_SECONDS)
+            try:
+                self.take(await asyncio.to_thread(self.look))
+            except Exception:
+                # A bug that one version brings out must not hide the next, which may revoke a key.
+                logger.exception("access unchanged: %s could not be read", self._path)
+
+    def look(self) -> Members | None:
+        """The declaration, if there is a new one. It reads files, and touches nothing else."""
+        before, self._seen = self._seen, self._now()
+        if self._seen != before or self._seen == self._last_read:
+            return None
+        declaration, refusal, self._opened = None, None, set()
+        try:
+            declaration = read(self._path, self._number, self._opened)
+        except FileRefused as refused:
+            refusal = refused
+        finally:
+            self._last_read, self._seen = self._seen, self._now()
+        if self._seen != self._last_read:  # It has changed meanwhile, or names other files now.
+            self._last_read = None
+            return None
+        if refusal is not None:
+            logger.error("access unchanged: %s", refusal)
+        return declaration
+
+    def take(self, declaration: Members | None) -> None:
+        if declaration is not None and declaration != self._declaration:
+            self._declare(declaration)
+            logger.info("access reloaded from %s", self._path)
+
+    def _now(self) -> _Seen:
+        try:
+            return {file: _stamp(file) for file in {*files_of(self._path), *self._opened}}
+        except FileRefused as refused:
+            return str(refused)
+
+    def _declare(self, declaration: Members) -> None:
+        self._declaration = declaration
+        for problem in self._store.declare(declaration):
+            logger.error("%s: %s %s: %s", self._path, problem.kind, problem.name, problem.message)
+        for key_id in filter(self._is_administrators, declaration.get("keys", ())):
+            logger.error("%s is an administrator's key too, so no policy holds for it", key_id)
+
+
+def _stamp(file: Path) -> tuple[int, ...]:
+    try:
+        found = file.stat()
+    except (OSError, ValueError):
+        return ()
+    return found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns

@@ -1,0 +1,264 @@
+"""Reads access files and folders: Kubernetes manifests, the short form, and policy files.
+
+    policies: {NAME: DOCUMENT}
+    groups, roles: {NAME: SPEC}
+    users: {NAME: SPEC, with keys: [{id, secret, disabled, expiresAt}]}
+    providers: {URL: {audiences, jwks}}
+
+Invariant: one flaw refuses everything. There is no status here in which to show it.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final
+
+from stator_core.features.access.manifests.declaring import declare
+from stator_core.features.access.manifests.manifest import (
+    GROUP,
+    KEY,
+    KEY_ID,
+    KINDS,
+    POLICY,
+    ROLE,
+    SECRET_KEY,
+    USER,
+    Flaw,
+    Manifest,
+    entries_of,
+    secret_name,
+)
+from stator_node.features.access.manifests.documents import (
+    FileRefused,
+    Items,
+    Members,
+    Place,
+    documents,
+    place_of,
+)
+from stator_node.features.access.manifests.providers import provider_of
+
+BYTES_MAX: Final = 4 << 20  # of all files
+FILES_MAX: Final = 1_000
+SUFFIXES: Final = (".yaml", ".yml", ".json")
+
+_PROVIDER: Final = "provider"
+_SECTIONS: Final = {
+    "policies": POLICY,
+    "groups": GROUP,
+    "users": USER,
+    "roles": ROLE,
+    "providers": _PROVIDER,
+}
+_DOCUMENT_OF: Final = {POLICY: "document", ROLE: "trust", _PROVIDER: "jwks"}
+_OTHER_KINDS: Final = [
+    "Table",
+    "StoragePool",
+    "Partition",
+    "Backup",
+    "ScheduledBackup",
+    "Restore",
+    "Rehearsal",
+    "GlobalTable",
+]
+_OBJECT_MEMBERS: Final = ("apiVersion", "kind", "metadata", "spec", "status")
+_FILE_NAME: Final = re.compile(r"file://(.+)|([^{\n]+\.(?:json|ya?ml))", re.IGNORECASE)
+
+
+def read(path: Path, number: str, opened: set[Path]) -> dict[str, Any]:
+    """The declaration for that account. `opened` gets every file tried. Raises FileRefused."""
+    reading = _Reading(opened)
+    for file in files_of(path):
+        for document in reading.documents(file, Place(str(file))):
+            reading.take(document, file, file != path)
+    manifests = list(reading.manifests())
+    declared = declare(manifests, number)
+    # A flaw of a policy is also one of its users.
+    for manifest, flaw in sorted(declared.flaws.items(), key=lambda each: each[1].is_inherited):
+        assert isinstance(manifest.spec, Members)
+        raise FileRefused(place_of(manifest.spec, flaw.path), f"{manifest}: {flaw}")
+    for url, spec in reading.providers:
+        name, members = provider_of(url, spec, number)
+        if declared.members.setdefault("providers", {}).setdefault(name, members) is not members:
+            raise FileRefused(spec.place, f"provider {name} is there twice")
+    return declared.members
+
+
+def files_of(path: Path) -> list[Path]:
+    """The file, or those in and below the folder that are not hidden. Raises FileRefused."""
+    if not os.path.isdir(path):
+        return [path]
+
+    def failed(error: OSError) -> None:
+        raise FileRefused(Place(str(error.filename)), str(error.strerror))
+
+    found: list[Path] = []
+    seen = 0
+    for folder, folders, names in os.walk(path, onerror=failed, followlinks=True):
+        folders[:] = [name for name in folders if not name.startswith(".")]
+        found += [
+            Path(folder, name)
+            for name in names
+            if name.lower().endswith(SUFFIXES) and not name.startswith((".", "~"))
+        ]
+        if (seen := seen + len(names) + 1) > FILES_MAX:
+            raise FileRefused(Place(str(path)), f"holds more than {FILES_MAX} files and folders")
+    if not found:
+        raise FileRefused(Place(str(path)), f"holds no file that ends in {', '.join(SUFFIXES)}")
+    return sorted(found)
+
+
+def _content_of(file: Path) -> bytes:
+    """At most a byte too many. Raises OSError."""
+    if file.exists() and not file.is_file():  # A pipe would wait for ever.
+        raise OSError(0, "Not a regular file")
+    with file.open("rb") as opened:
+        return opened.read(BYTES_MAX + 1)
+
+
+def _is_key_set(document: Members) -> bool:
+    keys = document.get("keys") if len(document) == 1 else None
+    return isinstance(keys, list) and all(isinstance(key, dict) and "kty" in key for key in keys)
+
+
+def _inner(outer: Members, key: str) -> Members:
+    """A copy of the mapping under that key, which begins at the key. Raises FileRefused."""
+    place, given = outer.places.get(key, outer.place), outer.get(key)
+    if given is not None and not isinstance(given, Members):
+        raise FileRefused(place, f"{key} must be a mapping, with lines of `name: value`")
+    inner = Members(place)
+    if given is not None:
+        for name, value in given.items():
+            inner.put(name, value, given.places[name])
+    return inner
+
+
+class _Reading:
+    """What has been found so far."""
+
+    def __init__(self, opened: set[Path]) -> None:
+        self._opened = opened
+        self._bytes = 0
+        self._parsed: dict[Path, list[Any]] = {}
+        self._found: list[tuple[str, str, Members, str]] = []  # kind, name, spec, namespace
+        self._secrets: dict[tuple[str, str], Members] = {}  # by namespace and name
+        self._keys: list[Manifest] = []  # of the short form
+        self.providers: list[tuple[str, Members]] = []
+
+    def documents(self, file: Path, named_at: Place) -> list[Any]:
+        if file not in self._parsed:
+            self._opened.add(file)
+            try:
+                content = _content_of(file)
+            except (OSError, ValueError) as error:
+                whose = "" if named_at.file == str(file) else f"{file}: "
+                cause = getattr(error, "strerror", error)
+                raise FileRefused(named_at, f"{whose}{cause}") from None
+            self._bytes += len(content)
+            if self._bytes > BYTES_MAX:
+                raise FileRefused(Place(str(file)), f"all files may have {BYTES_MAX} bytes")
+            self._parsed[file] = documents(content, str(file))
+        return self._parsed[file]
+
+    def take(self, document: Any, file: Path, is_in_folder: bool) -> None:
+        place = getattr(document, "place", Place(str(file), 1))
+        if isinstance(document, Items):
+            for each in document:
+                self.take(each, file, is_in_folder)
+        elif not isinstance(document, Members):
+            raise FileRefused(place, f"expected a manifest, or {', '.join(_SECTIONS)}")
+        elif "kind" in document or "apiVersion" in document:
+            self._take_object(document, file)
+        elif is_in_folder and _is_key_set(document):
+            pass  # A provider names it.
+        elif "Statement" not in document:
+            self._take_short(document, file)
+        elif not is_in_folder:
+            raise FileRefused(place, "this is a policy; give the file or folder that has its users")
+
+    def manifests(self) -> Iterator[Manifest]:
+        for kind, name, spec, namespace in self._found:
+            secret = None
+            if kind == KEY:
+                wanted = secret_name(name, spec)
+                found = self._secrets.get((namespace, wanted)) or self._secrets.get(("", wanted))
+                if found is None:
+                    cause = f"{kind} {name}: add the Secret {wanted}; only an operator makes one"
+                    raise FileRefused(place_of(spec, ["secretName"]), cause)
+                try:
+                    secret = entries_of(found)
+                except Flaw as flaw:
+                    raise FileRefused(place_of(found, flaw.path), str(flaw)) from None
+            yield Manifest(kind, name, spec, secret)
+        yield from self._keys
+
+    def _take_object(self, body: Members, file: Path) -> None:
+        kind, version = str(body.get("kind")), str(body.get("apiVersion"))
+        if kind.endswith("List") and "items" in body:
+            self.take(body["items"], file, False)
+            return
+        if kind not in (*KINDS, "Secret"):
+            is_ours = version.startswith("stator.dev") or kind.lower().startswith("access")
+            if "kind" not in body or (is_ours and kind not in _OTHER_KINDS):
+                cause = f"kind must be one of {', '.join(KINDS)}"
+                raise FileRefused(place_of(body, ["kind"]), cause)
+            return
+        metadata = _inner(body, "metadata")
+        name, namespace = metadata.get("name"), str(metadata.get("namespace") or "")
+        if not isinstance(name, str):
+            raise FileRefused(metadata.place, f"{kind} needs a metadata.name")
+        if kind == "Secret":
+            if self._secrets.setdefault((namespace, name), body) is not body:
+                raise FileRefused(body.place, f"Secret {name} is there twice")
+            return
+        for member in body:
+            if member not in _OBJECT_MEMBERS:
+                raise FileRefused(body.places[member], f"{member} is unknown; is it of the spec?")
+        self._add(kind, name, _inner(body, "spec"), file, namespace)
+
+    def _take_short(self, document: Members, file: Path) -> None:
+        for section in document:
+            if section not in _SECTIONS:
+                cause = f"expected a manifest with a kind, or {', '.join(_SECTIONS)}"
+                raise FileRefused(document.places[section], cause)
+            kind, named = _SECTIONS[section], _inner(document, section)
+            for name, given in named.items():
+                if kind == POLICY:
+                    spec = Members(named.places[name])
+                    spec.put("document", given, spec.place)
+                else:
+                    spec = _inner(named, name)
+                if kind == USER and "keys" in spec:
+                    self._take_keys(name, spec.pop("keys"), spec.places.pop("keys"))
+                self._add(kind, name, spec, file, "")
+
+    def _take_keys(self, user: str, keys: Any, place: Place) -> None:
+        for key in keys if isinstance(keys, list) else [keys] if keys else []:
+            if not isinstance(key, Members) or not all(
+                isinstance(key.get(each), str) for each in ("id", "secret")
+            ):
+                raise FileRefused(getattr(key, "place", place), "a key needs an id and a secret")
+            spec = Members(key.place)
+            for name in [each for each in key if each not in ("id", "secret")]:
+                spec.put(name, key[name], key.places[name])
+            spec.put("user", user, key.place)
+            secret = {KEY_ID: key["id"], SECRET_KEY: key["secret"]}
+            self._keys.append(Manifest(KEY, key["id"], spec, secret))
+
+    def _add(self, kind: str, name: str, spec: Members, file: Path, namespace: str) -> None:
+        member = _DOCUMENT_OF.get(kind, "")
+        given = spec.get(member)
+        if isinstance(given, str) and (named := _FILE_NAME.fullmatch(given.strip())):
+            beside = file.parent / (named[1] or named[2])
+            found = self.documents(beside, spec.places[member])
+            if len(found) != 1 or not isinstance(found[0], Members):
+                what = "key set" if kind == _PROVIDER else "policy"
+                raise FileRefused(Place(str(beside)), f"must hold one {what}")
+            spec.put(member, found[0], found[0].place)
+        if kind == _PROVIDER:
+            self.providers.append((name, spec))
+        else:
+            self._found.append((kind, name, spec, namespace))

@@ -1,0 +1,379 @@
+"""The archive manager: opens and ends timelines, and retains points in time on them.
+
+A table's descriptor names the timeline that it feeds. Each round reads the partitions' progress,
+and tells them how far to checkpoint; what touches the store is in `timeline_maintenance.py`.
+Invariants: a timeline is on record before a descriptor names it; a timeline is fed for as long as
+recovery is on or a retained point waits for it, unless its feed must be given up.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections import defaultdict
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import asynccontextmanager, suppress
+from typing import Any
+
+from stator_core.errors import ServiceUnavailable
+from stator_core.exposition import Family
+from stator_core.features.backups.archive.timelines import (
+    Moment,
+    NotRestorable,
+    RetainedPoint,
+    Window,
+)
+from stator_core.model.tables import status as table_status
+from stator_core.model.tables.table import Table
+from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.partitions import Progress
+from stator_node.features.backups.archive.problems import Problem
+from stator_node.features.backups.archive.record import TimelineRecord
+from stator_node.features.backups.archive.record_recovery import find_all
+from stator_node.features.backups.archive.removal import CLAIM_SECONDS
+from stator_node.features.backups.archive.timeline_maintenance import (
+    DAY,
+    RETRY_SECONDS,
+    TimelineContext,
+    TimelineMaintenance,
+)
+from stator_node.pending import Tasks, rest
+
+logger = logging.getLogger(__name__)
+
+ROUND_SECONDS = 1.0
+HURRIED_SECONDS = 0.05
+IDLE_SECONDS = 60.0
+PROBE_SECONDS = 60.0
+ANSWER_SECONDS = 3.5
+PROBES = "probes/"
+OVERWRITES = "the store ignores If-None-Match: use one that can create an object only if absent"
+NO_ANSWER = "Not all partitions of the table have answered: try again."
+BEING_FOUND = "The record of backups is being read from the archive: try again."
+GIVEN_UP = "the table's changes could not be kept for the archive without a gap"
+
+
+class ArchiveManager:
+    """`probes`: the store is tried even while no table needs it."""
+
+    def __init__(self, shared: TimelineContext, *, probes: bool) -> None:
+        self._shared = shared
+        self._record = shared.record
+        self._catalog = shared.catalog
+        self._partitions = shared.partitions
+        self._points = shared.retained_points
+        self._probes = probes
+        self._tasks = Tasks()
+        self._works: dict[str, TimelineMaintenance] = {}
+        self._held: list[str] = []  # timelines that a request is busy with
+        self._passes_on = False  # an extra round tells partitions that a sibling has moved
+        self._reported_problem: Problem | None = None
+
+    # `interface.ArchiveInterface`.
+
+    @property
+    def retained_points(self) -> Mapping[str, RetainedPoint]:
+        return self._record.retained_points
+
+    def window(self, table: Table) -> Window | None:
+        present = self._present(table)
+        if present is None or present.archive_line is None or not present.recovery_days:
+            return None
+        timeline, days, now = present.archive_line, present.recovery_days, self._shared.now()
+        kept, work = self._record.lines.get(timeline), self._works.get(timeline)
+        if kept is None or not kept.began:
+            return Window(timeline, now, now, days)
+        latest = max(kept.earliest, work.latest if work else 0)
+        return Window(timeline, min(max(kept.earliest, now - days * DAY), latest), latest, days)
+
+    async def set_recovery(self, table: Table, days: int) -> None:
+        if days and not self._existing(table).recovery_days:
+            async with self._fed(table) as (fed, timeline):
+                stamp = await self._moment(fed)
+                if not self._existing(table).recovery_days:
+                    now = self._shared.now()
+                    self._record.change_line(timeline, days=days, earliest=stamp, aged=now)
+        present = self._existing(table)
+        if present.recovery_days != days:
+            self._catalog.save(present.changed(recovery_days=days))
+            self._shared.news.set()
+
+    async def retain_now(self, name: str, table: Table, note: dict[str, Any]) -> RetainedPoint:
+        if name in self.retained_points:
+            return self.retained_points[name]
+        async with self._fed(table) as (fed, timeline):
+            return self.retain(name, table, Moment(timeline, await self._moment(fed)), note)
+
+    def retain(
+        self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0
+    ) -> RetainedPoint:
+        if name not in self.retained_points:
+            self.check_found()
+            self._points.add(
+                RetainedPoint(name, moment, since or moment.stamp, table.unarchived(), note)
+            )
+            self._take_on(self.retained_points[name])
+        return self.retained_points[name]
+
+    async def until_whole(self, name: str) -> RetainedPoint:
+        return await self._points.until_whole(name)
+
+    def failure_of(self, name: str) -> str | None:
+        return self._points.failure_of(name)
+
+    def fail(self, point: RetainedPoint, why: str) -> None:
+        self._points.fail(point, why)
+        self._tidy(point.moment.line)
+
+    def release(self, name: str) -> None:
+        if (point := self.retained_points.get(name)) is not None:
+            self._points.remove(name)
+            self._tidy(point.moment.line)
+
+    async def before_deletion(self, table: Table) -> None:
+        while (present := self._present(table)) and (timeline := present.archive_line):
+            if waiting := self._points.waiting_on(timeline):
+                with suppress(NotRestorable):
+                    await self.until_whole(waiting[0].name)
+            elif timeline in self._held:
+                await asyncio.sleep(HURRIED_SECONDS)
+            else:
+                self._end(present, timeline)
+
+    def status(self) -> dict[str, Any]:
+        return {
+            "trouble": next(iter(self._shared.problems.present.values()), self._reported_problem),
+            "tables": {
+                table.name: {"lag_seconds": round(work.lag_seconds, 3)}
+                for table in self._catalog.tables.values()
+                if (work := self._works.get(table.archive_line or ""))
+            },
+        }
+
+    def families(self) -> Iterator[Family]:
+        yield self._shared.problems.family()
+
+    # Timelines.
+
+    def _present(self, table: Table) -> Table | None:
+        present = self._catalog.tables.get(table.name)
+        return present if present and present.identifier == table.identifier else None
+
+    def _existing(self, table: Table) -> Table:
+        present = self._present(table)
+        if present is None:
+            raise table_status.not_found(table.name)
+        return present
+
+    def _is_lost(self) -> bool:
+        """Whether an earlier owner's timelines and retained points are not yet in this record."""
+        if not self._record.owner:
+            timelines = (each.archive_line for each in self._catalog.tables.values())
+            named = next(filter(None, timelines), "").partition("/")[0]
+            if owner := named or self._partitions.known_owner():
+                self._record.save_owner(owner, is_lost=True)
+        return self._record.is_lost
+
+    def check_found(self) -> None:
+        if self._is_lost():
+            self._shared.news.set()
+            raise ServiceUnavailable(BEING_FOUND)
+
+    @asynccontextmanager
+    async def _fed(self, table: Table) -> AsyncIterator[tuple[Table, str]]:
+        """The table with a timeline that all its partitions feed, for a few seconds."""
+        self.check_found()
+        timeline = self._existing(table).archive_line
+        if timeline is None or timeline not in self._record.lines:
+            self._partitions.check_able()
+            timeline = self._open(self._existing(table))
+        fed = self._existing(table)
+        self._held.append(timeline)
+        try:
+            async with asyncio.timeout(ANSWER_SECONDS):
+                if fed.status == "DELETING":
+                    await self._partitions.close(fed)
+                await self._work(timeline).begin(fed)
+                yield fed, timeline
+        except TimeoutError:
+            raise ServiceUnavailable(NO_ANSWER) from None
+        finally:
+            self._held.remove(timeline)
+            self._shared.news.set()
+
+    async def _moment(self, table: Table) -> int:
+        """A stamp above all that was answered, and below all that begins afterwards.
+
+        A transaction that was answered may still be a lock here, with a commit time of another
+        table's clock. So the locks that are open now must end first.
+        """
+        checkpoint = self._partitions.checkpoint
+        asked_at, _ = await checkpoint(table, 0)
+        while (settled := await checkpoint(table, asked_at)).vouched < asked_at:  # noqa: ASYNC110
+            await asyncio.sleep(HURRIED_SECONDS)
+        await checkpoint(table, settled.stamp)
+        return settled.stamp
+
+    def _open(self, table: Table) -> str:
+        if not self._record.owner:
+            self._record.save_owner(uuid.uuid4().hex)
+        timeline = f"{self._record.owner}/{uuid.uuid4().hex}"
+        self._record.save_timeline(
+            TimelineRecord(timeline, table.unarchived(), aged=self._shared.now())
+        )
+        self._catalog.save(table.changed(archive_line=timeline))
+        return timeline
+
+    def _end(self, table: Table, timeline: str) -> None:
+        if timeline in self._record.lines:
+            self._record.change_line(timeline, days=0)
+        self._catalog.save(table.unarchived())
+        self._tidy(timeline)
+
+    def _give_up(self, table: Table, timeline: str) -> None:
+        """The feed can go. What the store has of the timeline stays for its days."""
+        logger.error("the archive of table %s begins anew: %s", table.name, GIVEN_UP)
+        for point in self._points.waiting_on(timeline):
+            self._points.fail(point, GIVEN_UP)
+        self._record.change_line(timeline, ended=self._shared.now())
+        self._open(table)
+        self._tidy(timeline)
+
+    def _work(self, timeline: str) -> TimelineMaintenance:
+        if timeline not in self._works:
+            work = self._works[timeline] = TimelineMaintenance(timeline, self._shared)
+            self._tasks.start(work.keep()).listen(lambda _: self._forget(timeline))
+        return self._works[timeline]
+
+    def _forget(self, timeline: str) -> None:
+        del self._works[timeline]
+
+    def _tidy(self, timeline: str) -> None:
+        if (work := self._works.get(timeline)) is not None:
+            work.is_untidy = True
+            work.news.set()
+        self._shared.news.set()
+
+    def _take_on(self, point: RetainedPoint) -> None:
+        if point.moment.line in self._record.lines:
+            self._work(point.moment.line).news.set()
+            self._shared.news.set()
+        else:
+            self._tasks.start(self._check_foreign(point))
+
+    # Background work.
+
+    async def run(self) -> None:
+        """Until cancelled."""
+        shared, is_taken_up = self._shared, False
+        self._tasks.start(self._claim())
+        if self._probes:
+            self._tasks.start(self._probe())
+        try:
+            while True:
+                pause = RETRY_SECONDS
+                with shared.problems.noted("keeping the archive"):
+                    if self._is_lost():
+                        is_taken_up = False
+                        await find_all(self._record, shared.archive, shared.now())
+                    if not is_taken_up:
+                        self._take_up()
+                        is_taken_up = True
+                    pause = await self._round() if self._record.owner else IDLE_SECONDS
+                await rest(shared.news, pause)
+        finally:
+            self._tasks.cancel()
+            self._partitions.stop()
+
+    def _take_up(self) -> None:
+        self._tasks.start(self._take_up_timelines())
+        for point in self._points.waiting.values():
+            self._take_on(point)
+
+    async def _take_up_timelines(self) -> None:
+        while not self._points.are_found:
+            with self._shared.problems.noted("reading the pins"):
+                await self._points.sweep(self._shared.now())
+                break
+            await asyncio.sleep(RETRY_SECONDS)
+        self._shared.problems.present.pop("reading the pins", None)
+        for timeline in self._record.lines:
+            self._work(timeline)
+
+    async def _round(self) -> float:
+        """Returns the seconds until the next."""
+        for table in tuple(self._catalog.tables.values()):
+            if table.archive_line is not None and table.archive_line not in self._record.lines:
+                self._open(table)  # The record was lost before the store had the timeline.
+        timelines = (each.archive_line for each in self._catalog.tables.values())
+        works = [self._work(timeline) for timeline in timelines if timeline is not None]
+        requests = {each.name: each.wish() for each in works}
+        reports = await self._partitions.progress(self._record.owner, requests)
+        self._reported_problem = next((each.trouble for each in reports if each.trouble), None)
+        by_timeline = defaultdict(list)
+        for each in reports:
+            by_timeline[each.line].append(each)
+        for work in works:
+            self._look_after(work, by_timeline[work.name])
+        self._passes_on = not self._passes_on and any(
+            len(by_timeline[each.name]) > 1 and each.wish() != requests[each.name] for each in works
+        )
+        if self._reported_problem is None and (
+            self._passes_on or any(w.is_awaited() for w in works)
+        ):
+            return HURRIED_SECONDS
+        return ROUND_SECONDS if works else IDLE_SECONDS
+
+    def _look_after(self, work: TimelineMaintenance, reports: list[Progress]) -> None:
+        table, timeline = work.table(), work.name
+        if table is None:
+            return
+        self._record.change_line(
+            timeline, table=table.unarchived(), days=table.recovery_days, ended=0
+        )
+        work.receive(reports)
+        # The feed of a table that is being deleted grows no more, and its last backup needs it.
+        if timeline in self._held or table.status == "DELETING":
+            return
+        if not table.recovery_days and not self._points.waiting_on(timeline):
+            self._end(table, timeline)
+        elif work.kept.is_broken or any(each.gives_up for each in reports):
+            self._give_up(table, timeline)
+
+    async def _check_foreign(self, point: RetainedPoint) -> None:
+        """Another owner's timeline is only read: nothing here can keep it."""
+        work = f"reading {point.moment.line}"
+        while self._points.waiting.get(point.name) is point:
+            with self._shared.problems.noted(work):
+                await self._points.make_whole(point)
+            await asyncio.sleep(RETRY_SECONDS)
+        self._shared.problems.present.pop(work, None)
+
+    async def _claim(self) -> None:
+        """The first claim is made by whoever first asks whether this archive manager is alone."""
+        problems, work = self._shared.problems, "claiming the archive"
+        while True:
+            await asyncio.sleep(RETRY_SECONDS if work in problems.present else CLAIM_SECONDS)
+            with problems.noted(work):
+                await self._shared.claims.keep_up()
+            with problems.noted("removing from the archive"):
+                self._shared.claims.check_unshared()
+            for timeline in self._record.lines if self._points.are_found else ():
+                self._work(
+                    timeline
+                )  # It may have come with a retained point that another archive manager has left.
+
+    async def _probe(self) -> None:
+        archive, problems, work = self._shared.archive, self._shared.problems, "trying the archive"
+        name = PROBES + uuid.uuid4().hex
+        while True:
+            with problems.noted(work):
+                await archive.put(name, b"")
+                overwrites = await archive.create(name, b"")
+                await archive.get(name)
+                await archive.listed(PROBES)
+                await archive.delete([name])
+                if overwrites:
+                    raise StoreFailed(OVERWRITES)
+            await asyncio.sleep(RETRY_SECONDS if work in problems.present else PROBE_SECONDS)

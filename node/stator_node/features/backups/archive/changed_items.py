@@ -1,0 +1,129 @@
+"""Reduces many changes to each item's first and last image, sorted by key, on disk if large.
+
+Changes come in any order, and may come twice. Kept in a scratch database of SQLite's, which nothing
+needs after a crash. Every method raises OSError where its disk refuses.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import NamedTuple, Protocol
+
+from stator_core.model.formats.change_format import Change
+from stator_core.model.keys.key_format import PREFIX_BYTES
+
+_BEGIN = """
+PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -16000;
+CREATE TABLE changed (key BLOB PRIMARY KEY, first INT, old BLOB, last INT, new BLOB);
+"""
+_NOTE = """
+INSERT INTO changed VALUES (?, ?, ?, ?, ?) ON CONFLICT (key) DO UPDATE SET
+    old = CASE WHEN excluded.first < first THEN excluded.old ELSE old END,
+    new = CASE WHEN excluded.last > last THEN excluded.new ELSE new END,
+    first = min(first, excluded.first), last = max(last, excluded.last)
+"""
+_BETWEEN = "SELECT key, old, new, last FROM changed WHERE key >= ? AND key < ? ORDER BY key"
+
+
+# Under a cipher a key is its table and hash, and its encrypted form in hexadecimal. SQLite has that
+# opened only where it compares keys of one hash.
+_BEGIN_ENCRYPTED = """
+PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -16000;
+CREATE TABLE changed (
+    anchor BLOB, key TEXT COLLATE opened, first INT, old BLOB, last INT, new BLOB,
+    PRIMARY KEY (anchor, key)
+);
+"""
+_NOTE_ENCRYPTED = _NOTE.replace("(?,", "(?, ?,").replace("(key)", "(anchor, key)")
+_BETWEEN_ENCRYPTED = """
+SELECT key, old, new, last FROM changed WHERE (anchor, key) >= (?, ?) AND (anchor, key) < (?, ?)
+ORDER BY anchor, key
+"""
+
+
+class ScratchCipher(Protocol):
+    """What keeps the scratch files of an encrypted folder unreadable: `encryption/scratch.py`."""
+
+    def encrypt(self, plain: bytes) -> bytes: ...
+
+    def decrypt(self, encrypted: bytes) -> bytes: ...
+
+
+class Changed(NamedTuple):
+    """An item's JSON before its first change and after its last, which has `stamp`; b"": none."""
+
+    key: bytes
+    old: bytes
+    new: bytes
+    stamp: int
+
+
+class ChangedItems:
+    def __init__(self, file: Path | None) -> None:
+        """`file` None: in memory."""
+        with _as_os_error():
+            self._database = sqlite3.connect(file or ":memory:")
+            self._database.executescript(_BEGIN)
+
+    def note(self, changes: Iterable[Change]) -> None:
+        rows = ((c.item_key, c.stamp, c.before, c.stamp, c.after) for c in changes)
+        with _as_os_error():
+            self._database.executemany(_NOTE, rows)
+
+    def between(self, start: bytes, end: bytes) -> Iterator[Changed]:
+        with _as_os_error():
+            yield from map(Changed._make, self._database.execute(_BETWEEN, (start, end)))
+
+    def count(self) -> int:
+        with _as_os_error():
+            return int(self._database.execute("SELECT count(*) FROM changed").fetchone()[0])
+
+    def close(self) -> None:
+        self._database.close()
+
+
+class EncryptedChangedItems(ChangedItems):
+    """The same in a file that shows only hashes and stamps."""
+
+    def __init__(self, file: Path, scratch_cipher: ScratchCipher) -> None:
+        self._cipher = scratch_cipher
+        with _as_os_error():
+            self._database = sqlite3.connect(file)
+            self._database.create_collation("opened", self._compare)
+            self._database.executescript(_BEGIN_ENCRYPTED)
+
+    def note(self, changes: Iterable[Change]) -> None:
+        encrypt = self._cipher.encrypt
+        rows = (
+            (*self._encrypted(c.item_key), c.stamp, encrypt(c.before), c.stamp, encrypt(c.after))
+            for c in changes
+        )
+        with _as_os_error():
+            self._database.executemany(_NOTE_ENCRYPTED, rows)
+
+    def between(self, start: bytes, end: bytes) -> Iterator[Changed]:
+        bounds, opened = (*self._encrypted(start), *self._encrypted(end)), self._cipher.decrypt
+        with _as_os_error():
+            for key, old, new, stamp in self._database.execute(_BETWEEN_ENCRYPTED, bounds):
+                yield Changed(opened(bytes.fromhex(key)), opened(old), opened(new), stamp)
+
+    def _encrypted(self, key: bytes) -> tuple[bytes, str]:
+        return key[:PREFIX_BYTES], self._cipher.encrypt(key).hex()
+
+    def _compare(self, one: str, other: str) -> int:
+        left, right = (
+            self._cipher.decrypt(bytes.fromhex(one)),
+            self._cipher.decrypt(bytes.fromhex(other)),
+        )
+        return (left > right) - (left < right)
+
+
+@contextmanager
+def _as_os_error() -> Iterator[None]:
+    try:
+        yield
+    except sqlite3.OperationalError as error:
+        raise OSError(f"the changes cannot be sorted in the scratch folder: {error}") from None

@@ -1,0 +1,70 @@
+"""Reads a replica for the archive: checkpoints, portions of a feed, and slices of items."""
+
+from __future__ import annotations
+
+import asyncio
+import uuid
+from collections.abc import Callable
+
+from stator_core.clock import HybridClock
+from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.objects import Entry, Slice
+from stator_core.model.formats import item_format
+from stator_core.model.formats.transaction_format import LOCK, read_lock
+from stator_node.engine.commit.group_commit import Commit
+from stator_node.engine.object_store.bucket import Objects
+from stator_node.features.backups.archive.partitions import Checkpoint
+from stator_node.interfaces import Clock, Cursor
+from stator_node.pending import Pending, then
+
+OBJECT_BYTES = 4 << 20
+TURN_BYTES = 256 << 10  # then the event loop serves others
+TAKEN_ENTRIES = 16
+
+
+def take_checkpoint(
+    commit: Commit, stamps: HybridClock, clock: Clock, above: int
+) -> Pending[Checkpoint]:
+    """Fails as a write does. The barrier also makes the stamp durable, for the next leader."""
+    stamps.observe(above)
+    stamp = watermark = stamps.next(int(clock.now() * 1000))
+    for key in commit.open.locks:
+        if (stored := commit.record(LOCK + key)) is not None:
+            watermark = min(watermark, read_lock(LOCK + key, stored).prepared_at - 1)
+    return then(commit.answer_after(commit.collecting, b""), lambda _: Checkpoint(stamp, watermark))
+
+
+async def portion(
+    cursor: Cursor, size_of: Callable[[bytes, bytes], int]
+) -> tuple[list[Entry], int, bool]:
+    """Entries for one object, their size, and whether they are the last. `size_of` checks each."""
+    entries: list[Entry] = []
+    size = held = rested_at = 0
+    while found := cursor.take(TAKEN_ENTRIES):
+        for key, value in found:
+            if held >= OBJECT_BYTES:
+                return entries, size, False
+            size += size_of(key, value)
+            held += len(key) + len(value)
+            entries.append((key, value))
+        if held - rested_at >= TURN_BYTES:
+            rested_at = held
+            await asyncio.sleep(0)
+    return entries, size, True
+
+
+async def write_slice(
+    archive: Objects, folder: str, items: Cursor, start: bytes, end: bytes
+) -> Slice:
+    """Store the first of the items [start, end). Raises StoreFailed, StorageFailed, Damaged.
+
+    No name is used twice, so a try that arrives late replaces nothing.
+    """
+    entries, size, is_all = await portion(items, _item_size)
+    name = folder + uuid.uuid4().hex
+    await archive.put(name, objects.encode_slice(name, entries))
+    return Slice(name, start, end if is_all else entries[-1][0] + b"\x00", len(entries), size)
+
+
+def _item_size(key: bytes, stored: bytes) -> int:
+    return item_format.payload_and_size(key, stored)[1]

@@ -1,0 +1,104 @@
+"""Searches the millions of object names of a long timeline, in a store that lists only forward.
+
+Everything raises StoreFailed. Invariant: no more than a page is held for each partition.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+from bisect import bisect_left, bisect_right
+from collections import deque
+
+from stator_core.clock import stamp_at
+from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.retention import LAST_STAMP, Segment
+from stator_node.engine.object_store.bucket import Page, ReadableObjects
+
+NAMES_AT_ONCE = 1000  # then the event loop serves others
+FIRST_STEP_BACK = stamp_at(60_000)
+STEP_GROWTH = 8
+
+
+class Names:
+    """Of one folder, for one piece of work: the last page answers for as long as it can."""
+
+    def __init__(self, store: ReadableObjects, folder: str) -> None:
+        self._store = store
+        self._folder = folder
+        self._after, self._page = "", Page([], False)
+
+    async def after(self, name: str) -> Page:
+        names, is_last = self._page
+        at = bisect_right(names, name)
+        if name < self._after or (at == len(names) and not is_last):
+            names, is_last = self._page = await self._store.page(self._folder, name)
+            self._after, at = name, 0
+        await asyncio.sleep(0)
+        return Page(names[at : at + NAMES_AT_ONCE], is_last and at + NAMES_AT_ONCE >= len(names))
+
+
+class Segments:
+    """Of one timeline, by partition and then by time."""
+
+    def __init__(self, store: ReadableObjects, timeline: str) -> None:
+        self._timeline = timeline
+        self._names = Names(store, objects.segments_of(timeline))
+        self._length = len(objects.segment_name(timeline, 0, 0))
+
+    async def after(self, place: Segment | None) -> tuple[list[Segment], bool]:
+        """The next ones, and whether they are known to be the last. Empty only at the end."""
+        name = "" if place is None else objects.segment_name(self._timeline, *place)
+        while True:
+            names, is_last = await self._names.after(name)
+            found = objects.numbers_in(each for each in names if len(each) == self._length)
+            if found or is_last:
+                return found, is_last
+            name = names[-1]
+
+    async def last_before(self, stamp: int, first: Segment) -> Segment:
+        """Of the partition with this first segment; else that one. Steps back, then halves."""
+        partition, low = first
+        high, step, tried = stamp - 1, FIRST_STEP_BACK, low
+        while low < high:
+            found, is_last = await self.after((partition, tried))
+            if earlier := bisect_left(found, (partition, stamp)):
+                low = found[earlier - 1][1]
+                if earlier < len(found) or is_last:
+                    break
+            else:
+                high = tried
+            tried, step = max(high - step, (low + high) // 2), step * STEP_GROWTH
+        return partition, low
+
+
+class SegmentsInTime:
+    """Those of all partitions that may cover a stamp or a later one, the earliest first."""
+
+    def __init__(self, store: ReadableObjects, timeline: str) -> None:
+        self._segments = Segments(store, timeline)
+        # Of each partition: its next stamp, its id, the stamps after it, and whether those are all.
+        self._heap: list[tuple[int, int, deque[int], bool]] = []
+
+    async def begin(self, stamp: int) -> None:
+        place = None
+        while found := (await self._segments.after(place))[0]:
+            partition, begins = await self._segments.last_before(stamp, found[0])
+            heapq.heappush(self._heap, (begins, partition, *await self._later(partition, begins)))
+            place = partition, LAST_STAMP
+
+    async def take(self, count: int, before: int) -> list[Segment]:
+        taken: list[Segment] = []
+        while self._heap and len(taken) < count and self._heap[0][0] < before:
+            begins, partition, later, is_all = heapq.heappop(self._heap)
+            taken.append((partition, begins))
+            if not later and not is_all:
+                later, is_all = await self._later(partition, begins)
+            if later:
+                heapq.heappush(self._heap, (later.popleft(), partition, later, is_all))
+        return taken
+
+    async def _later(self, partition: int, stamp: int) -> tuple[deque[int], bool]:
+        found, is_last = await self._segments.after((partition, stamp))
+        own = deque(begins for of, begins in found if of == partition)
+        return own, is_last or len(own) < len(found)

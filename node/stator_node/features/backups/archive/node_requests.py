@@ -1,0 +1,157 @@
+"""Registers a storage node's archivers, and the JSON requests of `archive/remote.py`.
+
+    ARCHIVE_CUT       [timeline, hash, above]           the checkpoint, and who has a slice
+    ARCHIVE_SLICE     [folder, start, applied, epoch]   the slice, a problem, or null: not here
+    ARCHIVE_PROGRESS  [owner, requests by timeline]     a `Progress` of each archiver
+
+The node keeps the owner for a supervisor whose record is lost.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+
+import orjson
+
+from stator_core.model.formats.item_format import Damaged
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage_node.node_requests import NodeRequests
+from stator_node.engine.storage_node.partition_requests import (
+    OfBytes,
+    PartitionRequests,
+    RequestKinds,
+)
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+from stator_node.features.backups.archive import copying
+from stator_node.features.backups.archive.archivers import Archivers
+from stator_node.features.backups.archive.hosted import LOOK_SECONDS, HostedFeed
+from stator_node.features.backups.archive.partitions import CheckpointRequest
+from stator_node.features.backups.archive.problems import NoArchive
+from stator_node.features.backups.archive.remote import ARCHIVE
+from stator_node.interfaces import StorageDamaged, StorageFailed
+
+logger = logging.getLogger(__name__)
+
+OWNER_KEY = b"archive-owner"  # in the family "meta"
+LOOKS_MAX = 50  # for a follower to apply a cut
+SLICING = "writing a slice of a base"
+
+
+class ArchiveRequests:
+    def __init__(
+        self, host: PartitionHost, archive: Objects | None, free_bytes: Callable[[], int]
+    ) -> None:
+        self.archivers = Archivers(archive or NoArchive(), host.clock, free_bytes)
+        self._host = host
+        self._has_archive = archive is not None
+        self._owner = (host.store.get_from("meta", OWNER_KEY) or b"").decode()
+
+    def register(self, items: PartitionRequests, requests: NodeRequests) -> asyncio.Task[None]:
+        """The archivers end when the task is cancelled."""
+        host, tasks = self._host, self.archivers.tasks
+
+        def of(hosted: HostedPartition, *_: object) -> dict[int, OfBytes]:
+            return {
+                OperationCode.ARCHIVE_CUT: lambda body: tasks.start(self._checkpoint(hosted, body))
+            }
+
+        cut = (OperationCode.ARCHIVE_CUT,)
+        items.register(RequestKinds(of, writes=cut, give_reasons=cut))
+        requests.register({OperationCode.ARCHIVE_SLICE: self._slice})
+        requests.register({OperationCode.ARCHIVE_PROGRESS: self._progress})
+        if self._has_archive:
+            requests.reported[ARCHIVE] = lambda: self._owner
+        host.on_feed_changed = partial(self._wake, host.on_feed_changed)
+        life = host.loop.create_task(_until_cancelled())
+        life.add_done_callback(lambda _: tasks.cancel())
+        return life
+
+    def _wake(self, others: Callable[[HostedPartition], None], hosted: HostedPartition) -> None:
+        others(hosted)
+        state = hosted.state
+        if state is None or state.table.archive_line is None:
+            return
+        archiver = self.archivers.of(hosted.partition_id)
+        if archiver is None:
+            feed = HostedFeed(self._host, hosted, state.table.archive_line)
+            if feed.is_led():
+                self.archivers.start(feed)
+        elif state.frozen_for is not None:  # Clients wait for the merge, and that for the store.
+            archiver.hurry.set()
+
+    async def _checkpoint(self, hosted: HostedPartition, body: bytes) -> bytes:
+        line, place, above = orjson.loads(body)
+        feed = HostedFeed(self._host, hosted, line)
+        start, end, epoch = feed.held()
+        if not (start <= place < end and hosted.may_write):
+            raise NotLeading
+        cut = await feed.checkpoint(above)
+        assert hosted.state is not None
+        nodes = [each.node_id for each in hosted.state.descriptor.voters]
+        return orjson.dumps(
+            {
+                **cut._asdict(),
+                "first": start,
+                "last": end - 1,
+                "epoch": epoch,
+                "partition": hosted.partition_id,
+                "applied": hosted.log.applied,
+                "nodes": sorted(nodes, key=lambda each: each == self._host.node_id),
+            }
+        )
+
+    def _slice(self, request: Request) -> None:
+        work = self._write_slice(request.partition_id, *orjson.loads(request.body))
+        self.archivers.tasks.start(work).listen(
+            lambda done: request.answer(Status.RESULT, orjson.dumps(done.value))
+        )
+
+    async def _write_slice(
+        self, partition_id: int, folder: str, first: str, applied: int, epoch: int
+    ) -> object:
+        host, archivers = self._host, self.archivers
+        for _ in range(LOOKS_MAX):
+            hosted = host.partitions.get(partition_id)
+            if hosted is not None and hosted.log.applied >= applied and not hosted.rebuilding:
+                break
+            await asyncio.sleep(LOOK_SECONDS)
+        else:
+            return None
+        state = hosted.state
+        if state is None or state.descriptor.range_epoch != epoch or state.archived is None:
+            return None
+        start, end = bytes.fromhex(first), state.item_bounds()[1]
+        with archivers.problems.noted(SLICING):
+            try:
+                items, stamp = host.store.cursor("items", start, end), hosted.log.newest_timestamp
+                written = await copying.write_slice(archivers.archive, folder, items, start, end)
+            except (Damaged, StorageDamaged) as error:
+                logger.error("partition %d: %s", partition_id, error)
+                host.rebuild(hosted)
+                return None
+            return written.name, written.end.hex(), written.items, written.size, stamp
+        return archivers.problems.present.get(SLICING)
+
+    def _progress(self, request: Request) -> None:
+        owner, wishes = orjson.loads(request.body)
+        if owner != self._owner:
+            with suppress(StorageFailed):  # It is told again.
+                self._host.store.write([("meta", OWNER_KEY, owner.encode())], sync=True)
+                self._owner = owner
+        told = self.archivers.progress(
+            {line: CheckpointRequest(*each) for line, each in wishes.items()}
+        )
+        request.answer(Status.RESULT, orjson.dumps(told, default=list))
+
+
+async def _until_cancelled() -> None:
+    await asyncio.Event().wait()

@@ -1,0 +1,130 @@
+"""The archive manager's durable state, in the family "meta" beside the catalog. Version 1.
+
+    archive/owner        the owner, and whether timelines and retained points are still to be found
+    archive/claims       the last claim of each recent run, and how long removal still waits
+    archive/lines/LINE   a `TimelineRecord`
+    archive/pins/NAME    a `RetainedPoint`, or the name of its copy in the store, which is to go
+
+Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
+StorageFailed where the disk refuses.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields, replace
+from typing import Any
+
+import orjson
+
+from stator_core.features.backups.archive.objects import RETAINED_POINTS, retained_point_name
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
+from stator_core.model.formats import item_format
+from stator_core.model.tables import table
+from stator_core.model.tables.table import Table
+from stator_node.interfaces import ItemStore
+
+VERSION = 1
+PREFIX = b"archive/"
+END = b"archive0"
+
+
+@dataclass(frozen=True, slots=True)
+class TimelineRecord:
+    """A timeline, with what only its archive manager needs. Times are stamps; 0: not yet."""
+
+    name: str
+    table: Table
+    days: int = 0
+    began: int = 0  # all partitions feed it from here on
+    earliest: int = 0
+    aged: int = 0  # the present, as far as removal believes the clock
+    ended: int = 0
+    whole_from: int = 0  # the end of its first base
+    based: int = 0  # the end of its newest
+    base_bytes: int = 0
+    weight: int = 0  # of the segments since then
+    has_changed: bool = False
+    is_broken: bool = False  # the store is not as this record left it
+
+
+class ArchiveRecord:
+    def __init__(self, store: ItemStore) -> None:
+        """Raises ValueError or item_format.Damaged where it cannot be trusted."""
+        self._store = store
+        self.owner = ""
+        self.is_lost = False
+        self.claims: list[tuple[int, int]] = []
+        self.wary_seconds = 0.0
+        self.lines: dict[str, TimelineRecord] = {}
+        self.retained_points: dict[str, RetainedPoint] = {}
+        self.unpinned: dict[str, str] = {}  # by the name of the copy
+        for key, stored in store.cursor("meta", PREFIX, END):
+            members = orjson.loads(item_format.payload_of(key, stored))
+            if members.pop("version", None) != VERSION:
+                raise ValueError(f"{key.decode()} is not of version {VERSION}")
+            if "owner" in members:
+                self.owner, self.is_lost = members["owner"], members["is_lost"]
+                continue
+            if "claims" in members:
+                self.claims = [(run, count) for run, count in members["claims"]]
+                self.wary_seconds = members["wary_seconds"]
+                continue
+            if "copy" in members:
+                self.unpinned[members["copy"]] = members["name"]
+                continue
+            members["table"] = table.from_json(members["table"])
+            if "moment" in members:
+                members["moment"] = Moment(*members["moment"])
+                self.retained_points[members["name"]] = RetainedPoint(**members)
+            else:
+                self.lines[members["name"]] = TimelineRecord(**members)
+
+    def save_owner(self, owner: str, *, is_lost: bool = False) -> None:
+        self._write("owner", {"owner": owner, "is_lost": is_lost})
+        self.owner, self.is_lost = owner, is_lost
+
+    def save_claims(self, claims: list[tuple[int, int]], wary_seconds: float) -> None:
+        self._write("claims", {"claims": claims, "wary_seconds": wary_seconds})
+        self.claims, self.wary_seconds = claims, wary_seconds
+
+    def save_timeline(self, timeline: TimelineRecord) -> None:
+        if self.lines.get(timeline.name) != timeline:
+            self._write(f"lines/{timeline.name}", _members(timeline))
+            self.lines[timeline.name] = timeline
+
+    def change_line(self, name: str, **changes: Any) -> None:
+        self.save_timeline(replace(self.lines[name], **changes))
+
+    def remove_timeline(self, name: str) -> None:
+        self._write(f"lines/{name}", None)
+        del self.lines[name]
+
+    def save_retained_point(self, point: RetainedPoint) -> None:
+        self._write(f"pins/{point.name}", _members(point))
+        self.retained_points[point.name] = point
+        self.unpinned.pop(retained_point_name(point), None)
+
+    def remove_retained_point(self, name: str) -> None:
+        copy = f"{RETAINED_POINTS}{self.owner}/{name}"
+        self._write(f"pins/{name}", {"name": name, "copy": copy} if self.owner else None)
+        del self.retained_points[name]
+        if self.owner:
+            self.unpinned[copy] = name
+
+    def forget_copy(self, copy: str) -> None:
+        name = self.unpinned.get(copy)
+        if name is not None and name not in self.retained_points:
+            self._write(f"pins/{name}", None)
+        self.unpinned.pop(copy, None)
+
+    def _write(self, name: str, members: dict[str, Any] | None) -> None:
+        key, value = PREFIX + name.encode(), None
+        if members is not None:
+            payload = orjson.dumps({"version": VERSION, **members}, default=list)
+            value = item_format.encode(key, payload, len(payload), 0)
+        self._store.write([("meta", key, value)], sync=True)
+
+
+def _members(kept: TimelineRecord | RetainedPoint) -> dict[str, Any]:
+    members = {each.name: getattr(kept, each.name) for each in fields(kept)}
+    return {**members, "table": table.to_json(kept.table)}

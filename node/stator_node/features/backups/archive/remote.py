@@ -1,0 +1,109 @@
+"""The `Partitions` of a cluster. `archive/node_requests.py` answers, and has the bodies."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+import orjson
+
+from stator_core.engine.partitions.archive_coverage import Cover, reach
+from stator_core.errors import ServiceUnavailable
+from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.objects import Slice
+from stator_core.model.keys.key_format import HASH_SPACE, hash_of
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import NO_LEADER, PartitionCalls
+from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.engine.transport.frame_format import Status
+from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
+from stator_node.pending import wait
+
+ARCHIVE = "archive"  # in the report of every node that has an archive: the owner that it knows
+ANSWER_SECONDS = 1.0
+CHECKPOINT_SECONDS = 3.0
+SLICE_SECONDS = 120.0
+LOOK_SECONDS = 0.05
+NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no archive yet: try again."
+
+
+class RemotePartitions:
+    """`describe` tells all partitions what their table looks like."""
+
+    def __init__(
+        self, partition_calls: PartitionCalls, describe: Callable[[Table], Awaitable[bool]]
+    ) -> None:
+        self._partition_calls = partition_calls
+        self._view = partition_calls.view
+        self._describe = describe
+
+    def known_owner(self) -> str:
+        return max((each.report.get(ARCHIVE, "") for each in self._view.nodes.values()), default="")
+
+    def check_able(self) -> None:
+        self._view.check_informed()
+        if not self._view.all_know(ARCHIVE):
+            raise ServiceUnavailable(NOT_ALL_ABLE)
+
+    async def close(self, table: Table) -> None:
+        while not await self._describe(table):  # noqa: ASYNC110  # Other processes do it.
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def checkpoint(self, table: Table, above: int) -> Checkpoint:
+        for _ in range(int(CHECKPOINT_SECONDS / LOOK_SECONDS)):
+            known = self._view.partitions_of(table.identifier, 0, HASH_SPACE)
+            checkpoints = await asyncio.gather(
+                *(self._checkpoint(table, p.range.start, above) for p in known)
+            )
+            covers = [
+                Cover(c["first"], c["last"] + 1, 0, c["stamp"], c["vouched"]) for c in checkpoints
+            ]
+            if reach(covers, 0).until:  # Else the view has missed a split.
+                return Checkpoint(max(c.until for c in covers), min(c.vouched for c in covers))
+            await asyncio.sleep(LOOK_SECONDS)
+        raise ServiceUnavailable(NO_LEADER)
+
+    async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
+        assert table.archive_line is not None
+        checkpoint = await self._checkpoint(table, hash_of(start), began)
+        folder = objects.slices_of(table.archive_line, began)
+        body = orjson.dumps([folder, start.hex(), checkpoint["applied"], checkpoint["epoch"]])
+        failure: Exception = ServiceUnavailable(NO_LEADER)
+        for node_id in filter(self._view.links.is_up, checkpoint["nodes"]):
+            code = OperationCode.ARCHIVE_SLICE
+            match await self._ask(node_id, checkpoint["partition"], code, body, SLICE_SECONDS):
+                case [name, end, items, size, stamp]:
+                    return Slice(name, start, bytes.fromhex(end), items, size), stamp
+                case {"reason": reason, "message": message}:
+                    failure = StoreFailed(message)
+                    failure.reason = reason
+        raise failure
+
+    async def progress(self, owner: str, wishes: dict[str, CheckpointRequest]) -> list[Progress]:
+        code, body = OperationCode.ARCHIVE_PROGRESS, orjson.dumps([owner, wishes], default=list)
+        asked = [
+            self._ask(node.node_id, 0, code, body, ANSWER_SECONDS)
+            for node in self._view.fresh()
+            if wishes or node.report.get(ARCHIVE, owner) != owner
+        ]
+        return [
+            Progress(*each) for reports in await asyncio.gather(*asked) for each in reports or ()
+        ]
+
+    def stop(self) -> None:
+        """The nodes go on by themselves."""
+
+    async def _checkpoint(self, table: Table, place: int, above: int) -> Any:
+        code, body = OperationCode.ARCHIVE_CUT, orjson.dumps([table.archive_line, place, above])
+        asked = self._partition_calls.send(
+            table.identifier, [place], code, body, seconds=CHECKPOINT_SECONDS
+        )
+        return orjson.loads(await wait(asked))
+
+    async def _ask(
+        self, node_id: str, partition_id: int, code: OperationCode, body: bytes, seconds: float
+    ) -> Any:
+        answer = await wait(self._view.links.request(node_id, partition_id, code, 0, body, seconds))
+        return orjson.loads(answer.body) if answer.status is Status.RESULT else None

@@ -1,0 +1,58 @@
+"""Builds an archive manager. Raises ValueError or Damaged if its record cannot be trusted."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Awaitable, Callable
+
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.features.backups.archive.archive_manager import ArchiveManager
+from stator_node.features.backups.archive.archivers import Archivers
+from stator_node.features.backups.archive.local import Cursors, LocalPartitions
+from stator_node.features.backups.archive.problems import NoArchive
+from stator_node.features.backups.archive.record import ArchiveRecord
+from stator_node.features.backups.archive.remote import RemotePartitions
+from stator_node.features.backups.archive.removal import Claims
+from stator_node.features.backups.archive.retained_points import RetainedPoints
+from stator_node.features.backups.archive.timeline_maintenance import TimelineContext
+from stator_node.interfaces import Clock, ItemStore
+
+
+def local_archive_manager(
+    catalog: Catalog,
+    commit: GroupCommit,
+    cursors: Cursors,
+    archive: Objects | None,
+    clock: Clock,
+    free_bytes: Callable[[], int] = lambda: sys.maxsize,
+) -> ArchiveManager:
+    archive = archive or NoArchive()
+    record, archivers = ArchiveRecord(commit.store), Archivers(archive, clock, free_bytes)
+    partitions = LocalPartitions(catalog, commit, cursors, archivers, clock)
+    claims = Claims(record, archive, clock)
+    points = RetainedPoints(record, archive, claims)
+    shared = TimelineContext(record, catalog, partitions, archive, points, claims, clock)
+    return ArchiveManager(shared, probes=False)
+
+
+def cluster_archive_manager(
+    store: ItemStore,
+    catalog: Catalog,
+    view: ClusterView,
+    describe: Callable[[Table], Awaitable[bool]],
+    archive: Objects | None,
+    clock: Clock,
+    *,
+    probes: bool = True,
+) -> ArchiveManager:
+    record, objects = ArchiveRecord(store), archive or NoArchive()
+    partitions = RemotePartitions(PartitionCalls(view, clock, lambda: 0.5), describe)
+    claims = Claims(record, objects, clock)
+    points = RetainedPoints(record, objects, claims)
+    shared = TimelineContext(record, catalog, partitions, objects, points, claims, clock)
+    return ArchiveManager(shared, probes=probes and archive is not None)

@@ -1,0 +1,125 @@
+"""Finds the header of a CSV file, and its delimiter: the first row that names the table's keys.
+
+Rows above it must look like a title. Where another row could be the header, none is guessed.
+Everything here raises Unreadable.
+"""
+
+from __future__ import annotations
+
+import itertools
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+from stator_node.features.backups.files.csv_records import Records
+from stator_node.features.backups.files.rows import Unreadable, WrongRow, check_encoding, shown
+
+HEAD_ROWS: Final = 20
+BLANK: Final = " \t\xa0\ufeff\x1a"
+_USUAL_DELIMITERS: Final = ",;\t|"
+_DIGIT = re.compile(r"\d")
+
+_Rows = dict[int, list[str]]  # by line, without blanks around fields
+
+
+class Header(NamedTuple):
+    """`is_spaced`: a blank follows each delimiter."""
+
+    line: int
+    delimiter: str
+    is_spaced: bool
+
+
+def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
+    """`head` is the file's beginning, and `given` the request's Delimiter."""
+    desired = {key.strip(BLANK) for key in keys}
+    readings = [
+        (delimiter, _first_rows(head, Records(delimiter, is_spaced)))
+        for delimiter in dict.fromkeys((given or "") + _USUAL_DELIMITERS)
+        for is_spaced in (False, True)
+    ]
+    found = [
+        (line, delimiter, rows)
+        for delimiter, rows in readings
+        for line, fields in rows.items()
+        if desired.issubset(fields)
+    ]
+    if not found:
+        first = head.lstrip().partition("\n")[0]
+        check_header_encoding(first)
+        raise Unreadable(
+            f"None of the first {HEAD_ROWS} rows is a header with the key {_named(keys)}. The file "
+            f"begins {shown(first)}. Check the spelling and Delimiter, or give a HeaderList"
+        )
+    line, delimiter, rows = found[0] if given else min(found, key=lambda each: each[0])
+    if given not in (None, delimiter):
+        raise Unreadable(f"Delimiter is {given!r}, but the header has {delimiter!r}")
+    _check_titles(rows, line, keys)
+    for other, its_delimiter, its_rows in found:
+        # What stands alone in its row may be a title above any delimiter.
+        is_comparable = its_delimiter == delimiter or (len(rows[line]) == 1 and not given)
+        if other > line and is_comparable and _is_other_header(its_rows[other], rows[line]):
+            raise Unreadable(
+                f"Lines {line} and {other} both name the key {_named(keys)}, so either could be "
+                "the header. Remove the title or the second header, or give a HeaderList"
+            )
+    text = re.split(r"\r\n?|\n", head)[line - 1]
+    return Header(line, delimiter, 0 < text.count(delimiter) == text.count(f"{delimiter} "))
+
+
+def plain(fields: Sequence[str]) -> list[str]:
+    """A row for comparing it with a header: in small letters, up to its last name."""
+    names = [field.strip(BLANK).casefold() for field in fields]
+    while names and not names[-1]:
+        names.pop()
+    return names
+
+
+def check_header_encoding(text: str) -> None:
+    try:
+        check_encoding(text)
+    except WrongRow as wrong:
+        raise Unreadable(str(wrong)) from None
+
+
+def _first_rows(head: str, records: Records) -> _Rows:
+    rows = {}
+    with suppress(Unreadable):
+        for fields in itertools.islice(records.feed(head, False), HEAD_ROWS):
+            rows[records.line] = [field.strip(BLANK) for field in fields or ()]
+    return rows
+
+
+def _check_titles(rows: _Rows, line: int, keys: Sequence[str]) -> None:
+    """A title is narrower than the header, or set off by an empty row."""
+    header = plain(rows[line])
+    below = next((fields for at, fields in rows.items() if at > line), [])
+    gaps = [at for at, fields in rows.items() if at < line and not any(fields)]
+    set_off = max(gaps, default=0) if any(below) else 0  # not where every other row is empty
+    for at, fields in rows.items():
+        if at >= line:
+            return
+        names = plain(fields)
+        if set(plain(keys)).issubset(names):
+            raise Unreadable(
+                f"Line {at} looks like the header, but spells the key {_named(keys)} in another "
+                f"case; line {line} has it too. Correct the header, or give a HeaderList"
+            )
+        filled = sum(map(bool, names))
+        is_wide = filled >= sum(map(bool, header)) or (filled > 1 and len(names) >= len(header))
+        if is_wide and at > set_off and not (at == 1 and names[0].startswith("sep=")):
+            raise Unreadable(
+                f"Line {line} names the key {_named(keys)}, but line {at} is as wide and could be "
+                "the header. Name the key there, remove it if it is a title, or give a HeaderList"
+            )
+
+
+def _is_other_header(fields: list[str], header: list[str]) -> bool:
+    """A row that begins with a number or a code is data that happens to hold a key's name."""
+    names = plain(fields)
+    return names != plain(header) and not _DIGIT.search(next(filter(None, names), ""))
+
+
+def _named(keys: Sequence[str]) -> str:
+    return " and ".join(map(repr, keys))

@@ -1,0 +1,69 @@
+"""DynamoDB JSON: one `{"Item": {...}}` a line. AWS: "Amazon S3 import formats for DynamoDB"."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+import orjson
+
+from stator_node.api.http import json_tokens
+from stator_node.features.backups.files.rows import (
+    ITEM_TWICE,
+    ROW_TOKENS_MAX,
+    TOO_MANY_VALUES,
+    Row,
+    RowText,
+    Unreadable,
+    WrongRow,
+    check_only_item,
+    shown,
+)
+
+_FORM = 'Each line must be one {"Item": {...}}'
+
+
+class JsonRows:
+    def __init__(self) -> None:
+        self.line = 1
+        self._text = RowText()
+
+    def feed(self, text: str, is_last: bool) -> Iterator[Row]:
+        if "\r" in text:
+            text = text.replace("\r\n", "\n").replace("\r", "\n")
+        *ended, rest = text.split("\n")
+        for part in ended:
+            self._text.add(part)
+            try:
+                if line := self._text.take().strip(" \t\ufeff\x1a"):
+                    yield Row(self.line, _item(line))
+            except WrongRow as wrong:
+                yield Row(self.line, None, str(wrong))
+            self.line += 1
+        self._text.add(rest)
+
+
+def _item(line: str) -> dict[str, Any]:
+    if len(line) > ROW_TOKENS_MAX and not json_tokens.at_most(line.encode(), ROW_TOKENS_MAX):
+        raise WrongRow(TOO_MANY_VALUES)
+    try:
+        row = orjson.loads(line)
+    except orjson.JSONDecodeError as error:
+        raise Unreadable(f"No JSON at column {error.colno}: {error.msg}. {_FORM}") from None
+    item = row.get("Item") if isinstance(row, dict) else None
+    if not isinstance(item, dict):
+        raise WrongRow(f"{_FORM}, not {shown(line)}")
+    check_only_item(row)
+    if line.count('"Item"') > 1 and _count_members(line) > 1:
+        raise WrongRow(ITEM_TWICE)
+    return item
+
+
+def _count_members(line: str) -> int:
+    """orjson keeps the last of two members with one name."""
+    try:
+        count: int = json.loads(line, object_pairs_hook=len, parse_int=str)
+    except RecursionError:  # The item is refused for its depth.
+        return 1
+    return count

@@ -1,0 +1,91 @@
+"""The types that all import formats share: a row is an item, or the reason why it is invalid."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, NamedTuple, Protocol
+
+from stator_node.api.http.limits import HttpLimits
+
+ROW_CHARACTERS_MAX: Final = 4 << 20  # 400 KB take up to 3.7 million with types and escapes
+# What one request may hold. A value is about four tokens of JSON, so this is any item of 400 KB
+# but one of empty strings.
+ROW_TOKENS_MAX: Final = HttpLimits().body_tokens_max
+TOO_MANY_VALUES: Final = "The row has more values than an item can hold"
+ITEM_TWICE: Final = "The row has Item twice. Give each item a row of its own"
+TOO_LONG: Final = "Item size has exceeded the maximum allowed size"
+
+
+class Row(NamedTuple):
+    """It begins in `line`, counted from 1. The item's values are not checked yet."""
+
+    line: int
+    item: dict[str, Any] | None
+    fault: str = ""
+    ends_file: bool = False
+
+
+class WrongRow(Exception):
+    """The next row can be read."""
+
+
+class Unreadable(Exception):
+    """Nothing after this can be read."""
+
+
+class Format(Protocol):
+    """Reads one file."""
+
+    @property
+    def line(self) -> int:
+        """Where the row that is being read begins."""
+
+    def feed(self, text: str, is_last: bool) -> Iterator[Row]:
+        """The rows that this piece ends. The last ends with a line end. Raises Unreadable."""
+
+
+class RowText:
+    """Gathers the text of a row, and drops it when it gets too long."""
+
+    def __init__(self) -> None:
+        self._parts: list[str] = []
+        self._length = 0
+
+    def add(self, text: str) -> None:
+        self._length += len(text)
+        if self._length > ROW_CHARACTERS_MAX:
+            self._parts.clear()
+        else:
+            self._parts.append(text)
+
+    def take(self) -> str:
+        """All since the last call. Raises WrongRow."""
+        text, length = "".join(self._parts), self._length
+        self._parts, self._length = [], 0
+        if length > ROW_CHARACTERS_MAX:
+            raise WrongRow(TOO_LONG)
+        check_encoding(text)
+        return text
+
+
+def check_encoding(text: str) -> None:
+    """Raises WrongRow for bytes that were not UTF-8. Nothing says which code page they are in."""
+    try:
+        if not text.isascii():
+            text.encode()
+    except UnicodeEncodeError as error:
+        raise WrongRow(
+            f"The byte 0x{ord(text[error.start]) & 0xFF:02X} is not UTF-8. The file may be in an "
+            "old code page such as Windows-1252: save it as UTF-8"
+        ) from None
+
+
+def check_only_item(members: Iterable[str]) -> None:
+    """Raises WrongRow for a member beside `Item`: its value would be lost."""
+    if (other := next((name for name in members if name != "Item"), None)) is not None:
+        raise WrongRow(f"{shown(other)} stands beside Item. Move it into the item, or remove it")
+
+
+def shown(text: str) -> str:
+    """The beginning of a file's text, for a message."""
+    return repr(text[:80]) + ("..." if len(text) > 80 else "")

@@ -1,0 +1,60 @@
+"""The dependencies of the backup operations. `service.py` builds them if there is an archive."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from typing import Any
+
+from stator_core.features.backups.archive.timelines import RetainedPoint, Window
+from stator_core.model.tables.table import Table
+from stator_node.engine.object_store.bucket import Store
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.backups.archive.interface import ArchiveInterface
+from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, Jobs
+from stator_node.features.backups.jobs.table_loader import TableLoader
+from stator_node.interfaces import Caller, Clock
+
+LOOK_SECONDS = 1.0
+Members = dict[str, Any]
+# Raises DynamoDBError, StorageFailed or StoreFailed. A gateway waits eight seconds for it.
+Operation = Callable[[Members, Caller], Awaitable[Members]]
+
+
+@dataclass(frozen=True, slots=True)
+class BackupContext:
+    catalog: Catalog
+    life: TableLifecycle
+    archive_manager: ArchiveInterface
+    store: Store
+    reader: Reader
+    jobs: Jobs
+    filling: TableLoader
+    clock: Clock
+
+    def window(self, table: Table) -> Window | None:
+        """What clients may restore of a table; None: it has no recovery."""
+        return self.life.rules.restorable(self.archive_manager.window(table), self.clock.now())
+
+    def archive_obstacle(self) -> str:
+        """Why a retained point is not whole yet."""
+        problem = self.archive_manager.status()["trouble"]
+        return FOR_ARCHIVE if problem is None else f"{FOR_ARCHIVE}: {problem['message']}"
+
+    async def until_whole(self, job: Job, point_name: str) -> RetainedPoint:
+        """The job says meanwhile why it waits. Raises NotRestorable."""
+        whole, obstacle = (
+            asyncio.create_task(self.archive_manager.until_whole(point_name)),
+            job.waits_for,
+        )
+        try:
+            while not whole.done():
+                job.waits_for = obstacle or self.archive_obstacle()
+                await asyncio.wait([whole], timeout=LOOK_SECONDS)
+        finally:
+            whole.cancel()
+        job.waits_for = obstacle
+        return whole.result()

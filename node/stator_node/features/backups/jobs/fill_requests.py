@@ -1,0 +1,55 @@
+"""Handles a partition's requests while a restore or an import fills its table.
+
+Invariant: once the table serves clients, a late copy of a batch is refused.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+import orjson
+
+from stator_core.engine.partitions.state import PartitionState, place_key
+from stator_core.errors import ResourceNotFoundException
+from stator_core.model.keys import keys
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.feeds.feed_maintenance import has_delivered
+from stator_node.engine.operations.fence import Fence
+from stator_node.engine.operations.items import Answer
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
+from stator_node.features.backups.jobs.item_sinks import check_disk_space, put_all
+from stator_node.pending import then
+
+
+def kinds(free_bytes: Callable[[], int]) -> RequestKinds:
+    """For `PartitionRequests.register`."""
+    reads, writes = (OperationCode.IS_INDEXED,), (OperationCode.FILL,)
+    return RequestKinds(partial(_of, free_bytes), reads, writes, in_steps=writes)
+
+
+def _of(
+    free_bytes: Callable[[], int], hosted: HostedPartition, replica: Replica, fence: Fence
+) -> dict[int, OfBytes]:
+    def state() -> PartitionState:
+        if hosted.state is None or not hosted.state.table.is_being_filled:
+            raise ResourceNotFoundException("The table is not being filled")
+        return hosted.state
+
+    def fill(body: bytes) -> Answer:
+        check_disk_space(free_bytes())
+        table, items = state().table, orjson.loads(body)
+        for item in items:
+            fence.check_held(keys.item_key(table, item))
+        return then(put_all(replica, table, items), lambda _: b"")
+
+    def is_indexed(body: bytes) -> Answer:
+        held = state()
+        fence.check_held(place_key(held.table.identifier, int(body, 16)))
+        is_filled = all(each.filled is None for each in held.followers)
+        is_so = is_filled and has_delivered(replica.store, held)
+        return b"%x" % held.descriptor.range.end if is_so else b""
+
+    return {OperationCode.FILL: fill, OperationCode.IS_INDEXED: is_indexed}

@@ -1,0 +1,241 @@
+"""Durable background jobs that survive a restart: restores, exports, imports, rehearsals.
+
+    job/KIND/NAME   a `Job` as JSON, version 1, in the item format, beside the catalog
+
+Invariant: a job that has not ended is run again from its last saved `facts` after a restart. So
+each step of its work must be safe to do twice. No job waits without an end: see `end_overdue`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, replace
+from typing import Any, TypeVar
+
+import orjson
+
+from stator_core.errors import (
+    InternalServerError,
+    ProvisionedThroughputExceededException,
+    ServiceUnavailable,
+    ThrottlingException,
+)
+from stator_core.model.formats import item_format
+from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.interfaces import Clock, ItemStore, StorageFailed
+
+logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
+VERSION = 1
+KEPT_SECONDS = 90 * 86_400  # as far back as DynamoDB lists exports and imports
+PAUSE_SECONDS_MIN = 0.1
+PAUSE_SECONDS_MAX = 5.0
+WAIT_SECONDS_MAX = 3_600
+ARCHIVE_WAIT_SECONDS_MAX = 86_400  # The first copy of a large table takes hours.
+# Of `waits_for`: waiting that is no fault.
+FOR_TURN = "other jobs come first"
+FOR_ARCHIVE = "the archive does not have all of that moment yet"
+# Of `failure`.
+CANCELLED = "it was cancelled"
+OVERDUE = "it has waited too long"
+PASSING = (
+    StoreFailed,
+    StorageFailed,
+    OSError,
+    InternalServerError,
+    ServiceUnavailable,
+    ThrottlingException,
+    ProvisionedThroughputExceededException,
+)
+
+
+@dataclass(slots=True)
+class Job:
+    """`facts` is the JSON of its kind. Times are epoch seconds. `waits_for`: today's obstacle."""
+
+    kind: str
+    name: str
+    facts: dict[str, Any]
+    started: float
+    ended: float | None = None
+    failure: str | None = None
+    waits_for: str | None = None
+
+
+Work = Callable[[Job], Awaitable[None]]
+
+
+async def with_retries(job: Job, step: Callable[[], Awaitable[T]]) -> T:
+    """Take a step again and again while it meets what may pass."""
+    pause = PAUSE_SECONDS_MIN
+    while True:
+        try:
+            result = await step()
+        except PASSING as error:
+            if job.waits_for != str(error):
+                logger.warning("%s %r waits: %s", job.kind, job.name, error)
+            job.waits_for = str(error)
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, PAUSE_SECONDS_MAX)
+        else:
+            job.waits_for = None
+            return result
+
+
+@asynccontextmanager
+async def in_turn(job: Job, turns: asyncio.Semaphore) -> AsyncIterator[None]:
+    obstacle = job.waits_for
+    job.waits_for = obstacle or FOR_TURN
+    async with turns:
+        job.waits_for = obstacle
+        yield
+
+
+class Jobs:
+    def __init__(
+        self, store: ItemStore, clock: Clock, storage_failed: Callable[[StorageFailed], None]
+    ) -> None:
+        self._store = store
+        self._clock = clock
+        self._storage_failed = storage_failed
+        self._works: dict[str, Work] = {}
+        self._tasks: dict[asyncio.Task[None], Job] = {}
+        self._jobs: dict[tuple[str, str], Job] = {}
+        self._interrupted: list[Job] = []
+        # Of running jobs, by key: the facts last saved, and the share of its time waited since.
+        self._saved: dict[bytes, int] = {}
+        self._waited: dict[bytes, float] = {}
+        self._seen_waiting: dict[bytes, float] = {}  # when, at the last look
+        for key, stored in store.cursor("meta", b"job/", b"job0"):
+            try:
+                job = _read(key, stored)
+            except (item_format.Damaged, ValueError) as error:
+                logger.error("the record %r is passed over: %s", key, error)
+                continue
+            self._jobs[job.kind, job.name] = job
+            if job.ended is None:
+                self._interrupted.append(job)
+
+    def register(self, kind: str, work: Work) -> None:
+        """A job ends, and is saved, when its work returns; that may have set `failure`.
+
+        Work that raises one of PASSING is begun again. Any other exception is its failure.
+        """
+        self._works[kind] = work
+
+    def get(self, kind: str, name: str) -> Job | None:
+        return self._jobs.get((kind, name))
+
+    def of(self, kind: str) -> list[Job]:
+        """The oldest first."""
+        return sorted((j for j in self._jobs.values() if j.kind == kind), key=lambda j: j.started)
+
+    def running(self) -> list[Job]:
+        return [job for job in self._jobs.values() if job.ended is None]
+
+    def start(self, kind: str, name: str, facts: dict[str, Any]) -> Job:
+        """Durable on return; the work begins in a later turn. Raises StorageFailed."""
+        job = Job(kind, name, facts, round(self._clock.now(), 3))
+        self.save(job)
+        self._jobs[kind, name] = job
+        self._begin(job)
+        return job
+
+    def save(self, job: Job) -> None:
+        """Raises StorageFailed."""
+        payload = orjson.dumps({"version": VERSION, "job": job})
+        self._write(job, item_format.encode(_key(job), payload, len(payload), 0))
+        key, facts = _key(job), hash(orjson.dumps(job.facts))
+        if self._saved.pop(key, None) != facts or job.ended is not None:
+            self._waited.pop(key, None)
+        if job.ended is None:
+            self._saved[key] = facts
+
+    async def end_overdue(self) -> None:
+        """Fail the jobs that have waited too long since they last saved something new.
+
+        To be called every few seconds. A restart begins the count anew. Raises StorageFailed.
+        """
+        now, seen = self._clock.now(), self._seen_waiting
+        waiting = [j for j in self.running() if j.waits_for not in (None, FOR_TURN)]
+        self._seen_waiting = {_key(job): now for job in waiting}
+        for job in waiting:
+            key, seconds = _key(job), max(0.0, now - seen.get(_key(job), now))
+            is_slow = job.waits_for == FOR_ARCHIVE
+            share = seconds / (ARCHIVE_WAIT_SECONDS_MAX if is_slow else WAIT_SECONDS_MAX)
+            self._waited[key] = self._waited.get(key, 0.0) + share
+            if self._waited[key] >= 1 and job.failure is None:
+                logger.error("%s %r has failed: %s: %s", job.kind, job.name, OVERDUE, job.waits_for)
+                self.fail(job, f"{OVERDUE}: {job.waits_for}")
+
+    def forget_old(self) -> None:
+        """Raises StorageFailed."""
+        for job in list(self._jobs.values()):
+            if job.ended is not None and self._clock.now() - job.ended > KEPT_SECONDS:
+                self._write(job, None)
+                del self._jobs[job.kind, job.name]
+
+    def resume(self) -> None:
+        while self._interrupted:
+            self._begin(self._interrupted.pop())
+
+    def stop(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+
+    def fail(self, job: Job, why: str) -> None:
+        """Break its work off, and begin it again to clear up. Raises StorageFailed."""
+        self.save(replace(job, failure=why))
+        job.failure, job.waits_for = why, None
+        for task in [task for task, its in self._tasks.items() if its is job]:
+            task.cancel()
+            self._begin(job)
+
+    def cancel(self, job: Job) -> None:
+        """Raises StorageFailed."""
+        if job.failure is None:
+            self.fail(job, CANCELLED)
+
+    def _begin(self, job: Job) -> None:
+        task = asyncio.get_running_loop().create_task(self._run(job))
+        self._tasks[task] = job
+        task.add_done_callback(self._tasks.pop)
+
+    async def _run(self, job: Job) -> None:
+        try:
+            await with_retries(job, lambda: self._works[job.kind](job))
+        except Exception as error:
+            logger.exception("%s %r has failed", job.kind, job.name)
+            job.failure = str(error) or repr(error)
+
+        async def end() -> None:
+            job.ended, job.waits_for = round(self._clock.now(), 3), None
+            try:
+                self.save(job)
+            except StorageFailed:
+                job.ended = None
+                raise
+
+        await with_retries(job, end)
+
+    def _write(self, job: Job, stored: bytes | None) -> None:
+        try:
+            self._store.write([("meta", _key(job), stored)], sync=stored is not None)
+        except StorageFailed as error:
+            self._storage_failed(error)
+            raise
+
+
+def _key(job: Job) -> bytes:
+    return f"job/{job.kind}/{job.name}".encode()
+
+
+def _read(key: bytes, stored: bytes) -> Job:
+    record = orjson.loads(item_format.payload_of(key, stored))
+    if record["version"] != VERSION:
+        raise ValueError(f"it has version {record['version']}, this code reads {VERSION}")
+    return Job(**record["job"])

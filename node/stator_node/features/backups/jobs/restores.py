@@ -1,0 +1,266 @@
+"""Restores: a job reads a moment from the archive, share by share, into a new table.
+
+A share that is done is on record, so a restart repeats only those that were under way. Invariants:
+a source of this cluster is retained while it is read; a restore that fails leaves no table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from functools import partial
+
+from stator_core.errors import (
+    BackupInUseException,
+    ItemCollectionSizeLimitExceededException,
+    ResourceInUseException,
+    TableNotFoundException,
+)
+from stator_core.features.backups.archive.timelines import Moment, NotRestorable
+from stator_core.features.backups.requests import backup, overrides, restore
+from stator_core.model.tables.arn import region_of
+from stator_core.model.tables.description import description
+from stator_core.model.tables.table import Table
+from stator_core.requests.references.resolver import is_foreign
+from stator_node.features.backups.archive.reader import Reader, State
+from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, in_turn, with_retries
+from stator_node.features.backups.jobs.other_regions import RemoteSources
+from stator_node.features.backups.jobs.sources import Source, Sources, of_backup
+from stator_node.features.backups.jobs.table_backups import TableBackups
+from stator_node.features.backups.jobs.table_loader import WRITERS
+from stator_node.interfaces import Caller
+
+logger = logging.getLogger(__name__)
+
+KIND = "restore"
+SHARES_MAX = 1_024
+SHARE_ITEMS = 100_000
+RESTORES_AT_ONCE = 2  # the others wait: each holds slices and a cache in memory
+# A DescribeTable right after DynamoDB's restores finds the table CREATING, however small it is.
+SHOWN_SECONDS = 1.0
+FINAL = (NotRestorable, ItemCollectionSizeLimitExceededException, ResourceInUseException)
+
+
+class Restores:
+    def __init__(self, context: BackupContext, backups: TableBackups) -> None:
+        self._context = context
+        self._filling = context.filling
+        self._backups = backups
+        self._sources = Sources(context)
+        self.remote: RemoteSources | None = None  # where there are Regions
+        self._turns = asyncio.Semaphore(RESTORES_AT_ONCE)
+        context.jobs.register(KIND, self._work)
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "RestoreTableFromBackup": self._from_backup,
+            "RestoreTableToPointInTime": self._to_point,
+        }
+
+    def check(self, source: Source, body: Members, caller: Caller) -> Members:
+        """The CreateTable for a request's target and overrides. Raises DynamoDBError."""
+        definition = overrides.definition(source.table, body)
+        running = sum(job.kind == KIND for job in self._context.jobs.running())
+        restore.check_target(self._context.catalog.tables.get(body["TargetTableName"]), running)
+        self._filling.check(definition, caller)
+        return definition
+
+    def start(
+        self, source: Source, body: Members, caller: Caller, token: str, shown_seconds: float = 0.0
+    ) -> tuple[Job, Table]:
+        """Raises DynamoDBError, StorageFailed."""
+        definition, table_id = self.check(source, body, caller), str(uuid.uuid4())
+        facts = {
+            "table_id": table_id,
+            "definition": definition,
+            "caller": [caller.account, caller.region],
+            "summary": restore.summary(source.table, source.backup_arn, source.seconds),
+            "told": plan_of(source, body),
+            "moment": list(source.moment),
+            "pin": self._retain(source, f"{KIND}-{table_id}"),
+            "remote_arn": source.remote_arn,
+            "shown_seconds": shown_seconds,
+            "items_at_most": 0,
+            "shares": [],  # of each: items, bytes, whether it is done
+            "is_filled": False,
+        }
+        job = self._context.jobs.start(KIND, token, facts)
+        logger.info("table %s is restored from %s", body["TargetTableName"], source.table.name)
+        return job, self._begin(job)
+
+    def cancel(self, table_name: str) -> Job:
+        """Raises DynamoDBError, StorageFailed."""
+        table = self._context.catalog.visible(table_name)
+        for job in self._context.jobs.of(KIND):
+            if table and table.is_being_filled and job.facts["table_id"] == table.table_id:
+                self._context.jobs.cancel(job)
+                return job
+        raise TableNotFoundException(f"No restore is filling the table {table_name}")
+
+    async def release_ended(self) -> None:
+        needed = {job.facts["pin"] for job in self._context.jobs.running() if job.kind == KIND}
+        for name, point in list(self._context.archive_manager.retained_points.items()):
+            if KIND in point.note and name not in needed:
+                self._context.archive_manager.release(name)
+
+    async def in_another_region(self, body: Members, caller: Caller) -> Source | None:
+        """None: the request names no source that another Region has. Raises DynamoDBError."""
+        if self.remote is None:
+            return None
+        own, find = self.remote.region, self._context.catalog.tables.get
+        if "BackupArn" in body:
+            arn = restore.parse_from_backup(body)
+            is_here = (
+                region_of(arn) == own
+                or backup.pin_name(arn) in self._context.archive_manager.retained_points
+            )
+            return None if is_here else await self.remote.find(arn)
+        _, seconds = restore.parse_to_point(body, caller.account, caller.region)
+        if "SourceTableArn" not in body or not is_foreign(find, own, body["SourceTableArn"]):
+            return None
+        if source := await self.remote.find(body["SourceTableArn"], seconds):
+            return source
+        raise TableNotFoundException(f"Table not found: {body['SourceTableArn']}")
+
+    async def _from_backup(self, body: Members, caller: Caller) -> Members:
+        find = partial(self._unused_backup, restore.parse_from_backup(body), caller)
+        source = await self.in_another_region(body, caller) or await self._sources.own(find)
+        return self._answer(source, body, caller)
+
+    def _unused_backup(self, arn: str, caller: Caller) -> Source:
+        found = self._backups.find(arn, caller)
+        if self._backups.is_in_use(found.arn):
+            raise BackupInUseException(
+                f"Backup is being used to restore another table: {found.arn}"
+            )
+        return of_backup(found)
+
+    async def _to_point(self, body: Members, caller: Caller) -> Members:
+        name, seconds = restore.parse_to_point(body, caller.account, caller.region)
+        body.pop("BackupArn", None)  # It is no member of this operation.
+        source = await self.in_another_region(body, caller)
+        source = source or await self._sources.of_table(name, seconds, by_rules=True)
+        return self._answer(source, body, caller)
+
+    def _answer(self, source: Source, body: Members, caller: Caller) -> Members:
+        _, table = self.start(source, body, caller, str(uuid.uuid4()), SHOWN_SECONDS)
+        return {"TableDescription": description(table)}
+
+    def _retain(self, source: Source, name: str) -> str | None:
+        """Retain a source, and name the point. None: it is another cluster's."""
+        archive_manager = self._context.archive_manager
+        if source.remote_arn is not None:
+            return None
+        if source.backup_arn is not None:
+            name = backup.pin_name(source.backup_arn)
+            return name if name in archive_manager.retained_points else None
+        own = self._context.catalog.tables.get(source.table.name)
+        if own is None or own.table_id != source.table.table_id:
+            return None
+        return archive_manager.retain(name, own, source.moment, {KIND: True}).name
+
+    def _begin(self, job: Job) -> Table:
+        caller = Caller("", *job.facts["caller"])
+        return self._filling.begin(job, job.facts["definition"], caller, job.facts["summary"])
+
+    async def _work(self, job: Job) -> None:
+        facts, loop = job.facts, asyncio.get_running_loop()
+        shown_until = loop.time() + facts["shown_seconds"]
+        if not facts["is_filled"] and job.failure is None:
+            try:
+                await self.fill(job, self._filling.table_of(job) or self._begin(job))
+                facts["is_filled"] = True
+            except FINAL as error:
+                name, job.failure = facts["definition"]["TableName"], str(error)
+                logger.error("the restore of table %s has failed: %s", name, error)
+        self._context.jobs.save(job)
+        if self.remote is not None and (arn := facts.get("remote_arn")):
+            await self.remote.release(arn, _remote_point(job))
+        await asyncio.sleep(shown_until - loop.time())
+        await (self._filling.finish if job.failure is None else self._filling.abandon)(job)
+
+    async def fill(self, job: Job, table: Table) -> None:
+        """By the facts `moment`, `pin` and `shares`, which a rehearsal's job has too."""
+        facts = job.facts
+        reader = await self._reader_of(job)
+        async with in_turn(job, self._turns), reader.state(Moment(*facts["moment"])) as state:
+            facts["items_at_most"] = state.items_at_most
+            self._filling.divide(job, size=state.base_bytes, items=state.items_at_most)
+            count = min(max(state.items_at_most // SHARE_ITEMS, 1), SHARES_MAX)
+            count += -count % WRITERS
+            facts["shares"] = facts["shares"] or [(0, 0, False)] * count
+            try:
+                async with asyncio.TaskGroup() as group:
+                    for writer in range(WRITERS):
+                        group.create_task(self._copy_some(job, table, state, writer))
+            except ExceptionGroup as errors:
+                raise errors.exceptions[0] from None
+
+    async def _reader_of(self, job: Job) -> Reader:
+        """Once the archive has all of the source."""
+        facts, reader = job.facts, self._context.reader
+        if arn := facts.get("remote_arn"):
+            if self.remote is None:
+                raise NotRestorable(f"{arn} is in another Region, and this server knows none")
+            moment, job.waits_for = Moment(*facts["moment"]), job.waits_for or FOR_ARCHIVE
+            reader = reader.of(await self.remote.objects(arn, _remote_point(job), moment))
+            job.waits_for = None
+        elif facts["pin"] is not None:
+            await self._context.until_whole(job, facts["pin"])
+        return reader
+
+    async def _copy_some(self, job: Job, table: Table, state: State, writer: int) -> None:
+        """Each writer has neighbouring shares, and so partitions of its own."""
+        shares = job.facts["shares"]
+        for number in range(len(shares) * writer // WRITERS, len(shares) * (writer + 1) // WRITERS):
+            if not shares[number][2]:
+                await with_retries(job, partial(self._copy, job, table, state, number))
+
+    async def _copy(self, job: Job, table: Table, state: State, number: int) -> None:
+        shares, items, size = job.facts["shares"], 0, 0
+        if not shares[number][2]:
+            async for batch in state.items(number, len(shares)):
+                await self._filling.write(job, table, batch)
+                items, size = items + len(batch), size + sum(len(item) for _, item in batch)
+                shares[number] = items, size, False
+            shares[number] = items, size, True
+        self._context.jobs.save(job)
+
+
+def _remote_point(job: Job) -> str:
+    return f"region-{job.facts['table_id']}"
+
+
+def plan_of(source: Source, body: Members) -> Members:
+    """What `stator_operations.py` says of a restore before it begins."""
+    shown = {
+        "TargetTableName": body["TargetTableName"],
+        "SourceTableName": source.table.name,
+        "SourceTableId": source.table.table_id,
+        "RestoreDateTime": source.seconds,
+    }
+    return shown | ({"SourceBackupArn": source.backup_arn} if source.backup_arn else {})
+
+
+def progress(job: Job) -> Members:
+    """The same of one that has begun."""
+    facts = job.facts
+    items, size = (sum(share[column] for share in facts["shares"]) for column in (0, 1))
+    shown: Members = {
+        **facts["told"],
+        "Status": "IN_PROGRESS",
+        "ClientToken": job.name,
+        "TargetTableId": facts["table_id"],
+        "StartTime": job.started,
+        "Items": items,
+        "Bytes": size,
+        "Percent": min(99, 100 * items // max(facts["items_at_most"], 1)),
+    }
+    if job.ended is not None:
+        shown["EndTime"] = job.ended
+        shown |= {"Status": "FAILED"} if job.failure else {"Status": "COMPLETED", "Percent": 100}
+    if message := job.failure or job.waits_for:
+        shown["Message"] = message
+    return shown

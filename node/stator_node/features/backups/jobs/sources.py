@@ -1,0 +1,200 @@
+"""Finds the source of a restore: a backup or point in time, of this cluster or in the store.
+
+Invariants: where several tables may be meant, none is guessed; a source from the store has been
+read with this process' keys before anything is made, and one of this cluster as far as the store
+gives it in time.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from stator_core.clock import milliseconds_of, stamp_at
+from stator_core.errors import BackupNotFoundException, TableNotFoundException, ValidationException
+from stator_core.features.backups.archive.timelines import Moment, NotRestorable, Window
+from stator_core.features.backups.requests import backup, recovery
+from stator_core.features.backups.requests.backup import Backup
+from stator_core.features.backups.requests.members import in_milliseconds, shown_time, source_table
+from stator_core.model.tables.table import Table
+from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
+from stator_node.features.backups.jobs.context import BackupContext
+
+KEYS_SECONDS = 2.0  # for trying the keys on a source of this cluster
+
+
+@dataclass(frozen=True, slots=True)
+class Source:
+    """`seconds` is its RestoreDateTime. `remote_arn`: by which another Region has found it."""
+
+    table: Table
+    moment: Moment
+    seconds: float
+    backup_arn: str | None = None
+    remote_arn: str | None = None
+
+
+def of_backup(found: Backup) -> Source:
+    return Source(found.pin.table, found.pin.moment, found["BackupCreationDateTime"], found.arn)
+
+
+def in_window(table: Table, window: Window | None, seconds: float | None) -> Source:
+    moment = recovery.moment_in(window, seconds, table.name)
+    return Source(table, moment, seconds or milliseconds_of(moment.stamp) / 1000)
+
+
+class Sources:
+    """Raises DynamoDBError where a restore is not feasible, and StoreFailed."""
+
+    def __init__(self, context: BackupContext) -> None:
+        self._context = context
+        self._reader = context.reader
+
+    async def own(self, find: Callable[[], Source]) -> Source:
+        """One of this cluster. Only a key refuses it: a job can wait for the store or a base."""
+        try:
+            async with asyncio.timeout(KEYS_SECONDS):
+                await self._read(find().moment)
+        except (NotRestorable, StoreFailed, TimeoutError) as error:
+            if isinstance(error.__cause__, KeyMissing):
+                _refuse_unreadable([str(error)])
+        return find()  # It may have been deleted, or taken, meanwhile.
+
+    async def of_table(self, name: str, seconds: float | None, *, by_rules: bool = False) -> Source:
+        """Of a table of this cluster. `by_rules`: for DynamoDB's operation, not Stator's own."""
+        return await self.own(lambda: self._in_own_window(name, seconds, by_rules))
+
+    def _in_own_window(self, name: str, seconds: float | None, by_rules: bool) -> Source:
+        table = source_table(self._context.catalog.tables, name)
+        window = (
+            self._context.window(table) if by_rules else self._context.archive_manager.window(table)
+        )
+        return in_window(table, window, seconds)
+
+    def _own_backup(self, arn: str) -> Source:
+        if point := self._context.archive_manager.retained_points.get(backup.pin_name(arn)):
+            return of_backup(Backup(point))
+        raise BackupNotFoundException(f"Backup not found: {arn}")
+
+    async def of_own_backup(self, arn: str) -> Source:
+        self._context.archive_manager.check_found()
+        return await self.own(lambda: self._own_backup(arn))
+
+    async def backup_anywhere(self, arn: str) -> Source:
+        if backup.pin_name(arn) in self._context.archive_manager.retained_points:
+            return await self.own(lambda: self._own_backup(arn))
+        points, unreadable = await self._reader.retained_points()
+        for each in backup.among(points):
+            if each.arn == arn:
+                return await self._checked(of_backup(each))
+        _refuse_unreadable([why for why in unreadable if backup.pin_name(arn) in why])
+        raise BackupNotFoundException(f"Backup not found: {arn}")
+
+    async def table_anywhere(
+        self, name: str, table_id: str | None, seconds: float | None
+    ) -> Source:
+        own = self._context.catalog.tables.get(name)
+        live = None if own is None else self._context.archive_manager.window(own)
+        if own is not None and own.table_id == table_id:
+            # An earlier time may be in a timeline from before a gap.
+            if live is None or seconds is None or recovery.holds(live, seconds):
+                return await self.of_table(name, seconds)
+        found, unreadable = await self.windows(name, table_id, seconds)
+        fitting = [each for each in found if seconds is None or recovery.holds(each[1], seconds)]
+        _refuse_several(name, {t.table_id: recovery.times_of(w)[1] for t, w in fitting})
+        if fitting:
+            table, window = max(fitting, key=lambda each: each[1].latest)
+            if own is None or window.line != own.archive_line:
+                return await self._checked(in_window(table, window, seconds))
+            if seconds is None:  # It may be the empty successor of a table whose key is missing.
+                _refuse_unreadable(unreadable, f" This cluster's has SourceTableId {own.table_id}.")
+            return await self.of_table(name, seconds)
+        _refuse_unreadable(unreadable)
+        if found:
+            return in_window(*max(found, key=lambda each: each[1].latest), seconds)  # Refuses it.
+        if own is not None and table_id is None:
+            return await self.of_table(name, seconds)
+        return await self._deleted(name, table_id, seconds)
+
+    async def windows(
+        self, name: str | None, table_id: str | None = None, seconds: float | None = None
+    ) -> tuple[list[tuple[Table, Window]], list[str]]:
+        """The tables with recovery, here and in the store, and why others cannot be read.
+
+        A timeline whose end cannot be read may still be whole at `seconds`: `_checked` finds out.
+        """
+        timelines, unreadable = await self._reader.lines()
+        found = [
+            (table, window)
+            for table in self._context.catalog.tables.values()
+            if _is_meant(table, name, table_id)
+            and (window := self._context.archive_manager.window(table))
+        ]
+        fed = {window.line for _, window in found}
+        for timeline in timelines:
+            if (
+                timeline.days
+                and timeline.name not in fed
+                and _is_meant(timeline.table, name, table_id)
+            ):
+                try:
+                    if window := await self._reader.window(timeline):
+                        found.append((timeline.table, window))
+                except NotRestorable as error:
+                    unreadable.append(str(error))
+                    if (
+                        end := stamp_at(in_milliseconds(seconds or 0) + 1) - 1
+                    ) >= timeline.earliest:
+                        found.append(
+                            (
+                                timeline.table,
+                                Window(timeline.name, timeline.earliest, end, timeline.days),
+                            )
+                        )
+        return found, unreadable
+
+    async def _deleted(self, name: str, table_id: str | None, seconds: float | None) -> Source:
+        """The latest state of a deleted table is its SYSTEM backup."""
+        points, unreadable = await self._reader.retained_points()
+        backups = backup.among(point for point in points if _is_meant(point.table, name, table_id))
+        last = [of_backup(each) for each in backups if each.is_system and seconds is None]
+        _refuse_several(name, {each.table.table_id: each.seconds for each in last})
+        if last:
+            return await self._checked(last[0])
+        if backups:
+            newest = max(backups, key=lambda each: each.pin.moment.stamp)
+            raise TableNotFoundException(
+                f"Table not found: {name}. The archive has only backups of it, such as {newest.arn}"
+            )
+        _refuse_unreadable(unreadable)
+        raise TableNotFoundException(f"Table not found: {name}")
+
+    async def _checked(self, source: Source) -> Source:
+        try:
+            await self._read(source.moment)
+        except NotRestorable as error:
+            _refuse_unreadable([str(error)])
+        return source
+
+    async def _read(self, moment: Moment) -> None:
+        await self._reader.try_base(moment)
+        await self._reader.whole_at(moment)
+
+
+def _is_meant(table: Table, name: str | None, table_id: str | None) -> bool:
+    return name in (None, table.name) and table_id in (None, table.table_id)
+
+
+def _refuse_unreadable(reasons: list[str], hint: str = "") -> None:
+    if reasons:
+        raise ValidationException(f"The archive cannot be read: {reasons[0]}.{hint}")
+
+
+def _refuse_several(name: str, latest: dict[str, float]) -> None:
+    if len(latest) > 1:
+        listed = ", ".join(f"{each} (up to {shown_time(at)})" for each, at in latest.items())
+        raise ValidationException(
+            f"The archive has {len(latest)} tables named {name}. Choose one by SourceTableId: "
+            f"{listed}"
+        )

@@ -1,0 +1,189 @@
+"""Stator's own operations on the archive. Their JSON: docs/backups/reference.md."""
+
+from __future__ import annotations
+
+import uuid
+
+from stator_core.errors import (
+    BackupNotFoundException,
+    IdempotentParameterMismatchException,
+    ServiceUnavailable,
+    ValidationException,
+)
+from stator_core.features.backups.requests import backup, recovery, restore
+from stator_core.features.backups.requests.members import invalid, only
+from stator_core.requests.members.constraints import Violations, table_name_of
+from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
+from stator_core.requests.tables.members import read_table_name
+from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.jobs import Job
+from stator_node.features.backups.jobs.lookups import Lookups
+from stator_node.features.backups.jobs.restores import KIND, Restores, plan_of, progress
+from stator_node.features.backups.jobs.sources import Source, Sources
+from stator_node.features.backups.jobs.table_backups import TableBackups
+from stator_node.interfaces import Caller
+
+SHAPE = Structure(
+    "StatorInput",
+    {"TableName": STRING, "ClientToken": STRING, "SourceTableId": STRING, "DryRun": BOOLEAN},
+)
+TOKEN_CHARACTERS_MAX = 255
+ENDED_SHOWN_MAX = 100
+HOLDS_DELETION = ". The deletion of its table waits for it, unless recovery is switched off"
+OTHER_REQUEST = "This ClientToken was used for another request"
+
+
+class StatorOperations:
+    def __init__(self, context: BackupContext, backups: TableBackups, restores: Restores) -> None:
+        self._context = context
+        self._backups = backups
+        self._restores = restores
+        self._sources = Sources(context)
+        self._lookups = Lookups()
+        self._making: set[str] = set()  # tokens of backups
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "StatorDescribeArchive": self._describe,
+            "StatorListArchive": self._list,
+            "StatorCreateBackup": self._create_backup,
+            "StatorRestore": self._restore,
+            "StatorCancelRestore": self._cancel,
+        }
+
+    async def _describe(self, _body: Members, _caller: Caller) -> Members:
+        archive_manager, jobs = self._context.archive_manager, self._context.jobs.of(KIND)
+        status = archive_manager.status()
+        tables = [
+            {
+                "TableName": name,
+                "TableId": table.table_id,
+                **recovery.shown(window),
+                "LagSeconds": status["tables"].get(name, {}).get("lag_seconds", 0.0),
+            }
+            for name, table in sorted(self._context.catalog.tables.items())
+            if (window := archive_manager.window(table)) is not None
+        ]
+        ended = [job for job in jobs if job.ended is not None][-ENDED_SHOWN_MAX:]
+        shown = [*ended, *(job for job in jobs if job.ended is None)]
+        answer: Members = {"Configured": True, "Tables": tables}
+        answer["FailedBackups"] = [
+            {"BackupArn": each.arn, "Message": why}
+            for each in self._backups.all()
+            if (why := archive_manager.failure_of(each.pin.name))
+        ]
+        if problem := status["trouble"]:
+            answer["Trouble"] = {"Reason": problem["reason"], "Message": problem["message"]}
+        answer["Jobs"] = [*map(_running, self._context.jobs.running())] + [
+            {
+                "Kind": "backup",
+                "Id": each.arn,
+                "TableName": each.pin.table.name,
+                "StartTime": each["BackupCreationDateTime"],
+                "Message": self._context.archive_obstacle()
+                + (HOLDS_DELETION if each.is_system else ""),
+            }
+            for each in self._backups.waiting()
+        ]
+        return answer | {"Restores": [*map(progress, shown)]}
+
+    async def _list(self, body: Members, _: Caller) -> Members:
+        check(body, SHAPE)
+        name = read_table_name(body) if "TableName" in body else None
+        return await self._lookups.result(self._listed, name)
+
+    async def _listed(self, name: str | None) -> Members:
+        windows, unreadable = await self._sources.windows(name)
+        points, more = await self._context.reader.retained_points()
+        points.sort(key=lambda point: point.moment.stamp)
+        return {
+            "Tables": [
+                _owner(window.line)
+                | {"TableName": table.name, "TableId": table.table_id, **recovery.shown(window)}
+                for table, window in windows
+            ],
+            "Backups": [
+                _owner(each.pin.moment.line) | each.summary()
+                for each in backup.among(
+                    point for point in points if name in (None, point.table.name)
+                )
+            ],
+            "Unreadable": unreadable + more,
+        }
+
+    async def _create_backup(self, body: Members, _: Caller) -> Members:
+        names, token = backup.parse_create(body), token_of(body)
+        if token in self._making:
+            raise ServiceUnavailable("The backup of this ClientToken is being made: ask again.")
+        made = next((each for each in self._backups.all() if each.pin.note["token"] == token), None)
+        if made is None:
+            self._making.add(token)
+            try:
+                made = await self._backups.make(*names, token)
+            finally:
+                self._making.remove(token)
+        if (made.pin.table.name, made["BackupName"]) != names:
+            raise IdempotentParameterMismatchException(OTHER_REQUEST)
+        if why := self._context.archive_manager.failure_of(made.pin.name):
+            raise ValidationException(f"The backup {made.arn} cannot be completed: {why}")
+        return {"BackupDetails": made.details()}
+
+    async def _restore(self, body: Members, caller: Caller) -> Members:
+        token, jobs = token_of(body), self._context.jobs
+        if (job := jobs.get(KIND, token)) is None:
+            source = await self._source(body, caller)
+            if body.get("DryRun"):
+                definition = self._restores.check(source, body, caller)
+                feasible = {"Status": "FEASIBLE", "TableDefinition": definition}
+                return {"Restore": plan_of(source, body) | feasible}
+            # A repeat of this request may have come while the store was read.
+            job = jobs.get(KIND, token) or self._restores.start(source, body, caller, token)[0]
+        shown = progress(job)
+        begun = shown | {"BackupArn": shown.get("SourceBackupArn")}
+        named = "TargetTableName", "BackupArn", "SourceTableName", "RestoreDateTime"
+        if any(begun[name] != member for name, member in only(body, *named).items()):
+            raise IdempotentParameterMismatchException(OTHER_REQUEST)
+        return {"Restore": shown}
+
+    async def _cancel(self, body: Members, _: Caller) -> Members:
+        check(body, SHAPE)
+        return {"Restore": progress(self._restores.cancel(read_table_name(body)))}
+
+    async def _source(self, body: Members, caller: Caller) -> Source:
+        if "BackupArn" not in body:
+            name, seconds = restore.parse_to_point(body, caller.account, caller.region)
+            desired = name, body.get("SourceTableId"), seconds
+            remote = await self._restores.in_another_region(body, caller)
+            return remote or await self._lookups.result(self._sources.table_anywhere, *desired)
+        if any(body.get(name, False) is not False for name in restore.POINT):
+            raise invalid("Give either BackupArn, or a source table and a time")
+        arn = restore.parse_from_backup(body)
+        try:  # The store comes first: it is read when the backup's Region is lost.
+            return await self._lookups.result(self._sources.backup_anywhere, arn)
+        except BackupNotFoundException:
+            if remote := await self._restores.in_another_region(body, caller):
+                return remote
+            raise
+
+
+def token_of(body: Members) -> str:
+    check(body, SHAPE)
+    violations = Violations()
+    violations.length("clientToken", body.get("ClientToken"), 1, TOKEN_CHARACTERS_MAX)
+    violations.raise_any()
+    return str(body.get("ClientToken") or uuid.uuid4())
+
+
+def _running(job: Job) -> Members:
+    """`Id` is what cancels it: an ARN, or a table's name."""
+    if "shown" in job.facts:
+        name, identifier = table_name_of(job.facts["shown"]["TableArn"]), job.name
+    else:
+        name = identifier = job.facts.get("source") or job.facts["told"]["TargetTableName"]
+    shown = {"Kind": job.kind, "Id": identifier, "TableName": name, "StartTime": job.started}
+    message = "; ".join(filter(None, (job.failure, job.waits_for))) or job.facts.get("said")
+    return shown | ({"Message": message} if message else {})
+
+
+def _owner(timeline: str) -> Members:
+    return {"Owner": timeline.partition("/")[0]}

@@ -1,0 +1,175 @@
+"""On-demand backups, point-in-time recovery settings, and the backup taken at a deletion.
+
+Invariants: a backup stays while a restore reads it; nothing is retained of a table whose items may
+have begun to go.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from stator_core.errors import BackupInUseException, DynamoDBError
+from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.features.backups.requests import backup, list_backups, recovery
+from stator_core.features.backups.requests.backup import Backup
+from stator_core.features.backups.requests.members import not_found, source_table
+from stator_core.model.tables.table import Table
+from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.jobs import ARCHIVE_WAIT_SECONDS_MAX, OVERDUE
+from stator_node.interfaces import Caller
+
+logger = logging.getLogger(__name__)
+AGAIN_SECONDS = 2.0
+HIDDEN_SECONDS = 86_400  # before an expired backup is removed: the wall clock may have jumped
+
+
+class TableBackups:
+    def __init__(self, context: BackupContext) -> None:
+        self._context = context
+        self._archive_manager = context.archive_manager
+        self._tables = context.catalog.tables
+        # Identifiers of the tables that are past keeping, and of those that requests are keeping.
+        self._leaving = {t.identifier for t in self._tables.values() if t.status == "DELETING"}
+        self._held: list[int] = []
+        self._expired_at: dict[str, float] = {}  # by ARN: loop time
+        self._waiting_since: dict[str, float] = {}  # likewise
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "CreateBackup": self._create,
+            "DescribeBackup": self._describe,
+            "DeleteBackup": self._delete,
+            "ListBackups": self._list,
+            "DescribeContinuousBackups": self._describe_recovery,
+            "UpdateContinuousBackups": self._update_recovery,
+        }
+
+    def all(self) -> list[Backup]:
+        return backup.among(self._archive_manager.retained_points.values())
+
+    def find(self, arn: str, caller: Caller) -> Backup:
+        self._archive_manager.check_found()
+        now = self._context.clock.now()
+        return backup.find(
+            self._archive_manager.retained_points, arn, caller.account, caller.region, now
+        )
+
+    def is_in_use(self, arn: str) -> bool:
+        summaries = (table.fill.restore_summary for table in self._tables.values() if table.fill)
+        return any(each and each.get("SourceBackupArn") == arn for each in summaries)
+
+    async def make(self, table_name: str, name: str, token: str | None = None) -> Backup:
+        table, now = source_table(self._tables, table_name), self._context.clock.now()
+        self._context.catalog.check_key(table)
+        with self._holding(table):
+            statistics = self._context.life.statistics(table)
+            described = backup.described(table, statistics, name, now, uuid.uuid4().hex)
+            return await self._retain(table, described, token)
+
+    async def before_deletion(self, table: Table) -> None:
+        """Return when the store has all that is to outlive the table. Raises StorageFailed."""
+        self._leaving &= {each.identifier for each in self._tables.values()}
+        self._leaving.add(table.identifier)
+        self._context.catalog.withdraw(table.name)
+        while True:
+            try:
+                if table.identifier not in self._held:
+                    await self._keep_last_state(table)
+                    return await self._archive_manager.before_deletion(table)
+            except (DynamoDBError, NotRestorable) as error:
+                logger.warning("table %s waits for its last backup: %s", table.name, error)
+            await asyncio.sleep(AGAIN_SECONDS)
+
+    async def expire(self) -> None:
+        now = asyncio.get_running_loop().time()
+        expired = [each for each in self.all() if each.has_expired(self._context.clock.now())]
+        self._expired_at = {each.arn: self._expired_at.get(each.arn, now) for each in expired}
+        for each in expired:
+            if now - self._expired_at[each.arn] >= HIDDEN_SECONDS and not self.is_in_use(each.arn):
+                self._archive_manager.release(each.pin.name)
+
+    def waiting(self) -> list[Backup]:
+        unfinished = (each for each in self.all() if not each.pin.whole_at)
+        return [each for each in unfinished if not self._archive_manager.failure_of(each.pin.name)]
+
+    async def end_overdue(self) -> None:
+        """Not of a table that is being deleted: its items would then go without their backup."""
+        now, waiting = asyncio.get_running_loop().time(), self.waiting()
+        self._waiting_since = {each.arn: self._waiting_since.get(each.arn, now) for each in waiting}
+        deleted = {table.table_id for table in self._tables.values() if table.status == "DELETING"}
+        for each in waiting:
+            is_overdue = now - self._waiting_since[each.arn] >= ARCHIVE_WAIT_SECONDS_MAX
+            if is_overdue and each.pin.table.table_id not in deleted:
+                why = f"{OVERDUE}: {self._context.archive_obstacle()}"
+                logger.error("the backup %s has failed: %s", each.arn, why)
+                self._archive_manager.fail(each.pin, why)
+
+    async def _keep_last_state(self, table: Table) -> None:
+        if (last := self._last_backup(table)) and self._archive_manager.failure_of(last.pin.name):
+            self._archive_manager.release(last.pin.name)
+        if self._archive_manager.window(table) is not None and self._last_backup(table) is None:
+            statistics, now = self._context.life.statistics(table), self._context.clock.now()
+            await self._retain(table, backup.described_at_deletion(table, statistics, now))
+        if last := self._last_backup(table):
+            await self._archive_manager.until_whole(last.pin.name)
+
+    def _last_backup(self, table: Table) -> Backup | None:
+        its = (each for each in self.all() if each.pin.table.table_id == table.table_id)
+        return next((each for each in its if each.is_system), None)
+
+    async def _retain(self, table: Table, described: Members, token: str | None = None) -> Backup:
+        name = backup.pin_name(described["BackupDetails"]["BackupArn"])
+        note = {"backup": described, "token": token}
+        return Backup(await self._archive_manager.retain_now(name, table, note))
+
+    @contextmanager
+    def _holding(self, table: Table) -> Iterator[None]:
+        if table.identifier in self._leaving:
+            raise not_found(table.name)
+        self._held.append(table.identifier)
+        try:
+            yield
+        finally:
+            self._held.remove(table.identifier)
+
+    async def _create(self, body: Members, _: Caller) -> Members:
+        made = await self.make(*backup.parse_create(body))
+        return {"BackupDetails": made.details("CREATING")}
+
+    async def _describe(self, body: Members, caller: Caller) -> Members:
+        return self.find(backup.parse_arn(body), caller).answer()
+
+    async def _delete(self, body: Members, caller: Caller) -> Members:
+        found = self.find(backup.parse_arn(body), caller)
+        found.check_deletable()
+        if self.is_in_use(found.arn):
+            raise BackupInUseException(f"Backup is being used to restore table: {found.arn}")
+        self._archive_manager.release(found.pin.name)
+        return found.answer("DELETED")
+
+    async def _list(self, body: Members, caller: Caller) -> Members:
+        self._archive_manager.check_found()
+        now = self._context.clock.now()
+        kept = (each for each in self.all() if not each.has_expired(now))
+        return list_backups.answer(body, kept, caller.account, caller.region)
+
+    async def _describe_recovery(self, body: Members, _: Caller) -> Members:
+        table = source_table(self._tables, recovery.parse_describe(body))
+        return recovery.answer(self._context.window(table))
+
+    async def _update_recovery(self, body: Members, _: Caller) -> Members:
+        name, days = recovery.parse_update(body)
+        table = source_table(self._tables, name)
+        if days:
+            with self._holding(table):
+                await self._archive_manager.set_recovery(table, days)
+        else:
+            await self._archive_manager.set_recovery(table, 0)
+            # This also frees a deletion that waits for a store which is away.
+            if (last := self._last_backup(table)) and not self.is_in_use(last.arn):
+                self._archive_manager.release(last.pin.name)
+        return recovery.answer(self._context.window(table))

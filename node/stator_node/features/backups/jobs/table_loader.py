@@ -1,0 +1,115 @@
+"""Creates a table for a restore or import, and keeps it CREATING while the job loads its items.
+
+The job is started first, with a new UUID as `facts["table_id"]`. Then: `begin`, `divide`, `write`,
+and `finish` or `abandon`; after a restart, `table_of`. Invariants: the table is ACTIVE only when
+its indexes have all that was written; one whose job has ended or is lost is taken away.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.backups.archive.objects import Entry
+from stator_core.model.tables.table import Fill, Table
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.backups.jobs.item_sinks import ItemSink
+from stator_node.features.backups.jobs.jobs import Job, Jobs, with_retries
+from stator_node.interfaces import Caller
+
+logger = logging.getLogger(__name__)
+LOOK_SECONDS = 0.05
+FOR_DELETION = "its table is being deleted"
+WRITERS = 4  # of one restore, at once
+# So much is worth a partition, until each writer has one.
+WRITER_ITEMS = 50_000
+WRITER_BYTES = 32 << 20
+PARTITION_BYTES = 5 << 30  # half of what the planner splits
+PARTITIONS_MAX = 64
+
+
+def partitions_for(items: int, size: int) -> int:
+    """A power of two, so that the writers' parts of the hashes end where partitions do."""
+    busy = min(WRITERS, max(items // WRITER_ITEMS, size // WRITER_BYTES))
+    desired = min(PARTITIONS_MAX, max(1, busy, -(-size // PARTITION_BYTES)))
+    return 1 << (desired - 1).bit_length()
+
+
+class TableLoader:
+    """What changes the catalog raises StorageFailed, and may be done again."""
+
+    def __init__(self, catalog: Catalog, lifecycle: TableLifecycle, sink: ItemSink) -> None:
+        self._catalog = catalog
+        self._lifecycle = lifecycle
+        self._sink = sink
+
+    def check(self, body: dict[str, Any], caller: Caller) -> Table:
+        """The table that CreateTable's `body` would give. Raises what CreateTable raises."""
+        return self._lifecycle.prepare("CreateTable", body, caller).after
+
+    def begin(
+        self, job: Job, body: dict[str, Any], caller: Caller, summary: dict[str, Any] | None = None
+    ) -> Table:
+        """Make it, without partitions. `summary` is its RestoreSummary."""
+        table = self._lifecycle.new_table(body, caller)
+        table = table.changed(table_id=job.facts["table_id"], fill=Fill(summary, partitions=0))
+        self._lifecycle.save(table)
+        return table
+
+    def table_of(self, job: Job) -> Table | None:
+        """In whatever state it is: see `Table.is_being_filled`."""
+        desired = job.facts["table_id"]
+        return next((t for t in self._catalog.tables.values() if t.table_id == desired), None)
+
+    def divide(self, job: Job, *, size: int, items: int = 0) -> None:
+        """Have a cluster make partitions for about so much. Only the first call counts."""
+        table = self.table_of(job)
+        if table is not None and table.fill is not None and not table.fill.partitions:
+            fill = replace(table.fill, partitions=partitions_for(items, size))
+            self._lifecycle.save(table.changed(fill=fill))
+
+    async def write(self, job: Job, table: Table, entries: Sequence[Entry]) -> None:
+        """Store some 200 items or 1 MB: each a stored key, of any table, and canonical JSON.
+
+        Waits out what may pass. Raises ItemCollectionSizeLimitExceededException.
+        """
+        await with_retries(job, partial(self._sink.write, table, entries))
+
+    async def finish(self, job: Job) -> None:
+        """Return when the table is ACTIVE."""
+        while (table := self.table_of(job)) is not None and table.fill is not None:
+            is_indexed = partial(self._sink.is_indexed, table)
+            if table.is_being_filled and await with_retries(job, is_indexed):
+                self._lifecycle.save(table.changed(fill=replace(table.fill, is_done=True)))
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def abandon(self, job: Job) -> None:
+        """Return when the table is gone. One that was finished stays."""
+        while (table := self.table_of(job)) is not None:
+            if table.is_being_filled:
+                self.delete(table)
+            elif table.status != "DELETING":
+                return
+            job.waits_for = FOR_DELETION
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def clear_orphans(self, jobs: Jobs) -> None:
+        """Take away the tables that nobody fills any more."""
+        desired = {job.facts.get("table_id") for job in jobs.running()}
+        for table in list(self._catalog.tables.values()):
+            if table.is_being_filled and table.table_id not in desired:
+                # A rebuilt record may come from a stale replica. A leader that serves refuses this.
+                with contextlib.suppress(DynamoDBError):
+                    if not table.partitions_on_creation or await self._sink.is_indexed(table):
+                        logger.error("table %s is deleted: the job to fill it is gone", table.name)
+                        self.delete(table)
+
+    def delete(self, table: Table) -> None:
+        self._lifecycle.save(table.changed(status="DELETING", fill=None))

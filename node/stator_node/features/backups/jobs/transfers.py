@@ -1,0 +1,105 @@
+"""What the jobs of exports and imports share. Each is named by its ARN, and has these facts:
+
+shown       its description as it began
+outcome     what its end adds. Saved before it lets go of its retained point or its table
+requester   who asked, with their policies (`authorization/requester.py`); absent: an administrator
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Final
+
+from stator_core.errors import LimitExceededException, ValidationException
+from stator_core.features.access.authorization.requester import Requester
+from stator_node.engine.object_store.bucket import (
+    AccessRefused,
+    NoSuchBucket,
+    NoSuchObject,
+    RequestRefused,
+)
+from stator_node.features.backups.jobs.context import Members
+from stator_node.features.backups.jobs.jobs import (
+    CANCELLED,
+    FOR_ARCHIVE,
+    FOR_TURN,
+    OVERDUE,
+    Job,
+    Jobs,
+)
+
+TOKEN_SECONDS: Final = 8 * 3600
+WORKING_AT_ONCE: Final = 2  # of each kind. Others wait, and hold no memory meanwhile.
+_CODES: Final = {CANCELLED: "Cancelled", OVERDUE: "TimedOut"}
+
+
+class TransferFailed(Exception):
+    def __init__(self, code: str, message: str) -> None:
+        super().__init__(message)
+        self.outcome: Members = {"FailureCode": code, "FailureMessage": message}
+
+
+@contextmanager
+def asking_a_clients_bucket() -> Iterator[None]:
+    """What waiting will not mend becomes TransferFailed."""
+    try:
+        yield
+    except NoSuchBucket as error:
+        raise TransferFailed(
+            "S3NoSuchBucket",
+            "The specified bucket does not exist (Service: Amazon S3; Status Code: 404; "
+            f"Error Code: NoSuchBucket; {error})",
+        ) from None
+    except AccessRefused as error:
+        raise TransferFailed("S3AccessDenied", str(error)) from None
+    except NoSuchObject as error:
+        raise TransferFailed("S3NoSuchKey", str(error)) from None
+    except RequestRefused as error:
+        raise TransferFailed("S3RequestRefused", str(error)) from None
+
+
+def check_allowed(refusal: str | None) -> None:
+    """Of what `Requester` says."""
+    if refusal is not None:
+        raise TransferFailed("S3AccessDenied", refusal)
+
+
+def requester_of(job: Job) -> Requester:
+    try:
+        return Requester(job.facts.get("requester"))
+    except ValidationException as error:  # A later release has stored it.
+        raise TransferFailed("S3AccessDenied", str(error)) from None
+
+
+def cancel(jobs: Jobs, job: Job, *, is_too_late: bool) -> None:
+    """A repeat is no error. Raises ValidationException, StorageFailed."""
+    if job.failure != CANCELLED and (is_too_late or job.ended is not None):
+        raise ValidationException(f"The {job.kind} has ended, and cannot be cancelled: {job.name}")
+    jobs.cancel(job)
+
+
+def described(job: Job) -> Members:
+    """DynamoDB has no member for why one waits, and SDKs drop others: FailureMessage says it."""
+    shown, status = dict(job.facts["shown"]), "IN_PROGRESS"
+    if job.ended is not None:
+        shown |= {"EndTime": job.ended, **job.facts.get("outcome", {})}
+        if job.failure is not None:
+            code = _CODES.get(job.failure.partition(":")[0], "InternalServerError")
+            shown |= {"FailureCode": code, "FailureMessage": job.failure}
+        status = "FAILED" if "FailureCode" in shown else "COMPLETED"
+    elif job.failure is None and job.waits_for not in (None, FOR_TURN, FOR_ARCHIVE):
+        shown["FailureMessage"] = f"Waiting: {job.waits_for}"
+    if job.kind == "import" and job.failure == CANCELLED:  # An export has no such states.
+        status = "CANCELLING" if job.ended is None else "CANCELLED"
+    return {f"{job.kind.title()}Arn": job.name, f"{job.kind.title()}Status": status, **shown}
+
+
+def with_token(jobs: list[Job], token: str, now: float) -> Job | None:
+    recent = (job for job in reversed(jobs) if now - (job.ended or now) < TOKEN_SECONDS)
+    return next((job for job in recent if job.facts["shown"]["ClientToken"] == token), None)
+
+
+def check_job_limit(jobs: list[Job], most: int) -> None:
+    if sum(job.ended is None for job in jobs) >= most:
+        raise LimitExceededException(f"Only {most} {jobs[0].kind} operations can run at once")

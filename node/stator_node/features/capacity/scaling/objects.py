@@ -1,0 +1,88 @@
+"""Applies the auto scaling specs of `Table` objects. Called by `operator_api/table_specs.py`.
+
+Invariant: a spec that cannot be kept changes no target, and holds up nothing else of its table.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.capacity.scaling import specs
+from stator_core.features.operator_api.specs.desired_table import DesiredTable, with_scaled_units
+from stator_node.features.capacity.scaling.target_store import TargetStore
+
+
+class ObjectScaling:
+    def __init__(self, target_store: TargetStore) -> None:
+        self._target_store = target_store
+        self._refusals: dict[str, str] = {}
+
+    def on_released(self, listener: Callable[[str], None]) -> None:
+        """`listener` is called for each table that loses a target."""
+        self._target_store.on_released = listener
+
+    def want(self, desired: DesiredTable) -> DesiredTable:
+        """Make the targets of a table that exists. Returns the rest of the table's spec.
+
+        Raises StorageFailed.
+        """
+        target_store, name = self._target_store, desired.name
+        target_store.follow(name)
+        self._release(name, desired.scaling)
+        self._refusals.pop(name, None)
+        for key, spec in desired.scaling.items():
+            table = target_store.catalog.tables[name]
+            try:
+                if key.throughput(table) is not None:
+                    target_store.keep(
+                        key,
+                        specs.applied(
+                            target_store.target(key), key, table, spec, target_store.given()
+                        ),
+                    )
+            except DynamoDBError as error:
+                self._refusals[name] = f"autoScaling of the {key.spoken}: {error.message}"
+        scaled = {*desired.scaling, *target_store.by_table.get(name, ())}
+        return (
+            with_scaled_units(desired, target_store.catalog.tables[name], scaled)
+            if scaled
+            else desired
+        )
+
+    def disown(self, name: str) -> None:
+        """Another object takes the table. Its targets go on as a client's. Raises StorageFailed."""
+        for key, target in list(self._target_store.by_table.get(name, {}).items()):
+            self._target_store.keep(key, replace(target, wished=None))
+
+    def forget(self, name: str) -> None:
+        """The table has gone with its object. Raises StorageFailed."""
+        self._release(name, {})
+        self._refusals.pop(name, None)
+
+    def state(self, desired: DesiredTable) -> tuple[str, str] | None:
+        """The reason and the message of the condition `AutoScaling`. None: it has none."""
+        table, found = desired.name, self._target_store.by_table.get(desired.name, {})
+        if desired.scaling and desired.create.throughput is None:
+            return "NotProvisioned", "set billingMode to PROVISIONED, or remove autoScaling"
+        if table in self._refusals:
+            return "InvalidAutoScaling", self._refusals[table]
+        if overruled := [key.spoken for key, it in found.items() if specs.is_overruled(it)]:
+            return "Overruled", (
+                f"another Region has changed autoScaling of the {' and the '.join(overruled)}: "
+                "give the Tables of all Regions the same"
+            )
+        present = self._target_store.catalog.visible(table)
+        scaled = [
+            key.spoken + ("" if target.wished else " (registered by a client)")
+            for key, target in sorted(found.items())
+            if key.throughput(present) is not None
+        ]
+        said = f"auto scaling sets the units for {', '.join(scaled)}"
+        return ("Scaled", said) if scaled else None
+
+    def _release(self, name: str, kept: specs.ScalingSpecs) -> None:
+        for key, target in list(self._target_store.by_table.get(name, {}).items()):
+            if target.wished is not None and key not in kept:
+                self._target_store.keep(key, None)

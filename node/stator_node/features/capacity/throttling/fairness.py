@@ -1,0 +1,175 @@
+"""Fairness at a gateway: one table's flood does not delay the other tables.
+
+Stands before the router where units are enforced. While several tables are in use, each has a slice
+of every turn of the loop; its further requests wait for later turns, in order. Nothing waits while
+there is nothing else to do. Refusals cost time too, so a table gets only so many a second, and the
+others are held back: that slows its clients. Invariant: a request that is shed was not begun.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Iterator
+from functools import partial
+from math import inf
+from typing import Any, Final, NamedTuple
+
+from stator_core.engine.throttling.refusals import THROTTLED
+from stator_core.errors import ThrottlingException, TransactionCanceledException
+from stator_core.exposition import Family, one
+from stator_node.interfaces import Caller, Clock, Executor
+from stator_node.pending import Pending, as_pending, failed, pass_on
+
+SLICE_SECONDS: Final = 0.000_2  # of a turn, for each table; it always has one request
+LONE_SLICE_SECONDS: Final = 0.02  # for a table that has no neighbour
+NEIGHBOUR_SECONDS: Final = 1.0  # so long ago another table's request may be
+WAIT_SECONDS_MAX: Final = (
+    2.0  # with a gateway's eight for its partition call, clients give up after that
+)
+REFUSALS_PER_SECOND: Final = 100
+REFUSALS_AT_ONCE: Final = 50
+HOLD_SECONDS_MAX: Final = 1.0
+HELD_TABLES_MAX: Final = 1_000
+OVERLOADED: Final = "Too many requests for this table are waiting. Nothing was begun: try again."
+THROTTLED_CODES: Final = ("ProvisionedThroughputExceeded", "ThrottlingError")
+OF_ITEMS: Final = frozenset({
+    "GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan", "BatchGetItem",
+    "BatchWriteItem", "TransactGetItems", "TransactWriteItems",
+    "ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction",
+})  # fmt: skip
+
+
+class Waiting(NamedTuple):
+    since: float
+    operation: str
+    body: dict[str, Any]
+    caller: Caller
+    answer: Pending[bytes]
+
+
+class FairExecutor:
+    """The executor behind it, in turns."""
+
+    def __init__(self, executor: Executor, clock: Clock) -> None:
+        self._executor = executor
+        self._now = clock.monotonic
+        self._loop = asyncio.get_running_loop()
+        self._used: dict[str, float] = {}  # seconds in this turn, by table
+        self._queues: dict[str, deque[Waiting]] = {}
+        self._last = ""
+        self._shared_until = -inf
+        self._refused_until: dict[str, float] = {}  # when a table's refusals so far are paid for
+        self._shed = 0
+
+    @property
+    def operations(self) -> frozenset[str]:
+        return self._executor.operations
+
+    def execute(
+        self, operation: str, body: dict[str, Any], caller: Caller
+    ) -> bytes | Pending[bytes]:
+        """What the executor answers, maybe later. Raises, or fails with, DynamoDBError."""
+        if operation not in OF_ITEMS:
+            return self._executor.execute(operation, body, caller)
+        table, now = table_of(body), self._now()
+        if table != self._last:
+            self._last, self._shared_until = table, now + NEIGHBOUR_SECONDS
+        queue = self._queues.get(table)
+        if queue is None:
+            if self._has_time(table, now):
+                return self._run(table, now, operation, body, caller)
+            queue = self._queues[table] = deque()
+        elif now - queue[0].since > WAIT_SECONDS_MAX:
+            return self._answered(table, self._overloaded())
+        queue.append(Waiting(now, operation, body, caller, Pending()))
+        return queue[-1].answer
+
+    def is_shared(self) -> bool:
+        """Whether several tables are in use."""
+        return self._now() < self._shared_until
+
+    def families(self) -> Iterator[Family]:
+        waiting = one(sum(map(len, self._queues.values())))
+        said = "requests that wait for their table's turn"
+        yield Family("stator_gateway_waiting_requests", "gauge", said, waiting)
+        said = "requests that were refused because they would have waited too long"
+        yield Family("stator_gateway_shed_requests_total", "counter", said, one(self._shed))
+
+    def _has_time(self, table: str, now: float) -> bool:
+        most = SLICE_SECONDS if now < self._shared_until else LONE_SLICE_SECONDS
+        return self._used.get(table, 0.0) < most
+
+    def _run(
+        self, table: str, now: float, operation: str, body: dict[str, Any], caller: Caller
+    ) -> bytes | Pending[bytes]:
+        used = self._used
+        if not used:
+            self._loop.call_soon(self._next_turn)
+        try:
+            answer = self._executor.execute(operation, body, caller)
+        except Exception as error:  # noqa: BLE001  # Who listens answers it.
+            answer = failed(error)
+        used[table] = used.get(table, 0.0) + self._now() - now
+        return answer if isinstance(answer, bytes) else self._answered(table, answer)
+
+    def _next_turn(self) -> None:
+        self._used = {}
+        for table, queue in tuple(self._queues.items()):
+            while queue and self._has_time(table, now := self._now()):
+                since, operation, body, caller, answer = queue.popleft()
+                if not queue:  # Before the answer: its listener may send the next request.
+                    del self._queues[table]
+                if now - since > WAIT_SECONDS_MAX:
+                    found = self._answered(table, self._overloaded())
+                else:
+                    found = as_pending(self._run(table, now, operation, body, caller))
+                found.listen(partial(pass_on, answer))
+
+    def _overloaded(self) -> Pending[bytes]:
+        self._shed += 1
+        return failed(ThrottlingException(OVERLOADED))
+
+    def _answered(self, table: str, found: Pending[bytes]) -> Pending[bytes]:
+        answer: Pending[bytes] = Pending()
+        found.listen(partial(self._hold_refusal, table, answer))
+        return answer
+
+    def _hold_refusal(self, table: str, answer: Pending[bytes], found: Pending[bytes]) -> None:
+        error = found.error
+        if error is None:
+            answer.resolve(found.result())
+        elif is_throttling(error) and (seconds := self._hold_seconds(table)) > 0:
+            self._loop.call_later(seconds, answer.fail, error)
+        else:
+            answer.fail(error)
+
+    def _hold_seconds(self, table: str) -> float:
+        now, until = self._now(), self._refused_until
+        if len(until) > HELD_TABLES_MAX:
+            until = self._refused_until = {name: at for name, at in until.items() if at > now}
+        free = REFUSALS_AT_ONCE / REFUSALS_PER_SECOND
+        paid = max(now, until.get(table, now)) + 1 / REFUSALS_PER_SECOND
+        until[table] = min(paid, now + free + HOLD_SECONDS_MAX)
+        return until[table] - free - now
+
+
+def table_of(body: dict[str, Any]) -> str:
+    """Whose turn an unchecked request takes: its first table's. All statements share one."""
+    name = body.get("TableName")
+    if type(name) is str:
+        return name
+    if type(tables := body.get("RequestItems")) is dict:
+        return str(next(iter(tables), ""))
+    actions = body.get("TransactItems")
+    if type(actions) is list and actions and type(actions[0]) is dict:
+        for action in actions[0].values():
+            if type(action) is dict and type(name := action.get("TableName")) is str:
+                return name
+    return ""
+
+
+def is_throttling(error: BaseException) -> bool:
+    if isinstance(error, TransactionCanceledException):
+        return any(each["Code"] in THROTTLED_CODES for each in error.members["CancellationReasons"])
+    return isinstance(error, THROTTLED)

@@ -1,0 +1,78 @@
+"""The data keys of one table in one folder (a *key set*), and the ciphertext format, version 1.
+
+All follow from one secret by HKDF-SHA256. Golden bytes in
+tests/node/features/encryption/test_data_keys.py pin the layout: DO NOT CHANGE IT, make a version 2.
+
+    a value   version u8 | key set u32 | generation, 8 bytes | nonce, 12 bytes | AES-256-GCM
+    a token   length u16 | AES-256-SIV of the version and a partition key
+
+A generation names a data key. It is drawn anew at each start and after ENCRYPTIONS_MAX values, so
+no count is stored. A value is bound to its family and key, and a token to its table and hash.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from typing import Final
+
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM, AESSIV
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+
+VERSION: Final = b"\x01"
+SECRET_BYTES: Final = 32
+FOLDER_KEY_SET: Final = 2**32 - 1  # of what is no table's; no table has this identifier
+ENCRYPTIONS_MAX: Final = 2**28  # random nonces allow 2**32
+NONCE_AT: Final = 13  # what comes before names the data key
+TEXT_AT: Final = 25
+
+Chance = Callable[[int], bytes]
+
+
+def key_set_of(encrypted: bytes) -> int:
+    return int.from_bytes(encrypted[1:5], "big")
+
+
+def token_end(stored: bytes, at: int) -> int:
+    """Of the token that begins at a place in a stored key."""
+    return at + 2 + int.from_bytes(stored[at : at + 2], "big")
+
+
+class DataKeySet:
+    """What opens raises cryptography's InvalidTag."""
+
+    def __init__(self, number: int, secret: bytes, chance: Chance = os.urandom) -> None:
+        self.secret = secret
+        self._opening = VERSION + number.to_bytes(4, "big")
+        self._chance = chance
+        self._siv = AESSIV(self._derived(b"partition keys", 64))
+        self._ciphers: dict[bytes, AESGCM] = {}
+        self._name = b""
+        self._encryptions_left = 0
+
+    def encrypt(self, value: bytes, place: bytes) -> bytes:
+        if not self._encryptions_left:
+            self._name, self._encryptions_left = self._opening + self._chance(8), ENCRYPTIONS_MAX
+            self._ciphers[self._name] = AESGCM(self._derived(self._name, 32))
+        self._encryptions_left -= 1
+        name, nonce = self._name, self._chance(TEXT_AT - NONCE_AT)
+        return name + nonce + self._ciphers[name].encrypt(nonce, value, place)
+
+    def decrypt(self, encrypted: bytes, place: bytes) -> bytes:
+        """`encrypted` has at least TEXT_AT bytes."""
+        name = encrypted[:NONCE_AT]
+        cipher = self._ciphers.get(name)
+        if cipher is None:
+            cipher = self._ciphers[name] = AESGCM(self._derived(name, 32))
+        return cipher.decrypt(encrypted[NONCE_AT:TEXT_AT], encrypted[TEXT_AT:], place)
+
+    def token(self, partition_key: bytes, anchor: bytes) -> bytes:
+        text = self._siv.encrypt(VERSION + partition_key, [anchor])
+        return len(text).to_bytes(2, "big") + text
+
+    def partition_key(self, token: bytes, anchor: bytes) -> bytes:
+        return self._siv.decrypt(token[2:], [anchor])[1:]
+
+    def _derived(self, purpose: bytes, size: int) -> bytes:
+        return HKDF(SHA256(), size, None, b"stator " + purpose).derive(self.secret)

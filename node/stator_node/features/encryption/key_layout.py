@@ -1,0 +1,106 @@
+"""The layout of stored keys in plaintext and encrypted form. Version 1.
+
+    plain     head | table u32 | hash u64 | partition key | rest
+    encrypted `ENCRYPTED` | head | table u32 | hash u64 | token | rest
+
+Table and hash are the *anchor*. The head is empty for items and index entries, the partition and
+second of an expiry entry, and the kind of a lock or tombstone. Other keys only get `ENCRYPTED`
+before them. No plain key begins so: encrypted and plain entries lie apart while a folder is
+migrated.
+
+No descriptor is needed to find the partition key: it is the shortest run of components that has
+the hash, with a local index's identifier before it. So none is the beginning of another, and keys
+of one anchor compare as (partition key, rest) do. Without such a run it is all that follows.
+"""
+
+from __future__ import annotations
+
+import heapq
+from contextlib import suppress
+from typing import Final
+
+from xxhash import xxh3_64_digest
+
+from stator_core.model.formats.transaction_format import KINDS, LOCK, TOMBSTONE
+from stator_core.model.keys.key_format import HASH_BYTES, IDENTIFIER_BYTES, PREFIX_BYTES, end_of
+from stator_node.interfaces import Family
+
+ENCRYPTED: Final = b"\xff" * 8
+HASHED_MAX: Final = 4  # attributes in the partition key of a global index
+_TERMINATOR: Final = b"\x00\x01"
+_NUMBER_SIGNS: Final = (b"\x01", b"\x02", b"\x03")
+_ANCHOR_ENDS: Final = {
+    "items": PREFIX_BYTES,
+    "indexes": PREFIX_BYTES,
+    "expiries": 16 + PREFIX_BYTES,
+}
+# What a value is bound to. `meta` and `transactions` are one column family, told apart by key.
+FAMILY_TAGS: Final[dict[Family, bytes]] = {
+    "items": b"i",
+    "indexes": b"x",
+    "changes": b"c",
+    "expiries": b"e",
+    "transactions": b"m",
+    "meta": b"m",
+    "log": b"l",
+}
+
+
+def anchor_end(family: Family, key: bytes) -> int:
+    """Where the partition key begins; 0 if the key has none."""
+    end = _ANCHOR_ENDS.get(family, 0)
+    if not end and FAMILY_TAGS[family] == b"m" and key.startswith((LOCK, TOMBSTONE)):
+        end = key.index(b"/") + 1 + PREFIX_BYTES
+    return end if len(key) >= end else 0
+
+
+def table_in(family: Family, key: bytes) -> int | None:
+    """The identifier of a table or global index, if the key names one."""
+    end = anchor_end(family, key)
+    if not end and FAMILY_TAGS[family] == b"m" and key.startswith(KINDS):
+        end = key.index(b"/") + 1 + PREFIX_BYTES
+    if not 0 < end <= len(key):
+        return None
+    return int.from_bytes(key[end - PREFIX_BYTES : end - HASH_BYTES], "big")
+
+
+def partition_key_end(family: Family, key: bytes, at: int) -> int:
+    """Of the partition key that begins at `at`; 0 if no run of components has the hash."""
+    place = key[at - HASH_BYTES : at]
+    if family != "indexes":
+        return _run_end(key, at, place)
+    # The entry of a local index, or the tombstone of a global one.
+    ends = _run_end(key, at + IDENTIFIER_BYTES, place), _run_end(key, at, place)
+    return min(filter(None, ends), default=0)
+
+
+def _run_end(key: bytes, at: int, place: bytes) -> int:
+    if key[at : at + 1] in _NUMBER_SIGNS:
+        end = _number_end(key, at)
+        # Text that reads as a number too may end sooner.
+        if (
+            end
+            and key.find(_TERMINATOR, at, end) < 0
+            and xxh3_64_digest(b"N" + key[at:end]) == place
+        ):
+            return end
+    elif (end := key.find(_TERMINATOR, at) + 2) > 1 and xxh3_64_digest(b"S" + key[at:end]) == place:
+        return end
+    runs = [(at, 0, b"")]  # end, components, and those with their types
+    while runs:
+        end, count, typed = heapq.heappop(runs)
+        if count and xxh3_64_digest(typed) == place:
+            return end
+        if count < HASHED_MAX:
+            if (after := key.find(_TERMINATOR, end) + 2) > 1:
+                heapq.heappush(runs, (after, count + 1, typed + b"S" + key[end:after]))
+                heapq.heappush(runs, (after, count + 1, typed + b"B" + key[end:after]))
+            if key[end : end + 1] in _NUMBER_SIGNS and (after := _number_end(key, end)):
+                heapq.heappush(runs, (after, count + 1, typed + b"N" + key[end:after]))
+    return 0
+
+
+def _number_end(key: bytes, at: int) -> int:
+    with suppress(ValueError):
+        return end_of(("N",), key, at)
+    return 0

@@ -1,0 +1,94 @@
+"""Opens the store of a data folder with its keys, for every process that has one.
+
+Without a key nothing of `encryption/` is imported, and the store is handed on as it is.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Protocol
+
+from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.interfaces import DiskStore
+from stator_node.roles.settings import LocalSettings
+
+if TYPE_CHECKING:
+    from stator_node.engine.storage.queued_store import QueuedStore
+    from stator_node.engine.storage.rocksdb import RocksItemStore
+    from stator_node.features.encryption.encrypted_folder import EncryptedFolder
+    from stator_node.features.encryption.key_manager import KeyManager
+    from stator_node.features.encryption.key_source import KeySource
+
+
+class KeySettings(Protocol):
+    """Of a server, or of `stator verify`."""
+
+    @property
+    def encryption_key(self) -> Path | None: ...
+    @property
+    def kms_socket(self) -> Path | None: ...
+    @property
+    def old_kms_socket(self) -> Path | None: ...
+
+
+def key_source(settings: KeySettings) -> KeySource | None:
+    """What `--encryption-key` and the sockets' flags name."""
+    file = None
+    if settings.encryption_key is not None:
+        from stator_node.features.encryption.file_key_source import FileKeySource
+
+        file = FileKeySource(settings.encryption_key)
+    if settings.kms_socket is None:
+        return file
+    from stator_node.features.encryption.kms_key_source import KmsKeySource
+    from stator_node.features.encryption.migrating_key_source import MigratingKeySource
+
+    kms = KmsKeySource(settings.kms_socket, settings.old_kms_socket)
+    return kms if file is None else MigratingKeySource(file, kms)
+
+
+def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, LocalSettings]:
+    """With the files of keys that `stator local` makes. Raises FolderRefused, StorageFailed."""
+    source, key = key_source(settings), settings.encryption_key
+    if source is None:
+        return Encryption(folder, None), settings
+    from stator_node.features.encryption.local_files import archive_apart, provide_key
+
+    if key is not None and settings.kms_socket is None:
+        provide_key(settings.folder, key)
+    encryption = Encryption(folder, source)  # Nothing moves beside a key that is refused.
+    return encryption, replace(settings, store=archive_apart(settings.folder, key, settings.store))
+
+
+def key_flags(settings: LocalSettings) -> list[str]:
+    """The flags that give a storage process these keys."""
+    flags = {
+        "encryption-key": settings.encryption_key,
+        "kms-socket": settings.kms_socket,
+        "old-kms-socket": settings.old_kms_socket,
+    }
+    return [f"--{flag}={path}" for flag, path in flags.items() if path is not None]
+
+
+class Encryption:
+    """A folder's keys. Made before its database is opened, which is `forgetful` if this is."""
+
+    def __init__(self, folder: DataFolder, source: KeySource | None) -> None:
+        """Raises FolderRefused, and then has touched nothing; and StorageFailed."""
+        self._sealing: EncryptedFolder | None = None
+        self.key_manager: KeyManager | None = None  # once there is a store, and if there is a key
+        if source is not None:
+            from stator_node.features.encryption.encrypted_folder import EncryptedFolder
+
+            self._sealing = EncryptedFolder(folder, source)
+        elif folder.is_encrypted:
+            raise FolderRefused(f"{folder.path} is encrypted: name its key with --encryption-key")
+        self.forgetful = self._sealing is not None and not self._sealing.is_whole
+
+    def over(self, store: RocksItemStore | QueuedStore) -> DiskStore:
+        """The store for everybody else, which closes `store` with itself. Raises StorageFailed."""
+        if self._sealing is None:
+            return store
+        sealed, self.key_manager = self._sealing.serve(store)
+        return sealed

@@ -1,0 +1,79 @@
+"""Tracks the table of each partition in a store, and the encryption key that each table names.
+
+Learned from the descriptors and replica records that pass through the store, which come no later
+than the entries. Of what cannot be read nothing is learned; its own reader will say so.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import orjson
+
+from stator_core.model.formats import item_format, log_format
+from stator_core.model.tables import table as tables
+from stator_core.model.tables.table import Table
+from stator_node.engine.storage.log_store import decode_replica
+from stator_node.features.encryption.key_source import DEFAULT_KEY
+from stator_node.interfaces import Family, ItemStore, StorageDamaged
+
+TABLE_PREFIX, TABLE_END = b"table/", b"table0"  # as in `tables/catalog.py`
+_UNREADABLE = (item_format.Damaged, log_format.LogDamaged, ValueError, KeyError, TypeError)
+
+
+def key_name_of(table: Table) -> str:
+    """The key that wraps the data keys of a table."""
+    return table.key_name or DEFAULT_KEY
+
+
+class Owners:
+    def __init__(self) -> None:
+        # The table or global index of a partition. In one process a table is its own partition.
+        self.of_partition: dict[int, int] = {}
+        self._said: dict[bytes, tuple[tuple[int, ...], str]] = {}  # by record: identifiers, key
+
+    def names(self) -> dict[int, set[str]]:
+        """By identifier. There are several while a new description is on its way to replicas."""
+        names: dict[int, set[str]] = {}
+        for identifiers, name in self._said.values():
+            for identifier in identifiers:
+                names.setdefault(identifier, set()).add(name)
+        return names
+
+    def read(self, store: ItemStore, partitions: list[int]) -> None:
+        """Learn what a store holds already. Raises StorageFailed."""
+        with suppress(StorageDamaged):
+            for key, descriptor in store.cursor("meta", TABLE_PREFIX, TABLE_END):
+                self.note("meta", key, descriptor)
+        for partition_id in partitions:
+            key = log_format.record_key(partition_id, b"R")
+            with suppress(StorageDamaged, log_format.LogDamaged):
+                self.note("log", key, store.get_from("log", key))
+
+    def note(self, family: Family, key: bytes, value: bytes | None) -> None:
+        """A write to `meta` or `log`."""
+        if family == "log":
+            if key[8:] == b"R" and value is not None:
+                with suppress(*_UNREADABLE):
+                    self._note_replica(key, value)
+        elif key.startswith(TABLE_PREFIX):
+            if value is None:
+                self._said.pop(key, None)
+            else:
+                with suppress(AttributeError, *_UNREADABLE):
+                    self._note_table(key, value)
+
+    def _note_table(self, key: bytes, value: bytes) -> None:
+        table = tables.from_json(orjson.loads(item_format.payload_of(key, value)))
+        self.of_partition[table.identifier] = table.identifier
+        identifiers = table.identifier, *(index.identifier for index in table.global_indexes)
+        self._said[key] = identifiers, key_name_of(table)
+
+    def _note_replica(self, key: bytes, value: bytes) -> None:
+        record, partition_id = decode_replica(key, value), log_format.partition_of(key)
+        if record.state is None or record.destroyed:
+            self._said.pop(key, None)
+            self.of_partition.pop(partition_id, None)
+        else:
+            identifier = self.of_partition[partition_id] = record.state.descriptor.table_identifier
+            self._said[key] = (identifier,), key_name_of(record.state.table)

@@ -1,0 +1,88 @@
+"""The status of encryption in one folder and in a cluster: as a report, metrics and sentences."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Final, NotRequired, TypedDict
+
+from stator_core.exposition import Family, by, one
+
+if TYPE_CHECKING:
+    from stator_node.features.encryption.key_manager import KeyManager
+
+REPORTED: Final = "encryption"  # a member of the report of every node that has a key
+SENTENCES_MAX: Final = 10
+
+
+class EncryptionStatus(TypedDict):
+    """`key_manager.Progress`, and why each key that is away is so. Keys go by their names."""
+
+    stage: str
+    moved: int
+    plain_tables: int
+    versions: dict[str, list[str]]
+    away: dict[str, str]
+    failing: NotRequired[list[str]]  # Earlier releases do not say.
+
+
+def encryption_status_of(key_manager: KeyManager) -> EncryptionStatus:
+    progress = key_manager.progress()
+    return EncryptionStatus(
+        stage=progress.stage,
+        moved=progress.moved,
+        plain_tables=len(progress.plain_tables),
+        versions=progress.versions,
+        away={name: str(why) for name, why in key_manager.away.items()},
+        failing=sorted(key_manager.failing),
+    )
+
+
+def families(status: EncryptionStatus) -> Iterator[Family]:
+    versions, away = status["versions"], status["away"]
+    said = "1 when nothing plain is left in the folder"
+    yield Family("stator_encryption_complete", "gauge", said, one(int(status["stage"] == "done")))
+    said = "tables and global indexes that still have plain items"
+    yield Family("stator_encryption_plain_tables", "gauge", said, one(status["plain_tables"]))
+    said = "plain entries that were encrypted"
+    yield Family("stator_encryption_moved_entries_total", "counter", said, one(status["moved"]))
+    yield Family(
+        "stator_encryption_key_version",
+        "gauge",
+        "1 for each version of a key that the folder needs",
+        [({"key": name, "version": it}, 1) for name, each in versions.items() for it in each],
+    )
+    flags = by("key", dict.fromkeys(versions, 0) | dict.fromkeys(away, 1))
+    yield Family("stator_encryption_key_away", "gauge", "1 while a key cannot be used", flags)
+
+
+def facts(folders: Mapping[str, EncryptionStatus | None]) -> dict[str, list[str]]:
+    """In sentences, for the operator. `folders` by pod; None: it runs without a key."""
+    left, away, versions = [], dict[str, list[tuple[str, str]]](), dict[str, set[str]]()
+    for pod, status in sorted(folders.items()):
+        if status is None:
+            left.append(f"{pod} runs without a key")
+            continue
+        if status["stage"] == "sealing":
+            left.append(f"{pod} has plain entries, and items of {status['plain_tables']} tables")
+        elif status["stage"] != "done":
+            left.append(f"{pod} clears its old files")
+        for name, why in status["away"].items():
+            away.setdefault(name, []).append((pod, why))
+        for name, each in status["versions"].items():
+            versions.setdefault(name, set()).update(each)
+    left += [f"{_shown(name)} is being rotated" for name in versions if len(versions[name]) > 1]
+    reasons = [
+        f"{_shown(name)} is away for {len(said)} of {len(folders)} pods; {': '.join(said[0])}"
+        for name, said in sorted(away.items())
+    ]
+    needed = [f"{_shown(name)}: {', '.join(sorted(versions[name]))}" for name in sorted(versions)]
+    return {"away": _few(reasons), "left": _few(left), "versions": _few(needed)}
+
+
+def _few(sentences: list[str]) -> list[str]:
+    more = len(sentences) - SENTENCES_MAX
+    return sentences if more <= 0 else [*sentences[:SENTENCES_MAX], f"and {more} more"]
+
+
+def _shown(name: str) -> str:
+    return f"the key {name}" if name else "the default key"

@@ -1,0 +1,246 @@
+"""The encrypting item store: its callers see plaintext, the store below only ciphertext.
+
+What the store below held before there was a key is read as it is, until it is written or `move`d.
+Either encrypts an entry and deletes the plain one in one batch. So no progress has to be stored.
+Invariants: a key is in one of the two forms, never in both; no new plain byte reaches the disk but
+the deletion of a key that is there already.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from stator_core.model.formats.transaction_format import KINDS
+from stator_core.model.keys.key_format import IDENTIFIER_BYTES, successor
+from stator_node.features.encryption.entries import Entries
+from stator_node.features.encryption.key_layout import ENCRYPTED, FAMILY_TAGS, anchor_end
+from stator_node.features.encryption.key_sets import DataKeySets
+from stator_node.features.encryption.owners import Owners
+from stator_node.features.encryption.scratch import EphemeralCipher
+from stator_node.features.encryption.unused_key_sets import unused
+from stator_node.features.encryption.walk import walk
+from stator_node.interfaces import (
+    FAMILIES,
+    Cursor,
+    Family,
+    Operation,
+    SeekingStore,
+    StorageDamaged,
+    StorageFailed,
+    StorageLocked,
+)
+from stator_node.memory import WalkCursor
+
+MOVED_ENTRIES: Final = 100  # in one batch
+MOVED_BYTES: Final = 512 * 1024
+_END: Final = ENCRYPTED + ENCRYPTED
+
+
+class _Cursor(WalkCursor):
+    """One that has failed fails again: its walk is over, and must not seem to have ended."""
+
+    _failure: str | None = None
+
+    def take(self, count: int) -> list[tuple[bytes, bytes]]:
+        if self._failure is not None:
+            raise StorageFailed(self._failure)
+        try:
+            return super().take(count)
+        except StorageFailed as error:
+            self._failure = str(error)
+            raise
+
+
+class EncryptedStore:
+    """An `interfaces.DiskStore` for one event loop; `sync` alone may be called by a thread."""
+
+    def __init__(
+        self, store: SeekingStore, key_sets: DataKeySets, *, syncs_moves: bool = False
+    ) -> None:
+        """`syncs_moves`: for a store that reopens by itself, and might undo them unnoticed.
+
+        Raises StorageFailed, and StorageDamaged where a table's key set is gone.
+        """
+        self._syncs_moves = syncs_moves
+        self._store = store
+        self.key_sets = key_sets
+        self.scratch_cipher = EphemeralCipher()  # for the scratch files beside this store
+        self.owners = Owners()
+        self._entries = Entries(key_sets, self.owners)
+        # The families that have plain entries, and from where `move` looks for them.
+        self.plain: dict[Family, bytes] = {}
+        self._passed_over: set[Family] = set()
+        self.moved = 0
+        self.on_close: Callable[[], None] = lambda: None
+        self.get: Callable[[bytes], bytes | None] = self._get
+        self._take_up()
+        for identifier in self._beginnings("items", ENCRYPTED, IDENTIFIER_BYTES):
+            if identifier not in key_sets.key_records:
+                raise StorageDamaged(f"the file keys/{identifier} is missing")
+
+    def _take_up(self) -> None:
+        firsts = {each: self._first_plain(each) for each in FAMILIES}
+        self.plain = {family: first for family, first in firsts.items() if first is not None}
+        partitions = [*self._beginnings("log", b"", 8), *self._beginnings("log", ENCRYPTED, 8)]
+        self.owners.read(self, partitions)
+
+    def _first_plain(self, family: Family) -> bytes | None:
+        try:
+            found = self._store.cursor(family, b"", ENCRYPTED).take(1)
+        except StorageDamaged:
+            return b""
+        return found[0][0] if found else None
+
+    def _plain_from(self, family: Family) -> bytes:
+        """Below it there are only deletions, which a walk would have to step over one by one."""
+        return b"" if family in self._passed_over else self.plain.get(family, ENCRYPTED)
+
+    def _beginnings(self, family: Family, space: bytes, size: int) -> Iterator[int]:
+        """The numbers that the plain or encrypted keys begin with. A damaged block ends them."""
+        start, end = (space, _END) if space else (self._plain_from(family), ENCRYPTED)
+        try:
+            while start < end and (found := self._store.cursor(family, start, end).take(1)):
+                beginning = found[0][0][: len(space) + size]
+                yield int.from_bytes(beginning[len(space) :], "big")
+                start = successor(beginning)
+        except StorageDamaged:
+            return
+
+    def plain_tables(self) -> list[int]:
+        """The identifiers of tables and global indexes that have plain items."""
+        return [*self._beginnings("items", b"", IDENTIFIER_BYTES)]
+
+    def unused_key_sets(self, numbers: set[int]) -> set[int]:
+        """Those of these that nothing needs. Raises StorageFailed."""
+        return unused(self._store, self.owners, numbers)
+
+    # Reading.
+
+    def _get(self, key: bytes) -> bytes | None:
+        entries, get = self._entries, self._store.get
+        stored = entries.stored_key("items", key)
+        if stored is not None and (encrypted := get(stored)) is not None:
+            return entries.value("items", key, encrypted)
+        return get(key) if "items" in self.plain else None
+
+    def get_from(self, family: Family, key: bytes) -> bytes | None:
+        stored = self._entries.stored_key(family, key)
+        if stored is not None and (encrypted := self._store.get_from(family, stored)) is not None:
+            return self._entries.value(family, key, encrypted)
+        return self._store.get_from(family, key) if family in self.plain else None
+
+    def cursor(self, family: Family, start: bytes, end: bytes, *, reverse: bool = False) -> Cursor:
+        end = min(end, ENCRYPTED)
+        if start >= end:
+            return WalkCursor(iter(()))
+        found = walk(self._store, self._entries, family, start, end, reverse)
+        if family in self.plain and (start := max(start, self._plain_from(family))) < end:
+            plain = self._store.cursor(family, start, end, reverse=reverse)
+            found = iter(heapq.merge(found, plain, reverse=reverse))
+        return _Cursor(found)
+
+    # Writing.
+
+    def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
+        self._store.write(self._encrypted(operations), sync=sync)
+
+    def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
+        return self._store.offer(self._encrypted(operations), sync=sync)
+
+    def _encrypted(self, operations: Sequence[Operation]) -> list[Operation]:
+        entries, plain = self._entries, self.plain
+        batch: list[Operation] = []
+        for family, key, value in operations:
+            if family in ("log", "meta"):
+                self.owners.note(family, key, value)
+            if value is not None:
+                batch.append((family, *entries.sealed(family, key, value)))
+            elif (stored := entries.stored_key(family, key)) is not None:
+                batch.append((family, stored, None))
+            if family in plain and self._may_have_plain(family, key):
+                batch.append((family, key, None))
+        return batch
+
+    def _may_have_plain(self, family: Family, key: bytes) -> bool:
+        try:
+            return self._store.get_from(family, key) is not None
+        except StorageDamaged:
+            return True  # A write must not fail for the block that it would replace.
+
+    def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
+        """Whole hashes, as all callers delete, go without their table's key."""
+        end = min(end, ENCRYPTED)
+        if start >= end:
+            return
+        low, high = start, end
+        if 0 < (at := anchor_end(family, start)) < len(start):
+            low = min(successor(start[:at]), end)
+        if 0 < (at := anchor_end(family, end)) < len(end):
+            high = max(end[:at], low)
+        edges = [*self.cursor(family, start, low), *self.cursor(family, high, end)]
+        if edges:
+            self.write([(family, key, None) for key, _ in edges], sync=False)
+        if low < high:
+            if family in self.plain:
+                self._store.delete_range(family, low, high)
+            self._store.delete_range(family, ENCRYPTED + low, ENCRYPTED + high)
+
+    def move(self) -> bool:
+        """Encrypt some of what is plain. False: not now. Raises StorageFailed.
+
+        What is damaged, or of a table whose key is away, stays, and is tried again after the rest.
+        """
+        family, start = next(iter(self.plain.items()))
+        batch: list[Operation] = []
+        size, position = 0, None
+        try:
+            for count, (key, value) in enumerate(self._store.cursor(family, start, ENCRYPTED)):
+                if count == MOVED_ENTRIES or size >= MOVED_BYTES:
+                    position = key
+                    break
+                size += len(value)
+                if FAMILY_TAGS[family] == b"m" and key.startswith(KINDS) != (
+                    family == "transactions"
+                ):
+                    continue  # Of the other family in this column, whose queued writes do not show.
+                try:
+                    batch += (
+                        (family, *self._entries.sealed(family, key, value)),
+                        (family, key, None),
+                    )
+                except StorageLocked:
+                    self._passed_over.add(family)
+        except StorageDamaged:
+            self.plain[family] = self.plain.pop(family)
+            raise
+        if batch and not self._store.offer(batch, sync=self._syncs_moves):
+            return False
+        self.moved += len(batch) // 2
+        if position is not None:
+            self.plain[family] = position
+            return True
+        del self.plain[family]
+        if family not in self._passed_over:
+            return True
+        self._passed_over.remove(family)
+        self.plain[family] = b""
+        return False
+
+    def sync(self) -> None:
+        self._store.sync()
+
+    def flush(self) -> None:
+        self._store.flush()
+
+    def reopen(self) -> None:
+        """Moves that were not synced may be undone."""
+        if self.plain or self.moved:
+            self.plain = dict.fromkeys(FAMILIES, b"")
+        self._store.reopen()
+        self._take_up()
+
+    def close(self) -> None:
+        self.on_close()
+        self._store.close()

@@ -1,0 +1,121 @@
+"""Selects a table's encryption key for a request, and tracks which keys are unavailable.
+
+    key-away/NAME   a record beside the catalog: {"since": epoch seconds}
+
+A key is away if two storage nodes cannot use it, or this process cannot; but of a table's key, two
+nodes that unwrap with it know better. After a restart, a key that was away stays so while it fails.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import Final
+
+from stator_core.model.tables import encryption
+from stator_core.model.tables.table import Table
+from stator_node.engine.commit.storage_errors import inaccessible
+from stator_node.engine.storage.records import Record, Records
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import Keys
+from stator_node.features.encryption.key_source import (
+    DEFAULT_KEY,
+    KeySource,
+    KeyUnavailable,
+    KeyUnknown,
+)
+from stator_node.features.encryption.status import EncryptionStatus
+from stator_node.interfaces import Clock, StorageFailed
+
+logger = logging.getLogger(__name__)
+
+AWAY: Final = "key-away"
+ROUND_SECONDS: Final = 0.25
+STARTING_SECONDS: Final = 3.0  # Until all have reported, a key that was away has not come back.
+NODES_MIN: Final = 2  # A table has three replicas, and goes on without one.
+
+
+class TableKeys(Keys):
+    encrypts = True
+
+    def __init__(
+        self,
+        source: KeySource,
+        catalog: Catalog,
+        records: Records,
+        clock: Clock,
+        own: Callable[[], tuple[Collection[str], Collection[str]]],
+        nodes: Callable[[], Mapping[str, EncryptionStatus | None]],
+    ) -> None:
+        """`own`: the keys that are away for this process, and those that are failing."""
+        self._source = source
+        self._catalog = catalog
+        self._records = records
+        self._clock = clock
+        self._started = clock.monotonic() + STARTING_SECONDS
+        self._own = own
+        self._nodes = nodes
+
+    def state(self, name: str) -> str | None:
+        try:
+            self._source.check(name)
+        except KeyUnknown:
+            return None
+        except KeyUnavailable:
+            return "Disabled"
+        return "Disabled" if name in self._catalog.keys_away else "Enabled"
+
+    def selected(self, table: Table) -> Table:
+        name = encryption.wanted_name(table)
+        chosen = table if encryption.named_key(table) is None else table.changed(key_name=name)
+        try:
+            if name != DEFAULT_KEY:
+                self._source.check(name)
+        except KeyUnknown:
+            raise encryption.not_found(table, str(uuid.uuid4())) from None
+        except KeyUnavailable as error:
+            logger.warning("a key is refused to table %s: %s", table.name, error)
+            raise inaccessible(chosen) from None
+        self._catalog.check_key(chosen)
+        return chosen
+
+    def away_since(self, table: Table) -> float | None:
+        record = self._records.get(table.key_name or DEFAULT_KEY)
+        return None if record is None else float(record["since"])
+
+    async def run(self, save: Callable[[Table], None]) -> None:
+        while True:
+            try:
+                self.round(save)
+            except StorageFailed as error:
+                logger.error("what is known of keys is not on record: %s", error)
+            await asyncio.sleep(ROUND_SECONDS)
+
+    def round(self, save: Callable[[Table], None]) -> None:
+        """Raises StorageFailed."""
+        self._catalog.keys_away = away = self._away()
+        if self._clock.monotonic() < self._started:
+            away.update(self._records)
+        gone: dict[str, Record | None] = dict.fromkeys(self._records.keys() - away)
+        now = {"since": self._clock.now()}
+        self._records.save(gone | dict.fromkeys(away - self._records.keys(), now))
+        for table in tuple(self._catalog.tables.values()):
+            # It named a key when nothing was encrypted. Now it is described as it is.
+            if table.key_name is None and encryption.named_key(table) and table.status == "ACTIVE":
+                save(table.changed(key_name=DEFAULT_KEY))
+
+    def _away(self) -> set[str]:
+        (away, failing), nodes = self._own(), [each for each in self._nodes().values() if each]
+        down = [{*each["away"], *each.get("failing", ())} for each in nodes]
+        well = _of_most(it["versions"].keys() - bad for it, bad in zip(nodes, down, strict=True))
+        well.discard(DEFAULT_KEY)
+        still_away = ({*failing} - well | _of_most(down)) & self._records.keys()
+        return {*away} - well | _of_most(each["away"] for each in nodes) | still_away
+
+
+def _of_most(said: Iterable[Iterable[str]]) -> set[str]:
+    counts = Counter(name for each in said for name in each)
+    return {name for name, count in counts.items() if count >= NODES_MIN}

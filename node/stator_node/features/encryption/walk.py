@@ -1,0 +1,148 @@
+"""Iterates over encrypted entries in the order of their plaintext keys.
+
+The keys of one anchor are a *group*. Groups lie in order, and so do the keys of one token, but the
+tokens of a group do not. A group has several where local indexes are, or partition keys have one
+hash. A small group is sorted in memory. Of a large one the tokens are found by seeking, and walked
+one after the other. Invariant: a walk reads from one cursor, so it shows one moment.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from stator_core.model.keys.key_format import PREFIX_BYTES, successor
+from stator_node.features.encryption.data_keys import token_end
+from stator_node.features.encryption.entries import Entries, Entry
+from stator_node.features.encryption.key_layout import ENCRYPTED, anchor_end, partition_key_end
+from stator_node.interfaces import Family, SeekingCursor, SeekingStore
+
+FIRST_ENTRIES: Final = 8  # many walks want only one
+ENTRIES_MAX: Final = 128
+_SKIP: Final = len(ENCRYPTED)
+
+
+def walk(
+    store: SeekingStore, entries: Entries, family: Family, start: bytes, end: bytes, reverse: bool
+) -> Iterator[Entry]:
+    """The plain entries of [start, end), as of this call."""
+    at = anchor_end(family, start)
+    if at and (length := partition_key_end(family, start, at)) and end <= successor(start[:length]):
+        # One item collection, as every Query asks for.
+        key_set, plain = entries.key_set_at(start, at), start[:length]
+        if key_set is None:
+            return iter(())
+        stored = (
+            ENCRYPTED + start[:at] + key_set.token(start[at:length], start[at - PREFIX_BYTES : at])
+        )
+        low, high = _bound(start, plain, stored), _bound(end, plain, stored)
+        found = _one_by_one(store.cursor(family, low, high, reverse=reverse))
+        return _opened(entries, family, found, plain, len(stored))
+    low, high = start[: at or None], end
+    if 0 < (at := anchor_end(family, end)) < len(end):
+        high = successor(end[:at])
+    cursor = store.cursor(family, ENCRYPTED + low, ENCRYPTED + high, reverse=reverse)
+    return _Groups(cursor, entries, family, (start, end), reverse).walk()
+
+
+def _bound(bound: bytes, plain: bytes, stored: bytes) -> bytes:
+    """A plain bound among the keys that begin with `plain`, and are stored with `stored`."""
+    if bound.startswith(plain):
+        return stored + bound[len(plain) :]
+    return stored if bound < plain else successor(stored)
+
+
+def _one_by_one(cursor: SeekingCursor) -> Iterator[Entry]:
+    count = FIRST_ENTRIES
+    while found := cursor.take(count):
+        yield from found
+        if len(found) < count:
+            return
+        count = min(2 * count, ENTRIES_MAX)
+
+
+def _opened(
+    entries: Entries, family: Family, found: Iterable[Entry], plain: bytes, rest_at: int
+) -> Iterator[Entry]:
+    for stored, encrypted in found:
+        key = plain + stored[rest_at:]
+        yield key, entries.value(family, key, encrypted)
+
+
+class _Groups:
+    def __init__(
+        self,
+        cursor: SeekingCursor,
+        entries: Entries,
+        family: Family,
+        bounds: tuple[bytes, bytes],
+        reverse: bool,
+    ) -> None:
+        self._cursor = cursor
+        self._entries = entries
+        self._family = family
+        self._start, self._end = bounds
+        self._reverse = reverse
+
+    def walk(self) -> Iterator[Entry]:
+        count = FIRST_ENTRIES
+        held: list[Entry] = []  # the beginning of a group
+        while True:
+            more = self._cursor.take(count)
+            found, held = held + more, []
+            if len(more) < count:
+                yield from self._sorted(found)
+                return
+            last = found[-1][0]
+            group = last[: _SKIP + anchor_end(self._family, last[_SKIP:])]
+            if group != ENCRYPTED:
+                first = next(at for at, each in enumerate(found) if each[0].startswith(group))
+                found, held = found[:first], found[first:]
+            yield from self._sorted(found)
+            if held and not found:
+                held = []
+                yield from self._large(group)
+            count = min(2 * count, ENTRIES_MAX)
+
+    def _sorted(self, found: list[Entry]) -> Iterator[Entry]:
+        """Of whole groups."""
+        entries, family, start, end = self._entries, self._family, self._start, self._end
+        opened: list[Entry] = []
+        known, plain = b"\0", b""  # the last key up to its rest, stored and plain
+        for stored, encrypted in found:
+            if stored.startswith(known):
+                key = plain + stored[len(known) :]
+            elif at := anchor_end(family, key := stored[_SKIP:]):
+                rest_at = token_end(key, at)
+                known = stored[: _SKIP + rest_at]
+                plain = key[:at] + entries.partition_key(key[:at], key[at:rest_at])
+                key = plain + key[rest_at:]
+            if start <= key < end:
+                opened.append((key, encrypted))
+        opened.sort(reverse=self._reverse)
+        for key, encrypted in opened:
+            yield key, entries.value(family, key, encrypted)
+
+    def _large(self, group: bytes) -> Iterator[Entry]:
+        """All of a group; then the cursor stands behind it."""
+        cursor, reverse, anchored = self._cursor, self._reverse, group[_SKIP:]
+        collections: list[tuple[bytes, bytes]] = []  # plain and stored beginnings
+        cursor.seek(successor(group) if reverse else group)
+        while (found := cursor.take(1)) and found[0][0].startswith(group):
+            stored = found[0][0][: token_end(found[0][0], len(group))]
+            partition_key = self._entries.partition_key(anchored, stored[len(group) :])
+            collections.append((anchored + partition_key, stored))
+            cursor.seek(stored if reverse else successor(stored))
+        for plain, stored in sorted(collections, reverse=reverse):
+            low, high = _bound(self._start, plain, stored), _bound(self._end, plain, stored)
+            if low < high:
+                within = self._within(low, high)
+                yield from _opened(self._entries, self._family, within, plain, len(stored))
+        cursor.seek(group if reverse else successor(group))
+
+    def _within(self, low: bytes, high: bytes) -> Iterator[Entry]:
+        self._cursor.seek(high if self._reverse else low)
+        for entry in _one_by_one(self._cursor):
+            if not low <= entry[0] < high:
+                return
+            yield entry

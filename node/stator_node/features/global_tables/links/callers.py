@@ -1,0 +1,55 @@
+"""Passes a forwarded request's caller to the answering Region, for its resource policies.
+
+The forwarding Region has authorized it by the caller's own policies. So the stand-in that is made
+here is allowed everything, and only a Deny of the table can still refuse it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import lru_cache
+from typing import Final
+
+import orjson
+
+from stator_core.errors import ValidationException
+from stator_core.model.policies.documents import parse
+from stator_core.model.policies.policy import Kind
+from stator_core.model.policies.principal import Named, Principal, PrincipalType
+from stator_node.features.global_tables.links.protocol import Members
+from stator_node.interfaces import Caller, Origin
+
+_AUTHORIZED: Final = "JudgedAtTheDoor"
+_ALL: Final = '{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}'
+
+
+def encode_caller(caller: Caller) -> Members:
+    """Further members of the request. An earlier release sends none, and passes over them."""
+    members: Members = {"origin": list(caller.origin)}
+    if (who := caller.principal) is not None:
+        names = who.type, who.arn, who.user_id, who.role_arn
+        members["principal"] = orjson.dumps([*names, dict(who.keys)]).decode()
+    return members
+
+
+def decode_caller(members: Members, caller: Caller) -> Caller:
+    """Raises ValidationException."""
+    try:
+        origin, text = Origin(*members.get("origin", ())), members.get("principal")
+        principal = None if text is None else _stand_in(text, caller.account)
+    except (TypeError, ValueError, AttributeError):
+        raise ValidationException("The forwarded request cannot be read") from None
+    return replace(caller, origin=origin, principal=principal)
+
+
+def is_stand_in(who: Principal) -> bool:
+    """Every policy of an account has another source."""
+    return [(each.name, each.source) for each in who.policies] == [(_AUTHORIZED, "none")]
+
+
+@lru_cache(maxsize=1_024)
+def _stand_in(text: str, account: str) -> Principal:
+    kind, arn, user_id, role_arn, keys = orjson.loads(text)
+    context = {key: tuple(it) if isinstance(it, list) else it for key, it in keys.items()}
+    policies = (Named(_AUTHORIZED, parse(_ALL, Kind.IDENTITY)),)
+    return Principal(PrincipalType(kind), arn, account, user_id, role_arn, context, {}, policies)

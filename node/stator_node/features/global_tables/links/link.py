@@ -1,0 +1,137 @@
+"""One process's link to one other Region, and the reason if it is down."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from collections.abc import Callable
+from typing import Literal
+
+from stator_core.errors import ServiceUnavailable
+from stator_node.engine.transport.frame_format import Hello, Status
+from stator_node.engine.transport.links import Answer, Links
+from stator_node.engine.transport.peer_warnings import PeerWarnings
+from stator_node.engine.transport.tls_files import TlsFiles
+from stator_node.engine.transport.tls_renewal import renewing
+from stator_node.features.global_tables.links.protocol import WRONG_REGION, Call, address_of
+from stator_node.interfaces import Clock
+from stator_node.pending import wait
+
+Reason = Literal["Unreachable", "CertificateRefused", "WrongRegion", "BadAnswer"]
+
+PATIENCE = 3  # times that between pods: six seconds to connect, four of silence
+SHOWN_CHARACTERS_MAX = 300
+# By the transport's messages for the end of a connection. The first that is found counts.
+_REASONS: dict[str, Reason] = {
+    WRONG_REGION: "WrongRegion",
+    "refused: a certificate for": "WrongRegion",
+    "this is cluster": "WrongRegion",
+    "expected node": "WrongRegion",
+    "certificate": "CertificateRefused",
+    "[SSL": "CertificateRefused",
+    "refused: ": "BadAnswer",
+    "it refuses": "BadAnswer",
+}
+
+
+class RegionUnreachable(ServiceUnavailable):
+    """The link has failed. `was_sent`: the other Region may have done what was asked."""
+
+    def __init__(
+        self, message: str, reason: Reason = "Unreachable", *, was_sent: bool = False
+    ) -> None:
+        super().__init__(message)
+        self.reason = reason
+        self.was_sent = was_sent
+
+    @classmethod
+    def name(cls) -> str:
+        return "ServiceUnavailable"
+
+
+class _Attempts(PeerWarnings):
+    """Keeps what came of the last attempt to connect. `settled` is clear until there is one."""
+
+    def __init__(self, peer: str, host: str) -> None:
+        super().__init__()
+        self.trouble = ""
+        self.settled = asyncio.Event()
+        self._peer = peer
+        self._host = host
+        self._handshake = ""
+
+    def say(self, peer: str, reason: str) -> None:
+        if peer == self._host:  # A handshake, whose attempt then ends with a vaguer message.
+            self._handshake = reason
+        else:
+            super().say(self._peer, self.failed(reason))
+
+    def absent(self, peer: str, reason: str, now: float) -> None:
+        if self._handshake:
+            self.say(peer, reason)
+        else:
+            super().absent(self._peer, self.failed(reason), now)
+
+    def well(self, peer: str) -> None:
+        super().well(self._peer)
+        self.trouble = ""
+        self.settled.set()
+
+    def failed(self, reason: str) -> str:
+        self.trouble, self._handshake = (self._handshake or reason)[:SHOWN_CHARACTERS_MAX], ""
+        self.settled.set()
+        return self.trouble
+
+
+class RegionLink:
+    def __init__(
+        self,
+        hello: Hello,
+        region: str,
+        endpoint: str,
+        files: TlsFiles | None,
+        clock: Clock,
+        chance: Callable[[], float],
+    ) -> None:
+        """Raises TlsRefused."""
+        tls = files.context(ssl.Purpose.SERVER_AUTH) if files else None
+        address = address_of(endpoint)
+        self.was_used = True
+        self._region = region
+        self._name = f"Region {region} at {endpoint}"
+        self._links = links = Links(hello, clock, chance, patience=PATIENCE)
+        links.complaints = self._attempts = _Attempts(self._name, address.host)
+        links.on_down = self._went_down
+        if tls is not None:
+            links.renew(tls)
+        self._renewals = renewing(files, links)
+        links.connect(region, address)
+
+    async def ask(self, call: Call, body: bytes, seconds: float) -> Answer:
+        """Raises RegionUnreachable, at once while the link is known to be down."""
+        self.was_used = True
+        await self._attempts.settled.wait()
+        answer = await wait(self._links.request(self._region, 0, call, 0, body, seconds))
+        if answer.status not in (Status.UNKNOWN, Status.UNAVAILABLE):
+            return answer
+        was_sent = answer.status is Status.UNKNOWN
+        problem = self._attempts.trouble or ("no answer in time" if was_sent else "it is busy")
+        message = f"{self._name} cannot be reached: {problem}"
+        raise RegionUnreachable(message, _reason_of(problem), was_sent=was_sent)
+
+    def close(self) -> None:
+        for task in self._renewals:
+            task.cancel()
+        self._links.abort()
+        self._attempts.failed("closed")
+
+    def _went_down(self, _region: str, reason: str) -> None:
+        self._attempts.failed(reason)
+        self._attempts.settled.clear()  # Behind a load balancer the next attempt may well succeed.
+
+
+def _reason_of(problem: str) -> Reason:
+    for messages, reason in _REASONS.items():
+        if messages in problem:
+            return reason
+    return "Unreachable"

@@ -1,0 +1,62 @@
+"""The wire protocol of a Region link. Regions of two releases meet: DO NOT CHANGE any of it."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from ipaddress import ip_address
+from pathlib import Path
+from typing import Any
+
+import orjson
+
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Address
+from stator_node.engine.transport.tls_files import TlsFiles
+
+Members = dict[str, Any]
+WRONG_REGION = "this port is of Region"
+
+
+class Call(IntEnum):
+    """The operation of a REQUEST frame."""
+
+    BATCH = 1  # its body: `replication/receiver.py`
+    MESSAGE = 2  # a JSON object for `membership/`
+    CLIENT = 3  # its body: `forwarding.py`
+
+
+def hello_of(region: str) -> Hello:
+    """All processes of a Region speak under its name."""
+    return Hello("regions", region, "gateway", "")
+
+
+def certified_name(region: str) -> str:
+    return f"{region}.region.stator"
+
+
+def tls_files(folder: Path, peer_name: str | None = None) -> TlsFiles:
+    return TlsFiles(folder / "tls.crt", folder / "tls.key", folder / "ca.crt", peer_name)
+
+
+def address_of(endpoint: str) -> Address:
+    """Raises ValueError."""
+    host, _, port = endpoint.rpartition(":")
+    if not host or not port.isdecimal() or not 0 < int(port) < 65536:
+        raise ValueError(f"{endpoint!r} is no HOST:PORT")
+    return Address(host.strip("[]"), int(port))
+
+
+def is_loopback(host: str) -> bool:
+    try:
+        return host == "localhost" or ip_address(host).is_loopback
+    except ValueError:
+        return False
+
+
+def members_of(body: bytes) -> Members | None:
+    """None: it is no JSON object."""
+    try:
+        members = orjson.loads(body)
+    except ValueError:
+        return None
+    return members if isinstance(members, dict) else None

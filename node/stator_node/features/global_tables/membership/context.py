@@ -1,0 +1,201 @@
+"""The context that these modules share. Only descriptors are durable; peers resend the rest."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
+
+from stator_core.errors import DynamoDBError, InternalServerError
+from stator_core.features.global_tables.membership import membership, strong
+from stator_core.model.replicas.agreement import Agreement
+from stator_core.model.tables.replication import Peer
+from stator_core.model.tables.status import not_found
+from stator_core.model.tables.table import Table
+from stator_node.engine.commit.storage_errors import for_client
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.global_tables.links.calls import RegionUnreachable
+from stator_node.features.global_tables.replication.progress import (
+    LinkState,
+    RegionLogState,
+    ReplicationInterface,
+)
+from stator_node.interfaces import Caller, Clock, StorageFailed
+from stator_node.pending import as_pending, wait
+
+logger = logging.getLogger(__name__)
+
+Members = dict[str, Any]
+Ask = Callable[[str, str, Members], Awaitable[Members]]
+Operation = Callable[[Members], Awaitable[Members]]
+UNREADABLE = (ValueError, TypeError, LookupError, AttributeError)
+ANSWER_SECONDS = 7.0  # less than a gateway waits for its supervisor
+
+
+class Problem(NamedTuple):
+    reason: str
+    message: str
+
+
+@dataclass(slots=True)
+class Contact:
+    """With another Region. `returns` counts its restarts and long absences."""
+
+    news: asyncio.Event = field(default_factory=asyncio.Event)
+    trouble: Problem | None = None
+    answered_at: float | None = None  # monotonic
+    boot: str | None = None
+    returns: int = 0
+    skew: float | None = None  # seconds that its clock is ahead
+    is_skewed: bool = False
+
+    @property
+    def is_up(self) -> bool:
+        return self.answered_at is not None and self.trouble is None
+
+
+@dataclass(slots=True)
+class Link:
+    """With another member of one table: what it said last, and how far the partitions here are."""
+
+    digest: str | None = None
+    has_filled_us: bool = False
+    is_paused_there: bool = False
+    trouble: Problem | None = None
+    state: LinkState | None = None
+    occasion: tuple[int, ...] | None = None  # of the present round
+    is_missing: bool = False  # its Region has answered without it
+    region_log: RegionLogState | None = None  # under a strong table's own key
+
+
+class RegionsContext:
+    def __init__(
+        self,
+        region: str,
+        endpoints: Mapping[str, str],
+        catalog: Catalog,
+        lifecycle: TableLifecycle,
+        replicating: ReplicationInterface,
+        ask: Ask,
+        clock: Clock,
+    ) -> None:
+        self.region = region
+        self.endpoints = dict(endpoints)
+        self.tables = catalog.tables
+        self.life = lifecycle
+        self.replicating = replicating
+        self.clock = clock
+        self.caller = Caller("regions", lifecycle.account, region)
+        self.operations: Mapping[str, StreamOperation] = lifecycle.operations()
+        self.contacts: dict[str, Contact] = {}
+        self.links: dict[str, Link] = defaultdict(Link)  # by the member's key
+        self.failures: dict[str, Problem] = {}  # why a table did not become strong, by TableId
+        self.news = asyncio.Event()
+        self.changed_at = clock.monotonic()
+        self._ask = ask
+
+    def table(self, name: str) -> Table:
+        if name not in self.tables:
+            raise not_found(name)
+        return self.tables[name]
+
+    def replica(self, name: str, key: str) -> tuple[Table, Agreement] | None:
+        agreement = Agreement.of(self.tables.get(name))
+        return (self.tables[name], agreement) if agreement and agreement.own == key else None
+
+    def replicas(self) -> Iterator[tuple[Table, Agreement]]:
+        """Each global table as it is when its turn comes."""
+        for name in [name for name, table in self.tables.items() if table.replication]:
+            if agreement := Agreement.of(self.tables.get(name)):
+                yield self.tables[name], agreement
+
+    def agreement(self, table: Table) -> Agreement:
+        """A new one for a plain table."""
+        return Agreement.of(table) or membership.founded(
+            table, new_key(), self.region, self.endpoints.get(self.region, ""), self.clock.now()
+        )
+
+    def described(self, table: Table, agreement: Agreement, why: str = membership.ALONE) -> Table:
+        describe = strong.described if agreement.is_strong else membership.described
+        return describe(table, agreement, self.endpoints, self.clock.now(), why)
+
+    def save(self, table: Table, agreement: Agreement, why: str = membership.ALONE) -> Table:
+        """Only a change is written. Nothing may be awaited since `table` was read."""
+        after = self.described(table, agreement, why)
+        if after != self.tables.get(table.name):
+            self.life.save(after)
+            self.wake()
+            if after.replication is None and after.status != "DELETING":
+                why = after.parted or "nobody has joined"
+                logger.warning("table %s is a plain table again (%s)", table.name, why)
+        return after
+
+    def wake(self) -> None:
+        self.changed_at = self.clock.monotonic()
+        self.news.set()
+        for contact in self.contacts.values():
+            contact.news.set()
+
+    def endpoint(self, region: str) -> str:
+        if region in self.endpoints:
+            return self.endpoints[region]
+        for table, agreement in self.replicas():
+            if known := peer_of(table, region) or agreement.in_region(region):
+                return known.endpoint
+        return ""
+
+    async def ask(self, region: str, members: Members) -> Members:
+        """Raises DynamoDBError."""
+        try:
+            async with asyncio.timeout(ANSWER_SECONDS):
+                return await self._ask(region, self.endpoint(region), members)
+        except TimeoutError:
+            raise RegionUnreachable(f"Region {region} does not answer in time") from None
+
+    async def request(self, operation: str, body: Members) -> None:
+        """Change a table here as a client would, so that its `Table` object learns of it."""
+        await wait(as_pending(self.operations[operation](body, self.caller)))
+
+
+@contextmanager
+def answering() -> Iterator[None]:
+    """Every failure becomes a DynamoDBError."""
+    try:
+        yield
+    except DynamoDBError:
+        raise
+    except StorageFailed as error:
+        raise for_client(error, ()) from None
+    except Exception:
+        logger.exception("the controller of global tables has met a bug")
+        raise InternalServerError("Internal server error") from None
+
+
+def new_key() -> str:
+    return uuid.uuid4().hex[-16:]
+
+
+def bad_answer(region: str) -> RegionUnreachable:
+    return RegionUnreachable(f"The answer of Region {region} cannot be read", "BadAnswer")
+
+
+def member_missing(region: str) -> Problem:
+    message = f"{region} answers, but not with this replica. If it is lost, give it up"
+    return Problem("ReplicaMissing", message)
+
+
+def peer_of(table: Table, region: str) -> Peer | None:
+    return table.replication.peer(region) if table.replication else None
+
+
+def with_peers(table: Table, changed: Iterable[Peer]) -> Table:
+    assert table.replication is not None
+    peers = {each.region: each for each in (*table.replication.peers, *changed)}
+    return table.changed(replication=replace(table.replication, peers=tuple(peers.values())))

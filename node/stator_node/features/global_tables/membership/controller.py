@@ -1,0 +1,152 @@
+"""Reconciles each replica: its state, its repair rounds, and settings changed in other Regions.
+
+Invariant: a round is completed before the next begins, unless its backlog is dropped or the
+replica leaves. Every step follows from the descriptor, so a restart goes on where this stopped.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import defaultdict
+
+from stator_core.errors import DynamoDBError, ResourceInUseException
+from stator_core.features.global_tables.membership import membership, repair_rounds
+from stator_core.features.operator_api.specs import replica_steps
+from stator_core.features.operator_api.specs.table_steps import Step
+from stator_core.model.replicas.agreement import Agreement, Member, State
+from stator_core.model.tables.replication import Peer
+from stator_core.model.tables.table import Table
+from stator_node.features.global_tables.membership.context import (
+    UNREADABLE,
+    Problem,
+    RegionsContext,
+    peer_of,
+    with_peers,
+)
+from stator_node.features.global_tables.membership.strong_tables import StrongTables
+from stator_node.features.global_tables.replication.progress import LinkState, Progress, link_state
+from stator_node.pending import Tasks
+
+logger = logging.getLogger(__name__)
+
+REFUSED_SECONDS = 5.0
+
+
+class Controller:
+    def __init__(self, context: RegionsContext, tasks: Tasks) -> None:
+        self.problems: dict[str, Problem] = {}  # by TableId
+        self._context = context
+        self._tasks = tasks
+        self._strong = StrongTables(context, tasks)
+        self._stepping: set[str] = set()
+        for _, agreement in context.replicas():
+            for member in agreement.partners():  # This may be an older copy: a round is due.
+                context.links[member.key].occasion = ()
+
+    async def look(self) -> None:
+        """Raises StorageFailed."""
+        context, reports = self._context, defaultdict(list)
+        for each in await context.replicating.progress() if any(context.replicas()) else ():
+            reports[each.identifier].append(each)
+        keys: set[str] = set()
+        known = set(context.links)
+        for table, agreement in context.replicas():
+            keys.update(each.key for each in agreement.others())
+            if table.strong:
+                keys.add(agreement.own)
+                self._follow_settings(table, agreement)
+                self._strong.advance(table, agreement)
+            else:
+                self._advance(table, agreement, reports[table.identifier])
+            await asyncio.sleep(0)
+        for key in known - keys:
+            del context.links[key]
+
+    def _advance(self, table: Table, agreement: Agreement, reports: list[Progress]) -> None:
+        context, digest = self._context, agreement.digest()
+        is_deleting = agreement.me.state is State.DELETING
+        peers, received, delivered, completed = [], [], [], []
+        for member in agreement.partners():
+            peer, link = peer_of(table, member.region), context.links[member.key]
+            assert peer is not None
+            before, state = link.state, link_state(reports, table, peer)
+            link.state = state
+            if state.is_filled and not (before and before.is_filled):
+                context.wake()
+            if link.has_filled_us:
+                received.append(member.key)
+            if state.is_filled and link.digest == digest:
+                completed.append(peer.round)
+                if not (is_deleting and state.pending):
+                    delivered.append(member.key)
+            peers.append(self._next_round(agreement, member, peer, state))
+        membership.advance(agreement, table, received, delivered)
+        if peers and len(completed) == len(peers):
+            agreement.put(f"compared:{agreement.own}", min(completed), context.clock.now())
+        self._follow_settings(table, agreement)
+        present, now = table.replication, context.clock.now()
+        assert present is not None
+        desired = tuple(peers), agreement.stored(), repair_rounds.forgets_before(agreement, now)
+        has_moved = any(
+            it.endpoint != context.endpoints.get(it.region, it.endpoint) for it in peers
+        )
+        if has_moved or desired != (present.peers, present.agreed, present.forgets_before):
+            context.save(with_peers(table, peers), agreement)
+
+    def _next_round(
+        self, agreement: Agreement, member: Member, peer: Peer, state: LinkState
+    ) -> Peer:
+        context, now = self._context, self._context.clock.now()
+        link = context.links[member.key]
+        # One that returns may be an older copy, and have told only this Region what it lacks now.
+        contacts = (context.contacts.get(each.region) for each in agreement.partners())
+        occasion = (
+            sum(each.state is State.GONE for each in agreement.everyone()),
+            agreement.version("compare"),
+            sum(each.returns for each in contacts if each),
+        )
+        if link.occasion is None:
+            link.occasion = occasion
+        if state.lag_seconds > repair_rounds.BACKLOG_SECONDS_MAX:
+            logger.warning("%s is a day behind, and will be filled anew", member.region)
+            return repair_rounds.without_backlog(peer, now)
+        is_due = link.occasion != occasion or repair_rounds.is_old(peer, now)
+        may_begin = state.is_filled and member.state is agreement.me.state is State.ACTIVE
+        if not (is_due and may_begin and link.digest == agreement.digest()):
+            return peer
+        link.occasion = occasion
+        return repair_rounds.begun(peer, now)
+
+    def _follow_settings(self, table: Table, agreement: Agreement) -> None:
+        is_active = agreement.me.state is State.ACTIVE
+        if not is_active or table.is_witness or table.table_id in self._stepping:
+            return
+        try:
+            step = replica_steps.next_step(table, agreement)
+        except (DynamoDBError, *UNREADABLE) as error:
+            self._refused(table, error)
+            return
+        if isinstance(step, Step):
+            self._stepping.add(table.table_id)
+            self._tasks.start(self._take(table, step))
+        elif step is None and table.status == "ACTIVE":
+            self.problems.pop(table.table_id, None)
+            agreement.put(f"updating:{agreement.own}", None, self._context.clock.now())
+
+    async def _take(self, table: Table, step: Step) -> None:
+        try:
+            await self._context.request(step.operation, step.body)
+        except ResourceInUseException:
+            pass
+        except DynamoDBError as error:
+            self._refused(table, error)
+            await asyncio.sleep(REFUSED_SECONDS)
+        finally:
+            self._stepping.discard(table.table_id)
+
+    def _refused(self, table: Table, error: Exception) -> None:
+        message = f"A setting of another Region cannot be applied here: {error}"
+        if table.table_id not in self.problems:
+            logger.error("table %s: %s", table.name, message)
+        self.problems[table.table_id] = Problem("SettingsRefused", message)

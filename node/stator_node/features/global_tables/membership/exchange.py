@@ -1,0 +1,199 @@
+"""Exchanges state between the controllers of two Regions, every second and after each change.
+
+    asked     {"tables": {NAME: WORD}, "look": [NAME]}
+    answered  {"boot", "now", "tables": {NAME: WORD or END}, "looks": {NAME: LOOK}, "wanted"}
+    WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "facts", "invites"}
+    END       {"end": "absent", "deleting", "parted", "refused" or "later", "why"}
+
+Facts are sent only while the digests differ. Unknown members are ignored. Any message may be lost,
+late or repeated. Invariant: nothing is believed of a member that was given up.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.global_tables.membership import membership, repair_rounds
+from stator_core.model.replicas import settings
+from stator_core.model.replicas.agreement import Agreement, Member, State
+from stator_core.model.tables.table import Table
+from stator_node.features.global_tables.links.calls import RegionUnreachable
+from stator_node.features.global_tables.membership import joining, strong_tables
+from stator_node.features.global_tables.membership.context import (
+    UNREADABLE,
+    Contact,
+    Members,
+    Problem,
+    RegionsContext,
+    bad_answer,
+    member_missing,
+    new_key,
+    peer_of,
+)
+from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
+
+logger = logging.getLogger(__name__)
+
+SKEW_SECONDS_MAX = 0.5
+LONG_ABSENCE_SECONDS = 3_600.0
+
+
+class Exchange:
+    def __init__(self, context: RegionsContext, specs: GlobalTableSpecs) -> None:
+        self._context = context
+        self._specs = specs
+        self._boot = new_key()
+
+    async def talk(self, region: str, contact: Contact) -> None:
+        """One message and its answer. Raises StorageFailed."""
+        names = [name for name, missed in self._specs.open() if missed == region]
+        try:
+            await self._talk(region, contact, names)
+        except DynamoDBError as error:
+            reason = error.reason if isinstance(error, RegionUnreachable) else "Refused"
+            if contact.trouble is None:
+                logger.warning("no contact with Region %s: %s", region, error)
+            contact.trouble = Problem(reason, str(error))
+            for name in names:
+                self._specs.seen(name, region, None)
+        else:
+            if contact.trouble is not None:
+                logger.info("Region %s answers again", region)
+            contact.trouble = None
+
+    async def receive(self, region: str, message: Members) -> Members:
+        """Raises StorageFailed, or one of UNREADABLE."""
+        tables, names, messages = self._context.tables, message.get("look", ()), {}
+        for name, word in message.get("tables", {}).items():
+            messages[name] = self._answer(region, name, word)
+            await asyncio.sleep(0)
+        looks = {
+            it: joining.summary_of(tables[it])._asdict() if it in tables else None for it in names
+        }
+        return {
+            "boot": self._boot,
+            "now": self._context.clock.now(),
+            "tables": messages,
+            "looks": looks,
+            "wanted": [name for name in names if region in self._specs.regions(name)],
+        }
+
+    async def _talk(self, region: str, contact: Contact, names: list[str]) -> None:
+        context, messages = self._context, {}
+        for table, agreement in context.replicas():
+            may_invite = not table.strong or agreement.me.state is State.FILLED
+            # An invitation goes first, since it has to end one way or the other.
+            for member in sorted(agreement.others(), key=lambda each: -each.state):
+                is_ours = member.state > State.INVITED or (
+                    may_invite and member.source == agreement.own
+                )
+                if member.region == region and is_ours:
+                    messages[table.name] = self._message(table, agreement, member)
+            await asyncio.sleep(0)
+        began = context.clock.monotonic()
+        answer = await context.ask(region, {"tables": messages, "look": names})
+        try:
+            self._note(region, contact, answer, began)
+            for name, message in messages.items():
+                self._answered(region, name, message, answer["tables"][name])
+                await asyncio.sleep(0)
+            for name in names:
+                there = joining.read_summary(answer["looks"][name])
+                self._specs.seen(name, region, there if name in answer["wanted"] else None)
+        except UNREADABLE:
+            logger.debug("the answer of %s cannot be read", region, exc_info=True)
+            raise bad_answer(region) from None
+
+    def _note(self, region: str, contact: Contact, answer: Members, began: float) -> None:
+        clock = self._context.clock
+        doubt = (clock.monotonic() - began) / 2
+        skew, boot = answer["now"] - clock.now() + doubt, answer["boot"]
+        is_skewed = abs(skew) - doubt > SKEW_SECONDS_MAX
+        if is_skewed and not contact.is_skewed:
+            logger.warning("the clock of Region %s differs from this one by %.1f s", region, skew)
+        if is_skewed or doubt < SKEW_SECONDS_MAX / 2:  # A slow answer says little of its clock.
+            contact.skew, contact.is_skewed = skew, is_skewed
+        if contact.answered_at is not None:
+            was_away = began - contact.answered_at > LONG_ABSENCE_SECONDS
+            contact.returns += was_away or boot != contact.boot
+        contact.boot, contact.answered_at = boot, began
+
+    def _message(self, table: Table, agreement: Agreement, member: Member) -> Members:
+        link, peer = self._context.links[member.key], peer_of(table, member.region)
+        message: Members = {
+            "from": agreement.own,
+            "to": member.key,
+            "table_id": member.table_id,
+            "digest": agreement.digest(),
+            "filled": link.state is not None and link.state.is_filled,
+            "paused": peer is not None and peer.is_paused,
+        }
+        if link.digest != message["digest"] or member.state is State.GONE:
+            message["facts"] = agreement.facts
+        if member.state is State.INVITED:
+            message["invites"] = settings.likeness_of(table)
+        return message
+
+    def _answer(self, region: str, name: str, word: Members) -> Members:
+        if "invites" in word and self._context.replica(name, word["to"]) is None:
+            agreement = Agreement(word["to"], {})
+            agreement.merge(word["facts"])
+            try:
+                joining.accept(self._context, name, agreement, word["invites"])
+            except DynamoDBError as error:
+                return {"end": "refused" if error.http_status < 500 else "later", "why": str(error)}
+        if found := self._context.replica(name, word["to"]):
+            if "facts" not in word and found[1].get(f"member:{word['from']}") is None:
+                return {"end": "later", "why": "It does not know this replica yet"}
+            self._take(region, *found, word)
+        if found := self._context.replica(name, word["to"]):
+            return self._message(*found, found[1].member(word["from"]))
+        table = self._context.tables.get(name)
+        if table is None or table.table_id != word["table_id"]:
+            return {"end": "absent"}
+        return {"end": "deleting" if table.status == "DELETING" else "parted", "why": table.parted}
+
+    def _answered(self, region: str, name: str, sent: Members, word: Members) -> None:
+        found = self._context.replica(name, sent["from"])
+        if found is None:
+            return
+        if "end" not in word:
+            self._take(region, *found, word)
+            return
+        (table, agreement), end, why = found, word["end"], word.get("why")
+        member, link = agreement.member(sent["to"]), self._context.links[sent["to"]]
+        link.digest = None
+        if end == "refused":
+            logger.error("table %s gets no replica in %s: %s", name, region, why)
+        if table.strong and end in ("absent", "deleting", "parted", "refused"):
+            strong_tables.receive_end(self._context, table, agreement, member, word)
+        elif end in ("parted", "refused") or (end == "absent" and member.state > State.ACTIVE):
+            agreement.move(member.key, State.GONE)
+            was_dropped = why == membership.ALONE and member.state <= State.ACTIVE
+            reason = membership.GIVEN_UP if was_dropped else membership.ALONE
+            self._context.save(table, agreement, reason)
+        elif end == "absent":
+            link.trouble = member_missing(region)
+        elif end == "later":
+            link.trouble = Problem("NotReady", str(why))
+
+    def _take(self, region: str, table: Table, before: Agreement, word: Members) -> None:
+        context, key, merged = self._context, word["from"], Agreement(before.own, before.facts)
+        if before.is_gone(key):
+            return
+        merged.merge(word.get("facts", {}))
+        if merged.member(key).region != region:
+            raise ValueError("it speaks for another Region")
+        said = word["digest"], word["filled"] is True, word["paused"] is True
+        if repair_rounds.is_too_old(before, merged):
+            merged.move(merged.own, State.GONE)
+            context.save(table, merged, membership.TOO_OLD)
+        elif merged.facts != before.facts:
+            context.save(table, merged)
+        link = context.links[key]
+        if said[:2] != (link.digest, link.has_filled_us):
+            context.news.set()
+        link.digest, link.has_filled_us, link.is_paused_there = said
+        link.trouble, link.is_missing = None, False

@@ -1,0 +1,169 @@
+"""Adds and removes replicas for UpdateTable, and applies other table changes to a global table.
+
+Only a replica's own Region decides that it leaves. Another one asks it to, with the message
+{"leave": {"table", "key", "from", "keeps"}}.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+
+from stator_core.errors import ValidationException
+from stator_core.features.global_tables.membership import membership
+from stator_core.model.replicas import settings
+from stator_core.model.replicas.agreement import Agreement, State
+from stator_core.model.replicas.settings import Settings
+from stator_core.model.tables.description import description
+from stator_core.model.tables.encryption import wanted_name
+from stator_core.model.tables.status import not_found, replicas_in_use
+from stator_core.requests.tables.replica_updates import (
+    GUARD,
+    ONLY_ONE,
+    ReplicaUpdate,
+    check_at_rest,
+    exists_already,
+    key_by_specification,
+    protected,
+)
+from stator_node.engine.tables.lifecycle import Change
+from stator_node.features.global_tables.membership import joining
+from stator_node.features.global_tables.membership.context import (
+    Members,
+    RegionsContext,
+    bad_answer,
+    new_key,
+)
+from stator_node.features.global_tables.membership.strong_changes import StrongChanges
+from stator_node.interfaces import Caller, ScalingCaller
+
+logger = logging.getLogger(__name__)
+
+
+class ReplicaChanges:
+    def __init__(self, context: RegionsContext, strong: StrongChanges) -> None:
+        self._strong = strong
+        self._context = context
+        self._held: set[str] = set()
+
+    @contextmanager
+    def holding(self, name: str) -> Iterator[None]:
+        """One change of a table's replicas at a time, so two Regions cannot delete each other."""
+        if name in self._held:
+            raise replicas_in_use()
+        self._held.add(name)
+        try:
+            yield
+        finally:
+            self._held.remove(name)
+
+    async def update(self, name: str, asked: ReplicaUpdate) -> Members:
+        context, table = self._context, self._context.table(name)
+        if table.is_witness:
+            raise not_found(name)
+        asked.check(table, context.region, context.endpoints)
+        if context.life.rules.names_replica_keys:
+            asked.check_keys_named(table)
+        with self.holding(name):
+            if asked.consistency == "STRONG":
+                await self._strong.create(name, asked)
+            elif asked.kind == "Delete" and table.strong:
+                await self._strong.end(name, asked)
+            elif asked.kind == "Create":
+                await self._create(name, asked)
+            elif asked.kind in ("Delete", "Disassociate"):
+                await self.remove(name, next(iter(asked.regions)), keeps=asked.kind != "Delete")
+            else:
+                agreement = context.agreement(table)
+                if asked.kind == GUARD:
+                    is_unguarded = not asked.is_guarded
+                    agreement.put(f"unguarded:{agreement.own}", is_unguarded, context.clock.now())
+                self.override(agreement, asked.regions)
+                context.save(table, agreement)
+        table = context.tables.get(name, table)
+        shown = description(table, context.life.statistics(table))
+        if asked.kind != GUARD:
+            shown["TableStatus"] = "UPDATING"
+        return {"TableDescription": shown}
+
+    def override(self, agreement: Agreement, by_region: dict[str, Settings]) -> None:
+        now = self._context.clock.now()
+        for region, overrides in by_region.items():
+            member = agreement.in_region(region)
+            assert member is not None
+            settings.override(agreement, member.key, overrides, now)
+            agreement.put(f"updating:{member.key}", new_key(), now)
+
+    async def _create(self, name: str, asked: ReplicaUpdate) -> None:
+        context, ((region, overrides),) = self._context, asked.regions.items()
+        there = await joining.fetch_summary(context, region, name)
+        table = context.table(name)
+        asked.check(table, context.region, context.endpoints)
+        agreement = context.agreement(table)
+        if there or agreement.in_region(region):
+            raise exists_already(name)
+        member = joining.invite(context, agreement, region, None)
+        settings.override(agreement, member.key, overrides, context.clock.now())
+        context.save(table, agreement)
+
+    async def remove(self, name: str, region: str, *, keeps: bool) -> None:
+        """`keeps`: its table stays, as a plain one."""
+        context = self._context
+        agreement = Agreement.of(context.table(name))
+        if agreement is None or (member := agreement.in_region(region)) is None:
+            return
+        if not keeps:
+            membership.check_no_source(agreement, member.key, context.clock.now())
+        if region != context.region:
+            asked = {"table": name, "key": member.key, "from": agreement.own, "keeps": keeps}
+            if (await context.ask(region, {"leave": asked})).get("leaves") != member.key:
+                raise bad_answer(region)
+        if agreement := Agreement.of(context.tables.get(name)):
+            agreement.move(member.key, State.LEAVING if keeps else State.DELETING)
+            context.save(context.tables[name], agreement)
+
+    async def receive_leave(self, region: str, asked: Members) -> Members:
+        context, name = self._context, asked["table"]
+        agreement = Agreement.of(context.tables.get(name))
+        sender = agreement.in_region(region) if agreement else None
+        known = (agreement.own, sender.key) if agreement and sender else None
+        if known != (asked["key"], asked["from"]):
+            raise ValidationException(
+                f"Region {context.region} does not have that replica. If it is lost, give it up."
+            )
+        with self.holding(name):
+            if asked["keeps"] is not False:
+                await self.remove(name, context.region, keeps=True)
+                return {"leaves": asked["key"]}
+            check_at_rest(context.tables[name])
+            if context.tables[name].deletion_protection:
+                raise protected(name, context.region)
+            await context.request("DeleteTable", {"TableName": name})
+        return {"leaves": asked["key"]}
+
+    def amended(self, change: Change, caller: Caller) -> Change:
+        """A deletion waits for the peers, and a changed setting is everybody's."""
+        context, before, after = self._context, change.before, change.after
+        agreement, now = Agreement.of(before), context.clock.now()
+        if before is None or agreement is None:
+            return change
+        if after.status == "DELETING" and before.strong:
+            if agreement.me.state is not State.DELETING:
+                raise ValidationException(ONLY_ONE)
+        elif after.status == "DELETING":
+            membership.check_no_source(agreement, agreement.own, now)
+            if before.shown_status != "ACTIVE":
+                raise replicas_in_use()
+            agreement.move(agreement.own, State.DELETING)
+            after = before
+        elif caller is not context.caller:
+            if wanted_name(before) != wanted_name(after):
+                if context.life.rules.names_replica_keys:
+                    raise key_by_specification()
+                logger.warning("table %s gets another key in this Region alone", before.name)
+            both = settings.settings_of(before), settings.settings_of(after)
+            settings.note(agreement, *both, now, scaled=isinstance(caller, ScalingCaller))
+        context.wake()
+        return replace(change, after=context.described(after, agreement))

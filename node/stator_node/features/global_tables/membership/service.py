@@ -1,0 +1,171 @@
+"""The global table operations by name, and their background work.
+
+Each other Region has a task of its own, so a slow one holds up no other.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from functools import partial
+
+import orjson
+
+from stator_core.errors import DynamoDBError, ValidationException
+from stator_core.exposition import Family
+from stator_core.model.samples import Sample, series, value
+from stator_core.requests.tables import update_table
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.global_tables.membership.context import (
+    UNREADABLE,
+    Ask,
+    Contact,
+    Members,
+    Operation,
+    RegionsContext,
+    answering,
+)
+from stator_node.features.global_tables.membership.controller import Controller
+from stator_node.features.global_tables.membership.exchange import Exchange
+from stator_node.features.global_tables.membership.legacy_operations import LegacyOperations
+from stator_node.features.global_tables.membership.replica_changes import ReplicaChanges
+from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
+from stator_node.features.global_tables.membership.stator_operations import StatorOperations
+from stator_node.features.global_tables.membership.strong_changes import StrongChanges
+from stator_node.features.global_tables.replication.progress import ReplicationInterface
+from stator_node.interfaces import Caller, Clock, RegionListener
+from stator_node.pending import Pending, Tasks, rest
+
+LOOK_SECONDS = 1.0
+SOON_SECONDS = 0.1  # between the looks in the second after a change
+BREATH_SECONDS = 0.02  # between two looks, however many updates arrive
+
+
+class GlobalTables:
+    def __init__(
+        self,
+        region: str,
+        endpoints: Mapping[str, str],
+        catalog: Catalog,
+        lifecycle: TableLifecycle,
+        replicating: ReplicationInterface,
+        ask: Ask,
+        clock: Clock,
+    ) -> None:
+        """`endpoints`: HOST:PORT by Region. `want` adds to them."""
+        context = self._context = RegionsContext(
+            region, endpoints, catalog, lifecycle, replicating, ask, clock
+        )
+        self._tasks = Tasks()
+        self._specs = GlobalTableSpecs(context)
+        self._exchange = Exchange(context, self._specs)
+        self._controller = Controller(context, self._tasks)
+        self._strong = StrongChanges(context, self._tasks)
+        self._changes = ReplicaChanges(context, self._strong)
+        own = StatorOperations(context, self._specs, self._strong, self._controller)
+        self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
+        self.want = own.want
+        self.listeners: dict[
+            str, RegionListener
+        ] = {}  # of other features' messages, by their member
+        self._reported_minute = 0
+        lifecycle.amend, lifecycle.follower = self._changes.amended, context.caller
+
+    def change_by(self, operations: Mapping[str, StreamOperation]) -> None:
+        """Tables are changed through these, in place of those of `TableLifecycle`."""
+        self._context.operations = operations
+
+    def operations(self) -> dict[str, StreamOperation]:
+        """They replace others of the same names."""
+        started = {name: partial(self._start, each) for name, each in self._operations.items()}
+        return {**started, "UpdateTable": self._update_table}
+
+    async def ask(self, region: str, members: Members) -> Members | None:
+        """Send a message to one of `listeners` there. None: no such Region is known."""
+        return await self._context.ask(region, members) if self._context.endpoint(region) else None
+
+    async def receive(self, sender_region: str, members: Members) -> Members:
+        """Answer another Region's controller. Raises DynamoDBError."""
+        if sender_region == self._context.region:
+            raise ValidationException(f"The name {sender_region} is in use by this Region")
+        with answering():
+            try:
+                for member in self.listeners.keys() & members.keys():
+                    return await self.listeners[member](sender_region, members[member])
+                if "strong" in members:
+                    return self._strong.receive(members["strong"])
+                if "leave" in members:
+                    return await self._changes.receive_leave(sender_region, members["leave"])
+                return await self._exchange.receive(sender_region, members)
+            except UNREADABLE as error:
+                raise ValidationException(f"The message cannot be read: {error!r:.200}") from error
+
+    async def run(self) -> None:
+        """Cancelling this ends all work."""
+        context = self._context
+        try:
+            while True:
+                with suppress(DynamoDBError), answering():
+                    self._keep_contacts()
+                    self._strong.look()
+                    await self._controller.look()
+                is_lively = context.clock.monotonic() - context.changed_at < LOOK_SECONDS
+                await asyncio.sleep(BREATH_SECONDS)
+                await rest(context.news, SOON_SECONDS if is_lively else LOOK_SECONDS)
+        finally:
+            self._tasks.cancel()
+
+    def families(self) -> Iterator[Family]:
+        contacts = [({"region": name}, each) for name, each in self._context.contacts.items()]
+        up = [(labels, float(each.is_up)) for labels, each in contacts]
+        skews = [(labels, each.skew) for labels, each in contacts if each.skew is not None]
+        yield Family("stator_replication_link_up", "gauge", "1 while a Region answers", up)
+        said = "how far a Region's clock is ahead of this one"
+        yield Family("stator_replication_clock_skew_seconds", "gauge", said, skews)
+
+    def samples(self) -> Iterator[Sample]:
+        """PendingReplicationCount, once a minute, of links whose partitions all reported."""
+        context = self._context
+        if (minute := int(context.clock.now() // 60)) == self._reported_minute:
+            return
+        for table, agreement in context.replicas():
+            for member in agreement.others():
+                link = context.links.get(member.key)
+                if link is not None and link.state is not None and link.state.is_heard:
+                    self._reported_minute = minute
+                    named = {"TableName": table.name, "ReceivingRegion": member.region}
+                    yield series("PendingReplicationCount", **named), value(link.state.pending)
+
+    def _keep_contacts(self) -> None:
+        context = self._context
+        regions = {it.region for _, agreement in context.replicas() for it in agreement.others()}
+        regions.update(region for _, region in self._specs.open())
+        regions.update(*map(self._strong.missing, self._strong.wishes))
+        for region in context.contacts.keys() - regions:
+            del context.contacts[region]
+        for region in sorted(regions - context.contacts.keys()):
+            context.contacts[region] = Contact()
+            self._tasks.start(self._talk(region, context.contacts[region]))
+
+    async def _talk(self, region: str, contact: Contact) -> None:
+        while self._context.contacts.get(region) is contact:
+            with suppress(DynamoDBError), answering():
+                await self._exchange.talk(region, contact)
+            await asyncio.sleep(BREATH_SECONDS)
+            await rest(contact.news, LOOK_SECONDS)
+
+    def _update_table(self, body: Members, caller: Caller) -> bytes | Pending[bytes]:
+        request = update_table.parse(body)
+        if (asked := request.replicas) is None:
+            return self._context.operations["UpdateTable"](body, caller)
+        return self._start(lambda _: self._changes.update(request.table_name, asked), body, caller)
+
+    def _start(self, operation: Operation, body: Members, _: Caller) -> Pending[bytes]:
+        async def answer() -> bytes:
+            with answering():
+                return orjson.dumps(await operation(body))
+
+        return self._tasks.start(answer())

@@ -1,0 +1,102 @@
+"""The desired Regions of `GlobalTable` objects. Two tables join when each spec names the other.
+
+The operator repeats its specs, so they are kept in memory. None makes or deletes a table.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.global_tables.membership.membership import ALONE
+from stator_core.model.replicas.agreement import Agreement
+from stator_core.model.tables.table import Table
+from stator_node.features.global_tables.membership import joining
+from stator_node.features.global_tables.membership.context import Problem, RegionsContext
+from stator_node.features.global_tables.membership.joining import TableSummary
+
+
+@dataclass(slots=True)
+class GlobalTableSpec:
+    """`looks` has None for a Region that cannot take part now."""
+
+    table_id: str
+    regions: list[str]
+    looks: dict[str, TableSummary | None] = field(default_factory=dict)
+    problems: dict[str, Problem | None] = field(default_factory=dict)
+
+
+class GlobalTableSpecs:
+    def __init__(self, context: RegionsContext) -> None:
+        self._context = context
+        self._specs: dict[str, GlobalTableSpec] = {}
+
+    def put(self, table: Table, regions: list[str]) -> None:
+        """`regions`: the other ones."""
+        if regions != self.regions(table.name):
+            self._specs[table.name] = GlobalTableSpec(table.table_id, regions)
+            self._context.wake()
+
+    def regions(self, name: str) -> list[str]:
+        spec, table = self._specs.get(name), self._context.tables.get(name)
+        if spec and table and spec.table_id == table.table_id:
+            return spec.regions
+        self._specs.pop(name, None)
+        return []
+
+    def missing(self, name: str) -> list[str]:
+        """The desired Regions that are no members."""
+        agreement = Agreement.of(self._context.tables.get(name))
+        return [it for it in self.regions(name) if not (agreement and agreement.in_region(it))]
+
+    def open(self) -> list[tuple[str, str]]:
+        """Each table's name with each Region that it misses."""
+        return [(name, region) for name in list(self._specs) for region in self.missing(name)]
+
+    def trouble(self, name: str, region: str) -> Problem | None:
+        return self._specs[name].problems.get(region)
+
+    def seen(self, name: str, region: str, there: TableSummary | None) -> None:
+        """`there` None: it is away, or has no table that wants this Region."""
+        if region not in self.missing(name):
+            return
+        spec = self._specs[name]
+        spec.looks[region] = there
+        try:
+            spec.problems[region] = self._approach(self._context.tables[name], spec, region)
+        except DynamoDBError as error:
+            spec.problems[region] = Problem("Refused", str(error))
+        if spec.problems[region]:
+            spec.looks[region] = None
+
+    def _approach(self, table: Table, spec: GlobalTableSpec, region: str) -> Problem | None:
+        context, here, there = self._context, joining.summary_of(table), spec.looks[region]
+        own = context.region
+        if there is None:
+            return Problem("NotWanted", f"No GlobalTable of this table in {region} names {own} yet")
+        if own in there.members and there.members[own] != table.table_id:
+            return Problem(
+                "RegionNameInUse",
+                f"{region} knows another table as the replica in {own}. Give that Region up there, "
+                "or give this cluster another name",
+            )
+        if here.members.items() & there.members.items():
+            return None  # One global table, and the update is on its way.
+        if _rank(region, there) < _rank(own, here):
+            return joining.obstacle(there.likeness, here, own)
+        if problem := joining.obstacle(here.likeness, there, region):
+            return problem
+        # Only the first of all invites, lest two global tables arise.
+        is_first = len(spec.looks) == len(spec.regions) and all(
+            _rank(own, here) < _rank(name, look) for name, look in spec.looks.items() if look
+        )
+        if here.is_ready and (here.members or is_first):
+            agreement = context.agreement(table)
+            joining.invite(context, agreement, region, there)
+            context.save(table, agreement)
+        return None
+
+
+def _rank(region: str, look: TableSummary) -> tuple[bool, bool, bool, str]:
+    """The least one invites: a global table, then one that its replicas have left."""
+    return not look.members, look.parted != ALONE, not look.parted, region

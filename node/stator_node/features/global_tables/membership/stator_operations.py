@@ -1,0 +1,297 @@
+"""Stator's own operations on global tables. docs/global-tables/reference.md has their members.
+
+`want` is for the operator alone: {TableName, Regions: [{Name, Endpoint, Paused}], GivenUp: [NAME]}.
+It answers at once, with one table of StatorDescribeReplication. Where Regions lack the own one, the
+replica leaves in order and keeps its data. Another Region that they lack stays a member.
+
+With Consistency "STRONG" there are three Regions, and Witness may name one. All three get the same
+spec. The replicas' Regions need equal, empty tables; the witness's has none, and is ABSENT until it
+is invited. A replica that gives a Region up ends the table and keeps it, and the others are
+deleted. With both others in GivenUp it does not wait for them, so answered writes may be missing.
+A spec that lacks the own Region, or gives it up, leaves a running strong table as it is.
+Ends: true ends it with nobody given up.
+The answer gains Consistency, Witness, Leader and KeptEntries.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from stator_core.errors import ValidationException
+from stator_core.features.global_tables.membership import membership, strong
+from stator_core.features.global_tables.membership.repair_rounds import TOMBSTONE_DAYS
+from stator_core.model.replicas.agreement import Agreement, Member, State
+from stator_core.model.tables.table import Table
+from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.shapes import BOOLEAN, STRING, STRING_LIST, List, Structure, check
+from stator_core.requests.tables.members import read_table_name
+from stator_core.requests.tables.replica_updates import NOT_THREE
+from stator_node.features.global_tables.membership import strong_tables
+from stator_node.features.global_tables.membership.context import (
+    Contact,
+    Link,
+    Members,
+    Operation,
+    Problem,
+    RegionsContext,
+    new_key,
+    peer_of,
+    with_peers,
+)
+from stator_node.features.global_tables.membership.controller import Controller
+from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
+from stator_node.features.global_tables.membership.strong_changes import StrongChanges
+
+SHAPE = Structure(
+    "Replication",
+    {"TableName": STRING, "Action": STRING, "RegionName": STRING, "AcceptLoss": BOOLEAN},
+)
+REGIONS = List(Structure("Region", {"Name": STRING, "Endpoint": STRING, "Paused": BOOLEAN}))
+SPEC = Structure(
+    "Wish",
+    {
+        "TableName": STRING,
+        "Regions": REGIONS,
+        "GivenUp": STRING_LIST,
+        "Consistency": STRING,
+        "Witness": STRING,
+        "Ends": BOOLEAN,
+    },
+)
+ACTIONS = ("PAUSE", "RESUME", "GIVE_UP", "COMPARE")
+STALLED_SECONDS = 5.0
+PARTINGS = {
+    membership.GIVEN_UP: "This Region was given up",
+    membership.TOO_OLD: f"This Region was put back by more than {TOMBSTONE_DAYS} days",
+}
+
+
+class StatorOperations:
+    def __init__(
+        self,
+        context: RegionsContext,
+        specs: GlobalTableSpecs,
+        changes: StrongChanges,
+        controller: Controller,
+    ) -> None:
+        self._strong = changes
+        self._context = context
+        self._specs = specs
+        self._controller = controller
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "StatorDescribeReplication": self._describe,
+            "StatorListConflicts": self._conflicts,
+            "StatorUpdateReplication": self._update,
+        }
+
+    def want(self, body: Members) -> Members:
+        """Raises DynamoDBError, StorageFailed."""
+        check(body, SPEC)
+        context, name, listed = self._context, read_table_name(body), body.get("Regions", [])
+        regions = {each["Name"]: each for each in listed if each and "Name" in each}
+        if len(regions) != len(listed) or len(listed) > membership.REGIONS_MAX:
+            most = membership.REGIONS_MAX
+            raise ValidationException(f"Regions are at most {most}, each with a Name of its own")
+        is_strong = _is_strong(body, regions, context.region)
+        context.endpoints |= {it["Name"]: it["Endpoint"] for it in listed if it.get("Endpoint")}
+        given_up, ends = body.get("GivenUp", ()), body.get("Ends")
+        desired = [each for each in regions if each not in given_up]
+        stays = context.region in desired
+        is_whole = is_strong and stays and len(desired) == 3 and not ends
+        self._strong.put(name, desired if is_whole else [], body.get("Witness"))
+        if name not in context.tables:
+            return self._table(name)
+        table, joins = context.tables[name], stays and not is_strong
+        self._specs.put(table, [each for each in desired if joins and each != context.region])
+        if agreement := Agreement.of(table):
+            paused = [each for each in regions if regions[each].get("Paused")]
+            for each in table.replication.peers if table.replication else ():
+                is_paused = stays and (each.region in paused or context.region in paused)
+                table = _paused(table, each.region, is_paused)
+            if not table.strong:
+                if not stays:
+                    agreement.move(agreement.own, State.LEAVING)
+                _give_up(agreement, given_up)
+            elif is_strong and stays and (ends or strong.lost_with(agreement, given_up)):
+                strong.end(agreement, given_up, context.clock.now())
+            elif not stays and agreement.me.state < State.ACTIVE and not agreement.me.source:
+                strong.withdraw(agreement)
+            context.save(table, agreement)
+        return self._table(name)
+
+    async def _describe(self, body: Members) -> Members:
+        check(body, SHAPE)
+        names = [read_table_name(body)] if "TableName" in body else self._of_interest()
+        return self._answer(names)
+
+    async def _conflicts(self, body: Members) -> Members:
+        check(body, SHAPE)
+        found = await self._context.replicating.conflicts(
+            self._context.table(read_table_name(body))
+        )
+        names = "DateTime", "Key", "LostDateTime", "WinnerDateTime", "WinnerRegion"
+        return {"Conflicts": [dict(zip(names, each, strict=True)) for each in found]}
+
+    async def _update(self, body: Members) -> Members:
+        check(body, SHAPE)
+        context, violations, changed = self._context, Violations(), []
+        action, region = body.get("Action"), body.get("RegionName", "")
+        violations.require("action", action)
+        violations.enum("action", action, ACTIONS)
+        if action != "COMPARE":
+            violations.require("regionName", body.get("RegionName"))
+        violations.raise_any()
+        if region == context.region:
+            raise ValidationException(f"{region} is this Region. Ask one of the others.")
+        named = context.table(read_table_name(body)).name if "TableName" in body else None
+        replicas = [each for each in context.replicas() if named in (None, each[0].name)]
+        for table, agreement in replicas:
+            if action == "GIVE_UP" and table.strong and agreement.in_region(region):
+                _check_giving_up(table, agreement, body)
+        for table, agreement in replicas:
+            if action == "COMPARE":
+                agreement.put("compare", new_key(), context.clock.now())
+            elif action == "GIVE_UP" and agreement.in_region(region):
+                if table.strong:
+                    strong.end(agreement, [region], context.clock.now())
+                else:
+                    _give_up(agreement, [region])
+            elif peer_of(table, region):
+                table = _paused(table, region, action == "PAUSE")
+            else:
+                continue
+            changed.append(context.save(table, agreement).name)
+        if not changed:
+            subject = f"Table {named} has no" if named else "No table has a"
+            raise ValidationException(f"{subject} replica in {region or 'another Region'}")
+        return self._answer(changed)
+
+    def _of_interest(self) -> list[str]:
+        return [
+            name
+            for name, table in self._context.tables.items()
+            if table.replication
+            or table.parted in PARTINGS
+            or self._specs.regions(name)
+            or name in self._strong.wishes
+            or table.table_id in self._context.failures
+        ]
+
+    def _answer(self, names: list[str]) -> Members:
+        return {"Region": self._context.region, "Tables": [*map(self._table, sorted(names))]}
+
+    def _table(self, name: str) -> Members:
+        table = self._context.tables.get(name)
+        if table is None or (table.strong and table.status == "DELETING"):
+            return {"TableName": name, "State": "ABSENT", "Regions": []}
+        agreement, problem = Agreement.of(table), None
+        context, more = self._context, {}
+        if agreement:
+            problem = self._controller.problems.get(table.table_id)
+            if table.strong:
+                more = strong_tables.shown(context, agreement)
+                problem = strong_tables.problem_of(context, agreement) or problem
+        elif table.parted in PARTINGS:
+            cure = "The table keeps its data. To be a replica again, it has to be deleted first"
+            problem = Problem(table.parted, f"{PARTINGS[table.parted]}. {cure}")
+        else:
+            problem = context.failures.get(table.table_id)
+        problem = problem or self._strong.trouble(name, context.region)
+        others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
+        regions = [
+            self._region(table, each, agreement.in_region(each) if agreement else None)
+            for each in (*others, *self._specs.missing(name), *self._strong.missing(name))
+        ]
+        state = _state(agreement.me) if agreement else "PLAIN"
+        return {"TableName": name, "State": state, "Regions": regions, **more, **_shown(problem)}
+
+    def _region(self, table: Table, region: str, member: Member | None) -> Members:
+        context, peer = self._context, peer_of(table, region)
+        contact = context.contacts.get(region) or Contact()
+        link = context.links[member.key] if member else Link()
+        shown: Members = {
+            "Name": region,
+            "Endpoint": context.endpoint(region),
+            "State": _state(member) if member else "WAITING",
+            "Paused": peer is not None and peer.is_paused,
+            "LinkUp": contact.is_up,
+            "Comparing": link.state is not None and not link.state.is_filled,
+        }
+        if link.state is not None and link.state.is_heard:
+            shown |= {"LagSeconds": round(link.state.lag_seconds, 3), "Pending": link.state.pending}
+        if contact.skew is not None:
+            shown["SkewSeconds"] = round(contact.skew, 3)
+        if member is None:
+            specs = self._strong if table.name in self._strong.wishes else self._specs
+            return shown | _shown(contact.trouble or specs.trouble(table.name, region))
+        if table.strong and (agreement := Agreement.of(table)) and not link.is_paused_there:
+            region_log = context.links[agreement.own].region_log
+            why = region_log.problems.get(region) if region_log and not shown["Paused"] else None
+            stalled = Problem("Stalled", why) if why else None
+            return shown | _shown(contact.trouble or link.trouble or stalled)
+        return shown | _shown(contact.trouble or link.trouble or _problem(member, contact, link))
+
+
+def _is_strong(spec: Members, regions: Collection[str], own: str) -> bool:
+    violations, is_strong = Violations(), spec.get("Consistency") == "STRONG"
+    violations.enum("consistency", spec.get("Consistency"), ("EVENTUAL", "STRONG"))
+    violations.raise_any()
+    named = {*regions, *spec.get("GivenUp", ())}
+    if own in regions and is_strong and not len(regions) <= 3 <= len(named):
+        raise ValidationException(NOT_THREE)
+    if own in regions and "Witness" in spec and not (is_strong and spec["Witness"] in named):
+        raise ValidationException("Witness needs Consistency STRONG, and is one of Regions")
+    return is_strong
+
+
+def _check_giving_up(table: Table, agreement: Agreement, body: Members) -> None:
+    if "TableName" not in body:
+        raise ValidationException(
+            f"Table {table.name} is strongly consistent. Giving up a Region leaves a plain table "
+            "in the replica's Region that is asked, and deletes both others. Name it with --table."
+        )
+    if len(strong.lost_with(agreement, [body["RegionName"]])) > 1 and not body.get("AcceptLoss"):
+        raise ValidationException(
+            f"Without both other Regions, table {table.name} may lack writes that were answered. "
+            "If both are lost for good, add --accept-loss."
+        )
+
+
+def _problem(member: Member, contact: Contact, link: Link) -> Problem | None:
+    if link.is_paused_there:
+        return Problem("PausedThere", f"{member.region} has paused the link")
+    state = link.state
+    if state and state.trouble and (state.lag_seconds > STALLED_SECONDS or not state.is_filled):
+        return Problem("Stalled", state.trouble)
+    if contact.is_skewed:
+        return Problem(
+            "ClockSkew",
+            f"The clock of {member.region} is more than half a second off this one, so the earlier "
+            "of two concurrent writes can win",
+        )
+    return None
+
+
+def _shown(problem: Problem | None) -> Members:
+    return {"Trouble": {"Reason": problem.reason, "Message": problem.message}} if problem else {}
+
+
+def _state(member: Member) -> str:
+    if member.state is State.ACTIVE:
+        return "ACTIVE"
+    return "JOINING" if member.state < State.ACTIVE else "LEAVING"
+
+
+def _paused(table: Table, region: str, is_paused: bool) -> Table:
+    peer = peer_of(table, region)
+    assert peer is not None
+    return with_peers(table, [replace(peer, is_paused=is_paused)])
+
+
+def _give_up(agreement: Agreement, regions: Collection[str]) -> None:
+    for member in agreement.everyone():
+        if member.region in regions:
+            agreement.move(member.key, State.GONE)

@@ -1,0 +1,173 @@
+"""Reconciles each strong table by the core's `membership/strong.py`, and reports its log's status.
+
+Every step follows from the descriptor, so a restart goes on where this stopped.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from contextlib import suppress
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.global_tables.membership import membership, strong
+from stator_core.model.replicas.agreement import Agreement, Member, State
+from stator_core.model.tables.table import Table
+from stator_node.features.global_tables.membership.context import (
+    Members,
+    Problem,
+    RegionsContext,
+    answering,
+    member_missing,
+)
+from stator_node.pending import Tasks
+
+logger = logging.getLogger(__name__)
+
+NOT_EMPTY = "NotEmpty"
+AGAIN_SECONDS = 0.2
+REFUSED_SECONDS = 5.0
+
+
+class StrongTables:
+    def __init__(self, context: RegionsContext, tasks: Tasks) -> None:
+        self._context = context
+        self._tasks = tasks
+        self._busy: set[str] = set()  # own keys
+
+    def advance(self, table: Table, agreement: Agreement) -> None:
+        """Raises StorageFailed."""
+        context, me, why = self._context, agreement.me, membership.ALONE
+        is_ready = table.status == "ACTIVE"
+        # Until all have reported the group, an old report would pass for the way back to plain.
+        if me.state is State.FILLING and (me.is_made or not is_ready):
+            agreement.move(me.key, State.FILLED if is_ready else me.state)
+        elif me.state is State.FILLED:
+            if is_ready and strong.may_begin(agreement):
+                agreement.move(me.key, State.ACTIVE)
+        elif me.state is State.ACTIVE and agreement.get("sealed") == me.key:
+            lost, digest = strong.given_up(agreement) or (), agreement.digest()
+            links = [context.links[it.key] for it in agreement.others() if it.region not in lost]
+            if all(each.digest == digest or each.is_missing for each in links):
+                agreement.move(me.key, State.GONE)
+                why = strong.kept(agreement)
+        elif me.key not in self._busy:
+            self._busy.add(me.key)
+            self._tasks.start(self._work(table.name, me.key))
+        context.save(table, agreement, why)
+
+    async def _work(self, name: str, key: str) -> None:
+        own = self._context.links[key]
+        try:
+            with answering():
+                if found := self._context.replica(name, key):
+                    await self._step(*found)
+            own.trouble = None
+        except DynamoDBError as error:
+            own.trouble, own.region_log = Problem("NotReady", str(error)), None
+            await asyncio.sleep(AGAIN_SECONDS if error.http_status >= 500 else REFUSED_SECONDS)
+        finally:
+            self._busy.remove(key)
+
+    async def _step(self, table: Table, agreement: Agreement) -> None:
+        context, me = self._context, agreement.me
+        if me.state is State.FILLING:
+            await self._check(table, me.key)
+        elif me.state is State.DELETING:
+            await context.request("DeleteTable", {"TableName": table.name})
+        else:
+            if not table.is_witness and (lost := strong.given_up(agreement)) is not None:
+                await self._seal(table, me, lost)
+            if found := context.replica(table.name, me.key):
+                context.links[me.key].region_log = await context.replicating.region_logs.state(
+                    found[0]
+                )
+
+    async def _check(self, table: Table, key: str) -> None:
+        context = self._context
+        is_empty = await context.replicating.region_logs.is_empty(table)
+        found = context.replica(table.name, key)
+        if found is None or found[1].me.state is not State.FILLING:
+            return
+        found[1].move(key, State.FILLED if is_empty else State.GONE)
+        context.save(*found)
+        if not is_empty:
+            context.failures[table.table_id] = Problem(
+                NOT_EMPTY,
+                "Only an empty table can become a global table with MultiRegionConsistency set to "
+                f"STRONG. The one in {context.region} has items, or remembers deleted ones: use a "
+                "new table.",
+            )
+
+    async def _seal(self, table: Table, me: Member, lost: list[str]) -> None:
+        context, first = self._context, None
+        with suppress(DynamoDBError):  # The log's state says why.
+            first = await context.replicating.region_logs.seal(table)
+        found = context.replica(table.name, me.key)
+        if found is None or found[1].me.state is not State.ACTIVE:
+            return
+        table, agreement = found
+        if first == me.region:
+            agreement.put("sealed", me.key, context.clock.now())
+            for each in agreement.others():
+                agreement.move(each.key, State.DELETING)
+        elif first in lost or len(lost) > 1:
+            # Another one may do the same, or have more writes, so nobody is deleted.
+            agreement.move(me.key, State.GONE)
+            if first is None:
+                logger.warning("table %s goes on alone, and may lack answered writes", table.name)
+        context.save(table, agreement)
+
+
+def receive_end(
+    context: RegionsContext, table: Table, agreement: Agreement, member: Member, word: Members
+) -> None:
+    """Another Region has answered that it does not have this member."""
+    me, link = agreement.me, context.links[member.key]
+    link.is_missing = True
+    if me.state < State.ACTIVE and me.source in ("", member.key):
+        strong.withdraw(agreement)
+        if not me.source:
+            why = word.get("why") if word["end"] == "refused" else "Its table has items or is gone"
+            message = f"{member.region} has not joined the strong table: {why}"
+            context.failures[table.table_id] = Problem("Refused", message)
+    elif me.state is State.ACTIVE and word.get("why") == strong.kept(agreement):
+        agreement.move(me.key, State.DELETING)
+    elif member.state <= State.ACTIVE:
+        link.trouble = member_missing(member.region)
+    context.save(table, agreement)
+
+
+def shown(context: RegionsContext, agreement: Agreement) -> Members:
+    """Its members in StatorDescribeReplication."""
+    members: Members = {"Consistency": "STRONG", "Witness": strong.group_of(agreement).witness}
+    if region_log := context.links[agreement.own].region_log:
+        members |= {"Leader": region_log.leader, "KeptEntries": region_log.kept}
+    return {name: value for name, value in members.items() if value is not None}
+
+
+def problem_of(context: RegionsContext, agreement: Agreement) -> Problem | None:
+    own = context.links[agreement.own]
+    if agreement.me.state is State.DELETING and own.trouble:
+        return Problem("Ended", f"This replica is closed and to be deleted: {own.trouble.message}")
+    if (region_log := own.region_log) is None:
+        return own.trouble
+    if region_log.is_lost:
+        return Problem(
+            "LogLost",
+            "This Region was put back from a copy, and takes part no more. Send its clients to "
+            f"another replica. Giving up {context.region} there leaves that one as a plain table",
+        )
+    if region_log.sealed_by:
+        return Problem(
+            "Sealed",
+            f"{region_log.sealed_by} is ending the table, and no write is taken meanwhile. If this "
+            "lasts, give up the Region that is lost",
+        )
+    if region_log.leader is None:
+        return Problem(
+            "NoQuorum",
+            "Writes and strong reads need two Regions. Bring another back, or resume its link. If "
+            "both are lost for good, give both up: answered writes may then be missing",
+        )
+    return None

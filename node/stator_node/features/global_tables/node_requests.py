@@ -1,0 +1,187 @@
+"""Registers a storage node's senders, and the requests of `replication/remote.py`.
+
+REPLICATE               a batch                 the numbers of its winners
+REPLICATION_PROGRESS                            a `Progress` of each sender
+REPLICATION_CONFLICTS   a table's identifier    its `Conflict`s
+JOURNAL                 see `replication/region_log_client.py`
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from functools import partial
+
+import orjson
+
+from stator_core.engine.partitions.changes import follow_body
+from stator_core.engine.partitions.state import FeedConsumer, PartitionState
+from stator_core.exposition import Family
+from stator_core.features.global_tables import batches
+from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.tables.table import Table
+from stator_core.raft.refusals import Refusal
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.commit.group_commit import Commit
+from stator_node.engine.commit.open_records import ItemsLocked
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.operations.fence import Fence
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage_node.node import Node
+from stator_node.engine.storage_node.node_requests import NodeRequests
+from stator_node.engine.storage_node.partition_requests import (
+    OfBytes,
+    PartitionRequests,
+    RequestKinds,
+)
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+from stator_node.features.global_tables.replication import tombstone_sweep
+from stator_node.features.global_tables.replication.applying import BatchApplier
+from stator_node.features.global_tables.replication.progress import Carrier
+from stator_node.features.global_tables.replication.remote import (
+    REGION_LOGS,
+    REPLICATION,
+    ClusterReplication,
+)
+from stator_node.features.global_tables.replication.senders import Senders
+from stator_node.features.global_tables.strong.hosted_members import HostedMembers
+from stator_node.features.global_tables.strong.items import StrongItems
+from stator_node.pending import Pending, wait
+
+
+def replicate(node: Node, carrier: Carrier) -> ReplicationRequests:
+    """Have a node serve global tables too, before it starts."""
+    replication = ReplicationRequests(node.host, carrier, node.partition_calls)
+    node.background.append(replication.register(node.items, node.requests))
+    node.sources.add_samples(replication.samples)
+    return replication
+
+
+class ReplicationRequests:
+    def __init__(
+        self, host: PartitionHost, carrier: Carrier, partition_calls: PartitionCalls
+    ) -> None:
+        self._host = host
+        self._senders = Senders(carrier, host.clock)
+        self.samples = self._senders.samples
+        self._taking = BatchApplier(host.clock)
+        self._cluster = ClusterReplication(partition_calls)
+        self._seats = HostedMembers(carrier, self._cluster.arrivals.deliver, host.clock)
+
+    def register(self, items: PartitionRequests, requests: NodeRequests) -> asyncio.Task[None]:
+        """The senders end when the task is cancelled."""
+        host, codes = self._host, (OperationCode.REPLICATE,)
+        items.register(RequestKinds(self._of, (OperationCode.JOURNAL,), codes, in_steps=codes))
+        requests.register({OperationCode.REPLICATION_PROGRESS: self._progress})
+        requests.register({OperationCode.REPLICATION_CONFLICTS: self._conflicts})
+        requests.reported[REPLICATION] = lambda: batches.VERSION
+        requests.reported[REGION_LOGS] = lambda: 1
+        host.on_feed_changed = partial(self._wake, host.on_feed_changed)
+        life = host.loop.create_task(tombstone_sweep.run(self._led))
+        life.add_done_callback(lambda _: self._senders.tasks.cancel())
+        life.add_done_callback(lambda _: self._seats.tasks.cancel())
+        return life
+
+    def families(self) -> Iterator[Family]:
+        yield from self._senders.families()
+        yield from self._seats.families()
+        yield self._taking.family()
+
+    def _of(self, hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+        def replicate(body: bytes) -> Pending[bytes]:
+            assert hosted.state is not None
+            table, (head, writes) = hosted.state.table, batches.decode(body)
+            stamps = {batches.stored_key(table, each): each.version[0] for each in writes}
+            fence.guard = None  # One busy item would hold up all that is behind it.
+            fence.check_all(list(stamps))
+            _check_older_locks(replica, stamps)
+            return self._taking.take(replica, table, head, writes)
+
+        def source(_: object = None) -> HostedSource:
+            return HostedSource(self._host, hosted)
+
+        seats, region_logs = self._seats, self._cluster.region_logs
+        replica.strong_items = StrongItems(
+            replica, source, region_logs, seats.tasks, self._host.clock
+        )
+        return {
+            OperationCode.REPLICATE: replicate,
+            OperationCode.JOURNAL: lambda body: seats.tasks.start(seats.answer(source(), body)),
+        }
+
+    def _wake(self, others: Callable[[HostedPartition], None], hosted: HostedPartition) -> None:
+        others(hosted)
+        if hosted.state is not None and hosted.state.table.replication is not None:
+            source = HostedSource(self._host, hosted)
+            if source.is_led():
+                self._senders.wake(source)
+                self._seats.wake(source)
+
+    def _led(self) -> Iterator[HostedSource]:
+        sources = (HostedSource(self._host, each) for each in self._host.partitions.values())
+        return filter(HostedSource.is_led, sources)
+
+    def _progress(self, request: Request) -> None:
+        request.answer(Status.RESULT, orjson.dumps(self._senders.progress(), default=list))
+
+    def _conflicts(self, request: Request) -> None:
+        found = self._taking.conflicts(int(request.body))
+        request.answer(Status.RESULT, orjson.dumps(found, default=list))
+
+
+def _check_older_locks(replica: Replica, stamps: dict[bytes, int]) -> None:
+    """Raises ItemsLocked where a transaction would end on top of a write that came after it."""
+    locks = filter(None, map(replica.write_view().lock, stamps))
+    if older := [each for each in locks if each.prepared_at <= stamps[each.item_key]]:
+        raise ItemsLocked(older)
+
+
+class HostedSource:
+    """The `sender.Source` of a replicated partition. Its cursors are in the log."""
+
+    def __init__(self, host: PartitionHost, hosted: HostedPartition) -> None:
+        self.partition_id = hosted.partition_id
+        self.commit: Commit = hosted.commit
+        self._host = host
+        self._hosted = hosted
+        self._term = hosted.raft.term
+
+    def is_led(self) -> bool:
+        state = self._hosted.state
+        has_table = state is not None and not state.is_of_deleted
+        return has_table and self._host.still_leads(self._hosted, self._term)
+
+    def table(self) -> Table:
+        return self._state().table
+
+    def held(self) -> tuple[int, int]:
+        held = self._state().descriptor.range
+        return held.start, held.end
+
+    async def confirm(self) -> None:
+        self._state()
+        if (waiting := self._hosted.confirm_lead()) is not None:
+            await wait(waiting)
+        if self._state().frozen_for is not None:
+            raise NotLeading
+
+    def follower(self, name: str) -> FeedConsumer | None:
+        return self._state().follower(name)
+
+    def note(self, follower: FeedConsumer) -> None:
+        try:
+            self._hosted.propose_change(EntryKind.FOLLOW, follow_body(follower))
+        except Refusal:
+            raise NotLeading from None
+
+    def repair(self) -> None:
+        self._host.rebuild(self._hosted)
+
+    def _state(self) -> PartitionState:
+        if self._hosted.state is None or not self.is_led():
+            raise NotLeading
+        return self._hosted.state

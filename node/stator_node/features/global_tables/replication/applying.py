@@ -1,0 +1,87 @@
+"""Applies a replicated batch at a leader: writes the winners, and records the conflicts."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict, deque
+from collections.abc import Sequence
+from dataclasses import replace
+
+import orjson
+
+from stator_core.clock import milliseconds_of
+from stator_core.engine.partitions.partition import evaluate_write
+from stator_core.engine.transactions.evaluation import WriteView
+from stator_core.exposition import Family
+from stator_core.features.global_tables import batches
+from stator_core.features.global_tables.batches import Head, Write
+from stator_core.features.global_tables.replicated_writes import beaten_by, request_of
+from stator_core.model.keys import keys
+from stator_core.model.tables.replication import region_number
+from stator_core.model.tables.table import Table
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.transactions.staging import run_step
+from stator_node.features.global_tables.replication.progress import Conflict
+from stator_node.interfaces import Clock
+from stator_node.pending import Pending, then
+
+CONFLICT_SECONDS = 3_600
+CONFLICTS_MAX = 1_000  # listed for each table
+
+
+class BatchApplier:
+    """One per process."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self._counts: Counter[tuple[str, str]] = Counter()
+        self._recent: dict[int, deque[Conflict]] = defaultdict(lambda: deque(maxlen=CONFLICTS_MAX))
+
+    def take(
+        self, replica: Replica, table: Table, head: Head, writes: Sequence[Write]
+    ) -> Pending[bytes]:
+        """The numbers of the winners, in JSON. Raises, or fails with, DynamoDBError."""
+        _, replication = batches.admitted(table, head)
+        own, now = region_number(replication.region), self._clock.now()
+        conflicts: list[Conflict] = []
+
+        def step(write_view: WriteView) -> bytes:
+            view, winners = replace(write_view.view, is_promised=True), []
+            for number, write in enumerate(writes):
+                key = batches.stored_key(table, write)
+                beaten = beaten_by(write, key, view, replication)
+                if beaten is not None:
+                    winners.append(number)
+                if beaten is None or head.is_offer:
+                    continue
+                view.arrived = write.version
+                done = evaluate_write(table, request_of(table, write), view, write_view.stamp())
+                replica.stage([("items", key, done.value), *done.beside])
+                if table.strong is None:  # Counted, never throttled: it is written elsewhere.
+                    for budget, _, units in replica.meters.of(table).costs(done, view):
+                        budget.count(units)
+                if beaten.is_lost and beaten.version[1] == own:
+                    shown = keys.stored_key_attributes(table, None, key)
+                    lost, won = (
+                        milliseconds_of(each.version[0]) / 1000 for each in (beaten, write)
+                    )
+                    conflicts.append(Conflict(now, shown, lost, won, head.source_region))
+            return orjson.dumps(winners)
+
+        def durable(answer: bytes) -> bytes:
+            self._counts[table.name, head.source_region] += len(conflicts)
+            self._recent[table.identifier] += conflicts
+            return answer
+
+        return then(run_step(replica, (table,), step), durable)
+
+    def conflicts(self, identifier: int) -> list[Conflict]:
+        since = self._clock.now() - CONFLICT_SECONDS
+        return [each for each in reversed(self._recent.get(identifier, ())) if each.time >= since]
+
+    def family(self) -> Family:
+        samples = [
+            ({"table": table, "winning_region": region}, count)
+            for (table, region), count in self._counts.items()
+        ]
+        said = "writes of this Region that a concurrent one has replaced"
+        return Family("stator_replication_conflicts_total", "counter", said, samples)

@@ -1,0 +1,138 @@
+"""Global tables in one process, where each table is one partition. Its feed has the cursors."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import orjson
+
+from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.errors import ServiceUnavailable
+from stator_core.exposition import Family
+from stator_core.features.global_tables.batches import Head, Write
+from stator_core.model.keys.key_format import HASH_SPACE, identifier_of
+from stator_core.model.tables.table import Table
+from stator_node.engine.commit.group_commit import Commit, Group, GroupCommit
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.local.streams import Feed, LocalStreams
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.features.global_tables.replication import tombstone_sweep
+from stator_node.features.global_tables.replication.applying import BatchApplier
+from stator_node.features.global_tables.replication.progress import Carrier, Conflict, Progress
+from stator_node.features.global_tables.replication.receiver import BatchReceiver
+from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
+from stator_node.features.global_tables.replication.senders import Senders
+from stator_node.features.global_tables.strong.hosted_members import HostedMembers
+from stator_node.features.global_tables.strong.items import StrongItems
+from stator_node.interfaces import Clock
+from stator_node.pending import wait
+
+
+class LocalReplication:
+    """The `progress.ReplicationInterface` of one process."""
+
+    def __init__(
+        self,
+        catalog: Catalog,
+        commit: GroupCommit,
+        replica: Replica,
+        streams: LocalStreams,
+        carrier: Carrier,
+        clock: Clock,
+    ) -> None:
+        self.region_logs = RegionLogClient(self._send, self.check_able)
+        self.arrivals = BatchReceiver(
+            lambda: catalog.tables, self._deliver, self.region_logs.receive
+        )
+        self._commit = commit
+        self._replica = replica
+        self._streams = streams
+        self._senders = Senders(carrier, clock)
+        self.samples = self._senders.samples
+        self._taking = BatchApplier(clock)
+        self._seats = seats = HostedMembers(carrier, self._deliver, clock)
+        replica.strong_items = StrongItems(
+            replica,
+            lambda table: self._source(table.identifier),
+            self.region_logs,
+            seats.tasks,
+            clock,
+        )
+
+    async def run(self) -> None:
+        """Until cancelled."""
+        streams = self._streams
+        self._commit.on_written, streams.on_described = self._written, self._wake
+        try:
+            for identifier in streams.feeds:
+                self._wake(identifier)
+            await tombstone_sweep.run(lambda: map(self._source, streams.feeds))
+        finally:
+            self._commit.on_written = streams.on_described = None
+            self._senders.tasks.cancel()
+            self._seats.tasks.cancel()
+
+    def families(self) -> Iterable[Family]:
+        return *self._senders.families(), *self._seats.families(), self._taking.family()
+
+    def check_able(self) -> None:
+        """There is no other process."""
+
+    async def progress(self) -> list[Progress]:
+        return self._senders.progress()
+
+    async def conflicts(self, table: Table) -> list[Conflict]:
+        return self._taking.conflicts(table.identifier)
+
+    async def _send(self, table: Table, place: int, body: bytes, once: bool) -> bytes:
+        try:
+            return await self._seats.answer(self._source(table.identifier), body)
+        except NotLeading:
+            raise ServiceUnavailable("The table's journal does not run here now.") from None
+
+    async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
+        return list(orjson.loads(await wait(self._taking.take(self._replica, table, head, writes))))
+
+    def _written(self, group: Group) -> None:
+        for identifier in set(map(identifier_of, group.values)):
+            self._wake(identifier)
+
+    def _wake(self, identifier: int) -> None:
+        if identifier in self._streams.feeds:
+            source = self._source(identifier)
+            self._senders.wake(source)
+            self._seats.wake(source)
+
+    def _source(self, identifier: int) -> LocalSource:
+        return LocalSource(self._streams, self._commit, identifier)
+
+
+class LocalSource:
+    def __init__(self, streams: LocalStreams, commit: Commit, identifier: int) -> None:
+        self.partition_id = identifier
+        self.commit = commit
+        self._streams = streams
+
+    def table(self) -> Table:
+        return self._feed().table
+
+    def held(self) -> tuple[int, int]:
+        return 0, HASH_SPACE
+
+    async def confirm(self) -> None:
+        """There is no other leader."""
+
+    def follower(self, name: str) -> FeedConsumer | None:
+        return next((each for each in self._feed().followers if each.name == name), None)
+
+    def note(self, follower: FeedConsumer) -> None:
+        self._streams.note_consumer(self.partition_id, follower)
+
+    def repair(self) -> None:
+        """There is no other copy here."""
+
+    def _feed(self) -> Feed:
+        if self.partition_id not in self._streams.feeds:
+            raise NotLeading
+        return self._streams.feeds[self.partition_id]

@@ -1,0 +1,114 @@
+"""The interfaces of replication: to the network, and to `membership/` for its progress."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Any, NamedTuple, Protocol
+
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.replication import Peer
+from stator_core.model.tables.table import Table
+
+# Brings a body to a peer's `BatchReceiver.take`, and its answer back. Raises DynamoDBError within
+# seconds, with a message for people.
+Carrier = Callable[[Peer, bytes], Awaitable[bytes]]
+
+
+class Progress(NamedTuple):
+    """One partition's link to one peer. It holds the hashes from `first` to `last`."""
+
+    identifier: int
+    follower: str
+    first: int
+    last: int
+    is_filled: bool
+    lag_seconds: float
+    pending: int
+    trouble: str | None
+
+
+class LinkState(NamedTuple):
+    """A table's link to one peer. `is_heard`: every partition has reported on the present round.
+
+    `is_filled`: the peer has all that was here when that round began, or something newer.
+    `lag_seconds` is the age of the oldest of the `pending` changes.
+    """
+
+    is_heard: bool
+    is_filled: bool
+    lag_seconds: float
+    pending: int
+    trouble: str | None
+
+
+class Conflict(NamedTuple):
+    """A write of this Region was replaced by a concurrent one. Times are epoch seconds."""
+
+    time: float
+    key: dict[str, Any]
+    lost_time: float
+    winner_time: float
+    winner_region: str
+
+
+class RegionLogState(NamedTuple):
+    """A strong table's log, as this Region has it. It has `kept` entries that some Region lacks.
+
+    `is_lost`: this Region was put back from a copy, and takes part no more. `problems` says, by
+    Region, why the last call failed.
+    """
+
+    leader: str | None
+    kept: int
+    sealed_by: str | None
+    is_lost: bool
+    problems: dict[str, str]
+
+
+class RegionLogInterface(Protocol):
+    """What is asked about a strong table. Each raises DynamoDBError, and may be asked again."""
+
+    def check_able(self) -> None:
+        """Raise ServiceUnavailable while a storage node is too old."""
+
+    async def is_empty(self, table: Table) -> bool:
+        """True: every partition knows the group, and has no item, lock or tombstone."""
+
+    async def state(self, table: Table) -> RegionLogState: ...
+
+    async def seal(self, table: Table) -> str:
+        """End writes and strong reads in all Regions; then this one has every write.
+
+        It takes two Regions. Returns the Region that sealed first.
+        """
+
+
+class ReplicationInterface(Protocol):
+    """The partitions of one process or of a cluster, as the catalog's process reaches them."""
+
+    @property
+    def region_logs(self) -> RegionLogInterface: ...
+
+    def check_able(self) -> None:
+        """Raise ServiceUnavailable while a storage node is too old, or has no Region."""
+
+    async def progress(self) -> list[Progress]:
+        """Of all leaders that answer within a second."""
+
+    async def conflicts(self, table: Table) -> list[Conflict]:
+        """Of the last hour, newest first. A process forgets them when it ends."""
+
+
+def link_state(reports: Iterable[Progress], table: Table, peer: Peer) -> LinkState:
+    own = sorted(each for each in reports if each[:2] == (table.identifier, peer.consumer_name))
+    reached = 0
+    for each in own:
+        if each.first <= reached:
+            reached = max(reached, each.last + 1)
+    return LinkState(
+        reached == HASH_SPACE,
+        reached == HASH_SPACE and all(each.is_filled for each in own),
+        max((each.lag_seconds for each in own), default=0.0),
+        sum(each.pending for each in own),
+        next((each.trouble for each in own if each.trouble), None),
+    )

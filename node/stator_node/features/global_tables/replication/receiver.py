@@ -1,0 +1,66 @@
+"""Receives a batch from another Region, unpacks it, and routes its writes to their partitions.
+
+A body is a batch (`stator_core.features.global_tables.batches`) in zstd. The answer is {"winners":
+[NUMBER, ...]}, and says that this Region durably has each write or a newer one. The messages of a
+strong table's cross-Region log come the same way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass
+
+import orjson
+
+from stator_core.errors import ValidationException
+from stator_core.features.global_tables import batches
+from stator_core.features.global_tables.batches import Head, Write
+from stator_core.features.global_tables.strong import messages
+from stator_core.model.tables.table import Table
+
+UNPACKED_BYTES_MAX = 16 << 20
+Deliver = Callable[[Table, Head, list[Write]], Awaitable[list[int]]]
+
+
+@dataclass(frozen=True, slots=True)
+class BatchReceiver:
+    """`deliver` gives the numbers of the winners."""
+
+    tables: Callable[[], Mapping[str, Table]]
+    deliver: Deliver
+    receive: Callable[[Table, bytes], Awaitable[None]]
+
+    async def take(self, sender_region: str, body: bytes) -> bytes:
+        """Raises DynamoDBError."""
+        data = _unpacked(body)
+        if data.startswith(messages.MARK):
+            message, _ = messages.decode(data)
+            _check_sender(message.source_region, sender_region)
+            await self.receive(messages.admitted(self.tables().get(message.table), message), data)
+            return b"{}"
+        head, writes = batches.decode(data)
+        _check_sender(head.source_region, sender_region)
+        table, _ = batches.admitted(self.tables().get(head.table), head)
+        return orjson.dumps({"winners": await self.deliver(table, head, writes)})
+
+
+def _check_sender(named: str, sender_region: str) -> None:
+    if named != sender_region:
+        raise ValidationException("The batch names another Region than its connection")
+
+
+def packed(batch: bytes) -> bytes:
+    import zstandard
+
+    return zstandard.ZstdCompressor(1, write_checksum=True).compress(batch)
+
+
+def _unpacked(body: bytes) -> bytes:
+    import zstandard
+
+    try:
+        if 0 <= zstandard.frame_content_size(body) <= UNPACKED_BYTES_MAX:
+            return zstandard.decompress(body)
+    except zstandard.ZstdError:
+        pass
+    raise ValidationException(f"A batch must be zstd of at most {UNPACKED_BYTES_MAX} bytes")

@@ -1,0 +1,73 @@
+"""The client of a strong table's cross-Region log. `strong/hosted_members.py` answers, in JSON.
+
+question u8 | group | the hash whose partition is asked u64 | a request, or a message
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from enum import IntEnum
+from struct import Struct
+from typing import Any
+
+import orjson
+
+from stator_core.features.global_tables.strong.member import Outcome
+from stator_core.features.global_tables.strong.messages import Kind, LogRequest, request_bytes
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.table import Table
+from stator_node.features.global_tables.replication.progress import RegionLogState
+
+QUESTION = Struct(">B8sQ")
+
+
+class Question(IntEnum):
+    ASK = 0
+    HEAR = 1
+    STATE = 2
+    EMPTY_UNTIL = 3
+
+
+@dataclass(frozen=True, slots=True)
+class RegionLogClient:
+    """The `progress.RegionLogInterface`.
+
+    `send` gets a hash, a body, and whether it must not come twice.
+    """
+
+    send: Callable[[Table, int, bytes, bool], Awaitable[bytes]]
+    check_able: Callable[[], None]
+
+    async def ask(self, table: Table, ask: LogRequest) -> Outcome:
+        once = ask.kind is Kind.WRITE
+        return Outcome(*await self._put(table, Question.ASK, request_bytes(ask), once=once))
+
+    async def receive(self, table: Table, message: bytes) -> None:
+        await self._put(table, Question.HEAR, message)
+
+    async def state(self, table: Table) -> RegionLogState:
+        return RegionLogState(*await self._put(table, Question.STATE))
+
+    async def seal(self, table: Table) -> str:
+        sealed_by = (await self.ask(table, LogRequest(Kind.SEAL))).sealed_by
+        assert sealed_by is not None
+        return sealed_by
+
+    async def is_empty(self, table: Table) -> bool:
+        last: int | None = -1
+        while last is not None and last + 1 < HASH_SPACE:
+            last = await self._put(table, Question.EMPTY_UNTIL, place=last + 1)
+        return last is not None
+
+    async def _put(
+        self,
+        table: Table,
+        question: Question,
+        body: bytes = b"",
+        place: int = 0,
+        once: bool = False,
+    ) -> Any:
+        assert table.strong is not None
+        head = QUESTION.pack(question, bytes.fromhex(table.strong.group), place)
+        return orjson.loads(await self.send(table, place, head + body, once))

@@ -1,0 +1,86 @@
+"""Reaches the replication of a cluster's partitions from its gateways and its supervisor.
+
+`global_tables/node_requests.py` answers, and has the bodies.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from typing import Any
+
+import orjson
+
+from stator_core.errors import DynamoDBError, ServiceUnavailable
+from stator_core.features.global_tables import batches
+from stator_core.features.global_tables.batches import Head, Write
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.transactions.fan_out import send_parts
+from stator_node.engine.transport.frame_format import Status
+from stator_node.features.global_tables.replication.applying import CONFLICTS_MAX
+from stator_node.features.global_tables.replication.progress import Conflict, Progress
+from stator_node.features.global_tables.replication.receiver import BatchReceiver
+from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
+from stator_node.pending import wait
+
+REPLICATION = "replication"  # in the report of every node that can reach other Regions
+REGION_LOGS = "journals"  # and that can hold strong tables
+ANSWER_SECONDS = 1.0
+BATCH_SECONDS = 4.0
+NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no Region yet: try again."
+
+
+class ClusterReplication:
+    """The `progress.ReplicationInterface` of a cluster."""
+
+    def __init__(self, partition_calls: PartitionCalls) -> None:
+        self.region_logs = RegionLogClient(self._send, partial(self.check_able, REGION_LOGS))
+        self.arrivals = BatchReceiver(
+            partition_calls.view.all_tables, self._deliver, self.region_logs.receive
+        )
+        self._partition_calls = partition_calls
+        self._view = partition_calls.view
+
+    def check_able(self, ability: str = REPLICATION) -> None:
+        self._view.check_informed()
+        if not self._view.all_know(ability):
+            raise ServiceUnavailable(NOT_ALL_ABLE)
+
+    async def progress(self) -> list[Progress]:
+        return [Progress(*each) for each in await self._of_all(OperationCode.REPLICATION_PROGRESS)]
+
+    async def conflicts(self, table: Table) -> list[Conflict]:
+        replies = await self._of_all(OperationCode.REPLICATION_CONFLICTS, b"%d" % table.identifier)
+        return sorted(map(Conflict._make, replies), key=lambda each: -each.time)[:CONFLICTS_MAX]
+
+    async def _send(self, table: Table, place: int, body: bytes, once: bool) -> bytes:
+        code = OperationCode.JOURNAL
+        return await wait(
+            self._partition_calls.send(table.identifier, (place,), code, body, is_write=once)
+        )
+
+    async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
+        winners: list[int] = []
+        for part, answer in await send_parts(
+            self._partition_calls,
+            OperationCode.REPLICATE,
+            range(len(writes)),
+            lambda number: batches.stored_key(table, writes[number]),
+            lambda part: batches.encode(head, (writes[number] for number in part)),
+            BATCH_SECONDS,
+        ):
+            if isinstance(answer, DynamoDBError):
+                raise answer
+            winners += (part[number] for number in orjson.loads(answer))
+        return winners
+
+    async def _of_all(self, code: OperationCode, body: bytes = b"") -> list[Any]:
+        asked = [
+            wait(self._view.links.request(node.node_id, 0, code, 0, body, ANSWER_SECONDS))
+            for node in self._view.fresh()
+            if REPLICATION in node.report
+        ]
+        answers = [each for each in await asyncio.gather(*asked) if each.status is Status.RESULT]
+        return [each for answer in answers for each in orjson.loads(answer.body)]

@@ -1,0 +1,80 @@
+"""Runs the senders of one process, and reports their metrics."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+
+from stator_core.exposition import Family
+from stator_core.model.samples import Sample, series
+from stator_node.features.global_tables.replication.progress import Carrier, Progress
+from stator_node.features.global_tables.replication.sender import Sender, Source
+from stator_node.interfaces import Clock
+from stator_node.pending import Pending, Tasks
+
+logger = logging.getLogger(__name__)
+
+
+class Senders:
+    def __init__(self, carrier: Carrier, clock: Clock) -> None:
+        self.tasks = Tasks()
+        self._carrier = carrier
+        self._clock = clock
+        self._running: dict[tuple[int, str], Sender] = {}
+
+    def wake(self, source: Source) -> None:
+        """It is led here, and has changes or another description."""
+        replication = source.table().replication
+        for peer in replication.peers if replication else ():
+            sender = self._running.get((source.partition_id, peer.region))
+            if sender is not None and sender.is_current():
+                sender.news.set()
+            elif (follower := source.follower(peer.consumer_name)) is not None:
+                self._start(Sender(source, peer.region, follower, self._carrier, self._clock))
+
+    def progress(self) -> list[Progress]:
+        return [each.progress() for each in self._current()]
+
+    def samples(self) -> Iterator[Sample]:
+        """ReplicationLatency: a value for each batch that has arrived since the last call."""
+        for each in self._current():
+            if (point := each.untold) is not None:
+                each.untold, table = None, each.source.table().name
+                yield (
+                    series("ReplicationLatency", TableName=table, ReceivingRegion=each.region),
+                    point,
+                )
+
+    def families(self) -> Iterator[Family]:
+        links: dict[tuple[str, str], tuple[float, float, int]] = {}
+        for each in self._current():
+            link, report = (each.source.table().name, each.region), each.progress()
+            latency, lag, pending = links.get(link, (0.0, 0.0, 0))
+            lag = max(lag, report.lag_seconds)
+            links[link] = max(latency, each.latency), lag, pending + report.pending
+        names = {
+            "latency_seconds": "ReplicationLatency: how long the last change took to arrive",
+            "lag_seconds": "age of the oldest change that a Region lacks",
+            "pending": "PendingReplicationCount: changes that a Region lacks",
+        }
+        for column, (name, said) in enumerate(names.items()):
+            samples = [
+                ({"table": table, "receiving_region": region}, metrics[column])
+                for (table, region), metrics in links.items()
+            ]
+            yield Family(f"stator_replication_{name}", "gauge", said, samples)
+
+    def _current(self) -> list[Sender]:
+        return [each for each in self._running.values() if each.is_current()]
+
+    def _start(self, sender: Sender) -> None:
+        link = sender.source.partition_id, sender.region
+
+        def ended(done: Pending[None]) -> None:
+            if done.error is not None:
+                logger.error("partition %d stopped sending to %s", *link, exc_info=done.error)
+            if self._running.get(link) is sender:
+                del self._running[link]
+
+        self._running[link] = sender
+        self.tasks.start(sender.run()).listen(ended)

@@ -1,0 +1,74 @@
+"""Deletes the tombstones that no Region needs any more, and cross-Region logs that have ended."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterable
+
+from stator_core.engine.partitions.state import place_key
+from stator_core.errors import DynamoDBError
+from stator_core.features.global_tables.strong.log import prefix_of
+from stator_core.model.formats.transaction_format import (
+    REGION_LOG,
+    TOMBSTONE,
+    read_tombstone,
+    removal,
+)
+from stator_core.model.tables.table import Table
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
+from stator_node.features.global_tables.replication.sender import Source
+from stator_node.pending import wait
+
+logger = logging.getLogger(__name__)
+
+ROUND_SECONDS = 6 * 3_600.0
+SLICE_TOMBSTONES = 300
+REST_SECONDS = 0.01
+
+
+async def run(led: Callable[[], Iterable[Source]]) -> None:
+    while True:
+        await asyncio.sleep(ROUND_SECONDS)
+        for source in tuple(led()):
+            try:
+                await sweep(source)
+            except (*STORAGE_ERRORS, DynamoDBError, NotLeading) as error:
+                logger.info("partition %d keeps its tombstones: %r", source.partition_id, error)
+
+
+async def sweep(source: Source) -> None:
+    await _sweep(source, TOMBSTONE, _is_forgotten)
+    await _sweep(source, REGION_LOG, _has_ended)
+
+
+def _is_forgotten(table: Table, key: bytes, stored: bytes) -> bool:
+    replication = table.replication
+    return replication is None or read_tombstone(key, stored)[0] < replication.forgets_before
+
+
+def _has_ended(table: Table, key: bytes, _: bytes) -> bool:
+    return table.strong is None or not key.startswith(prefix_of(table))
+
+
+async def _sweep(
+    source: Source, kind: bytes, is_over: Callable[[Table, bytes, bytes], bool]
+) -> None:
+    commit, position = source.commit, b""
+    while True:
+        table = source.table()
+        start, end = (kind + place_key(table.identifier, each) for each in source.held())
+        cursor = commit.store.cursor("transactions", max(position, start), end)
+        found = cursor.take(SLICE_TOMBSTONES)
+        over = [
+            removal(key)
+            for key, stored in found
+            if is_over(table, key, stored) and commit.record(key) == stored
+        ]
+        if over:
+            await wait(commit.answer_after(commit.stage_together(over), b""))
+        await asyncio.sleep(REST_SECONDS)
+        if len(found) < SLICE_TOMBSTONES:
+            return
+        position = found[-1][0] + b"\0"

@@ -1,0 +1,40 @@
+"""Runs the core's `Work` on the history, a step in each turn of the loop."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, TypeVar
+
+from stator_core.features.monitoring.cloudwatch import history_format
+from stator_core.features.monitoring.cloudwatch.computing import Find, Read, Work
+from stator_core.model.samples import Series
+from stator_node.features.monitoring.usage.history import History
+
+T = TypeVar("T")
+
+
+async def done(work: Work[T], history: History) -> T:
+    """Raises what the work raises, and StorageFailed."""
+    answer: Any = None
+    while True:
+        try:
+            asked = work.send(answer)
+        except StopIteration as end:
+            result: T = end.value
+            return result
+        await asyncio.sleep(0)
+        if isinstance(asked, Read):
+            answer = history.minutes(*asked)
+        else:
+            answer = None if asked is None else await _found(asked, history)
+
+
+async def _found(asked: Find, history: History) -> list[Series]:
+    metric, found = asked.search.metric, []
+    prefix = b"" if metric is None else history_format.metric_prefix(metric)
+    async for _, series in history.listed(asked.since, prefix, asked.after.encode()):
+        if asked.search.finds(series):
+            found.append(series)
+            if len(found) == asked.most:
+                break
+    return found

@@ -1,0 +1,66 @@
+"""DynamoDB's three operations on contributor insights, where the catalog is.
+
+Invariants: the setting is durable before it is answered. It is shown as ENABLED once all leaders,
+and the followers that keep up, count by it. So no request that is sent after that is missed.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import orjson
+
+from stator_core.model.tables.table import Insight
+from stator_core.requests.tables import contributor_insights
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.interfaces import Caller, Clock
+
+FOLLOWERS_SECONDS: Final = 5.0  # They answer eventual reads, but one may be away.
+
+
+class InsightSettings:
+    """`view` is None where this process serves all items itself."""
+
+    def __init__(
+        self, catalog: Catalog, lifecycle: TableLifecycle, view: ClusterView | None, clock: Clock
+    ) -> None:
+        self._catalog = catalog
+        self._lifecycle = lifecycle
+        self._view = view
+        self._clock = clock
+
+    def operations(self) -> dict[str, StreamOperation]:
+        return {
+            "DescribeContributorInsights": self._describe,
+            "ListContributorInsights": self._list,
+            "UpdateContributorInsights": self._update,
+        }
+
+    def _update(self, body: dict[str, Any], _: Caller) -> bytes:
+        request = contributor_insights.parse_update(body)
+        (before,) = self._catalog.selected(request.target.table_name)
+        self._catalog.check_key(before)
+        after = request.apply(before, self._clock.now(), self._is_in_force)
+        if after is not before:
+            self._lifecycle.save(after)
+        return orjson.dumps(request.target.summary(after, self._is_in_force))
+
+    def _describe(self, body: dict[str, Any], _: Caller) -> bytes:
+        target = contributor_insights.parse_describe(body)
+        (table,) = self._catalog.selected(target.table_name)
+        return orjson.dumps(target.description(table, self._is_in_force))
+
+    def _list(self, body: dict[str, Any], _: Caller) -> bytes:
+        request = contributor_insights.parse_list(body)
+        tables = self._catalog.selected(request.table_name)
+        return orjson.dumps(request.answer(tables, self._is_in_force))
+
+    def _is_in_force(self, insight: Insight) -> bool:
+        if self._view is None:
+            return True
+        is_new = abs(self._clock.now() - insight.since / 1000) < FOLLOWERS_SECONDS
+        asked = self._view.replicas_of if is_new else self._view.leaders_of
+        return all(insight in each.table.insights for each in asked(insight.identifier))

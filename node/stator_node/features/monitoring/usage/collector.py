@@ -1,0 +1,58 @@
+"""Collects what all processes have counted, every few seconds. Runs in the control role."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Final
+
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.usage import delivery
+from stator_node.engine.usage.deltas import ROUND_SECONDS, SAMPLES, Sinks, Sources
+from stator_node.features.monitoring.usage.history import History
+from stator_node.interfaces import Caller, Clock
+
+# A round ends this long before the clock's next five seconds, so that every minute has twelve.
+EARLY_SECONDS: Final = 0.5
+
+
+class Collector:
+    """`sources` are this process's own. `view` is None where it holds all items itself."""
+
+    def __init__(
+        self,
+        history: History,
+        sources: Sources,
+        sinks: Sinks,
+        view: ClusterView | None,
+        clock: Clock,
+    ) -> None:
+        self.history = history
+        self._sources, self._sinks = sources, sinks
+        self._view, self._clock = view, clock
+        sinks.add(SAMPLES, history.take)
+
+    def receive(self, counts: dict[str, Any], _: Caller) -> bytes:
+        """The operation `delivery.PUSH_DELTAS`, by which gateways send theirs."""
+        self._sinks.take(counts)
+        return b"{}"
+
+    async def gather(self) -> None:
+        """Bring `history` up to date with this process and the storage nodes."""
+        self._sinks.take(self._sources.drain())
+        if self._view is not None:
+            await delivery.fetch(self._view, self._sinks)
+        await self._sinks.settle()
+        await self.history.settle()
+
+    async def run(self) -> None:
+        while True:
+            left = -(self._clock.now() + EARLY_SECONDS) % ROUND_SECONDS
+            await asyncio.sleep(max(left, EARLY_SECONDS))
+            await self.gather()
+
+    def close(self) -> None:
+        """Store the last counts, while the store is open."""
+        self._sinks.take(self._sources.drain())
+        while self._sinks.take_waiting():
+            pass
+        self.history.close()

@@ -1,0 +1,31 @@
+"""Stores the users, roles, keys and policies that the operator declares for a pool.
+
+Invariant: it is on the disk before the answer, so it holds without the operator.
+"""
+
+from __future__ import annotations
+
+from http import HTTPStatus
+
+from stator_core.features.access.accounts.declared import DeclarationRefused
+from stator_node.features.access.accounts.account_store import AccountStore
+from stator_node.features.operator_api.http_messages import (
+    Members,
+    OperatorRequest,
+    Refused,
+    check_members,
+    malformed,
+)
+from stator_node.interfaces import StorageFailed
+
+
+async def put_access(book: AccountStore, request: OperatorRequest) -> Members:
+    """What of it does not hold. Raises Refused."""
+    members = check_members(request.members, {"declared": dict}, frozenset({"declared"}))
+    try:
+        problems = book.declare(members["declared"], keep=True)
+    except DeclarationRefused as refused:
+        raise malformed(str(refused)) from None
+    except StorageFailed as error:
+        raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "Failed", str(error)) from None
+    return {"problems": [each._asdict() for each in problems]}

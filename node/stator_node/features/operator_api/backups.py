@@ -1,0 +1,77 @@
+"""The operator API's handlers for backups: see `requests.py`."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Mapping
+from dataclasses import dataclass
+from http import HTTPStatus
+
+import orjson
+
+from stator_core.errors import BackupNotFoundException, DynamoDBError
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.features.backups.archive.interface import ArchiveInterface
+from stator_node.features.operator_api.http_messages import (
+    Members,
+    OperatorRequest,
+    Refused,
+    check_members,
+)
+from stator_node.interfaces import Caller
+from stator_node.pending import as_pending, wait
+
+
+@dataclass(frozen=True, slots=True)
+class OperatorBackups:
+    """`operations`: those of `jobs/service.py`. `archive_manager` None: the pool has no archive."""
+
+    operations: Mapping[str, StreamOperation]
+    archive_manager: ArchiveInterface | None
+    caller: Caller
+
+    def facts(self) -> Members:
+        """What GET /v1/pool says of the archive."""
+        return {} if self.archive_manager is None else {"archive": self.archive_manager.status()}
+
+    async def run(self, request: OperatorRequest) -> Members:
+        """One operation. Raises Refused, with DynamoDB's error for a reason."""
+        name = request.path[1]
+        if self.archive_manager is None:
+            raise Refused(HTTPStatus.NOT_FOUND, "NotFound", "the supervisor has no archive")
+        if name not in self.operations:
+            raise Refused(HTTPStatus.NOT_FOUND, "NotFound", f"there is no operation {name}")
+        try:
+            return await self._answer(name, request.members)
+        except DynamoDBError as error:
+            status = HTTPStatus(error.http_status)
+            raise Refused(status, error.name(), error.message or "") from None
+
+    async def delete_of(self, request: OperatorRequest) -> Members:
+        """Delete what people have backed up of this very table. Raises Refused."""
+        members = check_members(request.members, {"table_id": str}, frozenset({"table_id"}))
+        table_name, table_id = request.path[1], members["table_id"]
+        try:
+            for backup in await self._backups(table_name):
+                if backup["TableId"] == table_id:
+                    with contextlib.suppress(BackupNotFoundException):
+                        await self._answer("DeleteBackup", {"BackupArn": backup["BackupArn"]})
+        except DynamoDBError as error:
+            text = f"a backup of table {table_name} cannot be deleted yet: {error.message}"
+            raise Refused(HTTPStatus.CONFLICT, "Deleting", text) from None
+        return {}
+
+    async def _backups(self, table_name: str) -> list[Members]:
+        found: list[Members] = []
+        asked = {"TableName": table_name, "BackupType": "USER"}
+        while True:
+            page = await self._answer("ListBackups", asked)
+            found += page["BackupSummaries"]
+            if "LastEvaluatedBackupArn" not in page:
+                return found
+            asked["ExclusiveStartBackupArn"] = page["LastEvaluatedBackupArn"]
+
+    async def _answer(self, name: str, body: Members) -> Members:
+        asked = as_pending(self.operations[name](body, self.caller))
+        answer: Members = orjson.loads(await wait(asked))
+        return answer

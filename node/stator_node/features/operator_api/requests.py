@@ -1,0 +1,185 @@
+"""The routes of the operator API, which a pool's supervisor answers.
+
+    GET     /v1/pool            the nodes; how many partitions lack a replica, gateways have a link
+    GET     /v1/partitions      every partition: range, leader, replicas, sizes; the nodes
+    GET     /v1/tables          every table: what it is, its object, how far the object's spec is
+                                (?owner=nobody: those alone of which no object has ever spoken)
+    GET     /v1/tables/TABLE    one of them
+    PUT     /v1/tables/TABLE    {"uid", "generation", "table"}: its object wants it to be so
+    DELETE  /v1/tables/TABLE    {"uid", "generation", "table"}: its object wants it to go, with all
+                                items; where "table" is protected it stays
+    GET     /v1/asks?wait=20    clients' changes of tables, as soon as any wait, or after 20 s none
+    DELETE  /v1/asks/ASK        {"error", "message"}: a client is refused, with DynamoDB's error
+    PUT     /v1/nodes/NODE      {"drain": true}: everything moves off it; false: it stays after all
+    DELETE  /v1/nodes/NODE      the node never comes back: what it held is made anew elsewhere
+    POST    /v1/operations/NAME an operation of `jobs/service.py`, with its request and answer
+    DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
+    PUT     /v1/replicas        StatorWantReplicas of `membership/stator_operations.py`
+    PUT     /v1/access          {"declared"}: the users, roles, keys and policies of its objects
+
+In: requests that `server.py` has read. Out: JSON, or `Refused` with a reason for machines
+and a message for people. Invariant: what is asked for goes the way of what the planner decides: on
+record first, and past its safety checks; asking twice does what asking once does.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Awaitable, Callable
+from functools import partial
+from http import HTTPStatus
+from typing import Any
+
+from stator_core.engine.placement.types import NodeState
+from stator_core.errors import DynamoDBError
+from stator_node.engine.cluster.view import ClusterView, NodeView
+from stator_node.engine.supervisor import status as cluster_status
+from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.features.access.accounts.account_store import AccountStore
+from stator_node.features.operator_api.access import put_access
+from stator_node.features.operator_api.backups import OperatorBackups
+from stator_node.features.operator_api.http_messages import OperatorRequest, Refused, check_members
+from stator_node.features.operator_api.pool_facts import is_lacking, pool_facts
+from stator_node.features.operator_api.tables import OperatorTables
+from stator_node.interfaces import Clock
+
+logger = logging.getLogger(__name__)
+
+Members = dict[str, Any]
+Handler = Callable[[OperatorRequest], Awaitable[Members]]
+
+
+class OperatorRequests:
+    """Answers the operator."""
+
+    def __init__(
+        self,
+        cluster_id: str,
+        view: ClusterView,
+        supervisor: Supervisor,
+        clock: Clock,
+        tables: OperatorTables | None,
+        senders: Callable[[], set[str]] = set,
+        backups: OperatorBackups | None = None,
+        want_replicas: Callable[[Members], Members] | None = None,
+        accounts: AccountStore | None = None,
+    ) -> None:
+        """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
+        self.more_facts: Callable[[], Members] = dict  # of GET /v1/pool
+        self._senders = senders
+        self._backups = backups
+        self._want_replicas = want_replicas
+        self._cluster_id = cluster_id
+        self._view = view
+        self._supervisor = supervisor
+        self._clock = clock
+        self._handlers: dict[tuple[str, str, int], Handler] = {
+            ("GET", "pool", 1): self._pool,
+            ("GET", "partitions", 1): self._partitions,
+            ("PUT", "nodes", 2): self._put_node,
+            ("DELETE", "nodes", 2): self._delete_node,
+            ("PUT", "replicas", 1): self._put_replicas,
+        }
+        if accounts is not None:
+            self._handlers["PUT", "access", 1] = partial(put_access, accounts)
+        if backups is not None:
+            self._handlers["POST", "operations", 2] = backups.run
+            self._handlers["DELETE", "backups", 2] = backups.delete_of
+        if tables is not None:
+            self._handlers |= {
+                ("GET", "tables", 1): tables.list_tables,
+                ("GET", "tables", 2): tables.get,
+                ("PUT", "tables", 2): tables.put,
+                ("DELETE", "tables", 2): tables.delete,
+                ("GET", "asks", 1): tables.list_change_requests,
+                ("DELETE", "asks", 2): tables.refuse_change_request,
+            }
+
+    async def answer(self, request: OperatorRequest) -> Members:
+        """The answer. Raises Refused."""
+        handler = self._handlers.get((request.method, request.path[0], len(request.path)))
+        if handler is None:
+            asked = f"{request.method} /v1/{'/'.join(request.path)}"
+            raise Refused(HTTPStatus.NOT_FOUND, "NotFound", f"there is no {asked}")
+        return await handler(request)
+
+    async def _pool(self, _: OperatorRequest) -> Members:
+        # By `process.process_name`: `stator cluster` connects in a gateway's role too.
+        gateways = sum(name.startswith("gateway-") for name in self._senders())
+        archive = {} if self._backups is None else self._backups.facts()
+        return {"gateways": gateways, **archive, **self.more_facts()} | pool_facts(
+            self._cluster_id,
+            [self._marked(line) for line in self._nodes()],
+            cluster_status.partitions_of(self._view, self._clock.now()),
+            self._supervisor.served_names(),
+            [f"{each.subject}: {each.text}" for each in self._supervisor.reasons],
+        )
+
+    async def _partitions(self, _: OperatorRequest) -> Members:
+        nodes = self._nodes()
+        states = {node["node_id"]: node["state"] for node in nodes}
+        lines = cluster_status.partitions_of(self._view, self._clock.now())
+        return {
+            "nodes": nodes,
+            "partitions": [line | {"lacking": is_lacking(line, states)} for line in lines],
+        }
+
+    async def _put_replicas(self, request: OperatorRequest) -> Members:
+        if self._want_replicas is None:
+            raise Refused(HTTPStatus.NOT_FOUND, "NotFound", "the supervisor has no Region yet")
+        try:
+            return self._want_replicas(request.members)
+        except DynamoDBError as error:
+            status = HTTPStatus(error.http_status)
+            raise Refused(status, error.name(), error.message or "") from None
+
+    async def _put_node(self, request: OperatorRequest) -> Members:
+        drain = check_members(request.members, {"drain": bool}, frozenset({"drain"}))["drain"]
+        node_id = self._node(request.path[1]).node_id
+        if drain != (node_id in self._supervisor.membership.draining):
+            logger.info("the operator %s node %s", "drains" if drain else "keeps", node_id)
+            (self._supervisor.membership.drain if drain else self._supervisor.membership.stay)(
+                node_id
+            )
+        return self._line(node_id)
+
+    async def _delete_node(self, request: OperatorRequest) -> Members:
+        check_members(request.members, {})
+        node = self._node(request.path[1])
+        held = len(node.replicas)
+        state = self._supervisor.membership.states()[node.node_id]
+        if state is not NodeState.DEAD and held:
+            raise Refused(
+                HTTPStatus.CONFLICT,
+                "NodeHoldsReplicas",
+                f"node {node.node_id} is {state.name} and holds {held} replicas: drain it first,"
+                " or stop it if it must be given up",
+            )
+        line = self._line(node.node_id)
+        if node.node_id not in self._supervisor.membership.replaced:
+            logger.info("the operator gives node %s up", node.node_id)
+            self._supervisor.membership.give_up(node.node_id)
+        return line
+
+    def _nodes(self) -> list[Members]:
+        return cluster_status.nodes_of(
+            self._view, self._supervisor.membership.states(), self._clock.monotonic()
+        )
+
+    def _line(self, node_id: str) -> Members:
+        return next(self._marked(each) for each in self._nodes() if each["node_id"] == node_id)
+
+    def _marked(self, line: Members) -> Members:
+        """With what is on record of the node, whether it is reachable or not."""
+        return line | {
+            "draining": line["node_id"] in self._supervisor.membership.draining,
+            "given_up": line["node_id"] in self._supervisor.membership.replaced,
+        }
+
+    def _node(self, node_id: str) -> NodeView:
+        found = self._view.nodes.get(node_id)
+        if found is None:
+            known = ", ".join(sorted(self._view.nodes)) or "none"
+            message = f"there is no node {node_id}; the nodes: {known}"
+            raise Refused(HTTPStatus.NOT_FOUND, "NotFound", message)
+        return found

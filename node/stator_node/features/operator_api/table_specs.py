@@ -1,0 +1,330 @@
+"""Stores the specs of `Table` objects, and reconciles tables with them request by request.
+
+In: what the operator says of each object (`requests.py`), and the tables that there are.
+Out: table operations for `tables/lifecycle.py`, as a client would ask for them
+(`stator_core.features.operator_api.specs.table_steps`), and how far each table has come. Wired by
+`supervisor.py`.
+
+Invariants: a spec is in the control store before anything follows from it, so steps go on where the
+operator, or this process, has gone meanwhile; a table has one object, and only who names the object
+before it takes its place; while a client's own request for a table is under way
+(`change_requests.py`), no step is taken for that table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass
+from http import HTTPStatus
+from typing import Any
+
+import orjson
+
+from stator_core.errors import (
+    DynamoDBError,
+    LimitExceededException,
+    ResourceInUseException,
+    ServiceUnavailable,
+    ValidationException,
+)
+from stator_core.features.backups.requests import recovery
+from stator_core.features.operator_api.specs import desired_table, table_steps
+from stator_core.features.operator_api.specs.desired_table import DesiredTable
+from stator_core.features.operator_api.specs.table_steps import Step, Waiting
+from stator_core.model.formats import log_format
+from stator_core.model.tables.table import Table
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.capacity.scaling.objects import ObjectScaling
+from stator_node.features.operator_api.change_requests import ChangeRequests
+from stator_node.features.operator_api.http_messages import Refused
+from stator_node.interfaces import Caller, Clock, ItemStore, StorageFailed
+from stator_node.pending import Pending, as_pending
+
+logger = logging.getLogger(__name__)
+
+Members = dict[str, Any]
+
+SPEC_PREFIX = b"wanted/"
+SPEC_END = b"wanted0"  # the byte after "/"
+LOOK_SECONDS = 0.1
+REFUSED_SECONDS = 5.0  # how long a step that was refused rests: its reason may go away
+
+
+@dataclass(frozen=True, slots=True)
+class TableSpec:
+    """An object's spec. `body` is what `desired_table.parse` takes; None: of an object unknown.
+
+    `deleting`: the table shall go. Of `body` then only counts that it is protected no more.
+    """
+
+    uid: str
+    generation: int
+    body: Members | None
+    deleting: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Progress:
+    """How far a spec is reconciled. `refused`: DynamoDB's error and text for a refused step."""
+
+    settled: bool
+    waiting: str | None = None
+    refused: tuple[str, str] | None = None
+
+
+SETTLED = Progress(settled=True)
+
+
+class TableSpecs:
+    """All specs by the name of the table. One per supervisor."""
+
+    def __init__(
+        self,
+        store: ItemStore,
+        catalog: Catalog,
+        tables: TableLifecycle,
+        clock: Clock,
+        caller: Caller,
+        asks: ChangeRequests,
+        backups: Mapping[str, StreamOperation] | None = None,
+    ) -> None:
+        """Read what is on record. Raises log_format.LogDamaged.
+
+        `caller` is who asks for the steps. `backups`: the operations of `jobs/service.py`.
+        """
+        self._store = store
+        self._catalog = catalog
+        self._operations: dict[str, StreamOperation] = {**tables.operations(), **(backups or {})}
+        self._unanswered: dict[str, tuple[Step, Pending[bytes]]] = {}
+        self._clock = clock
+        self._caller = caller
+        self._asks = asks
+        self._scaling: ObjectScaling | None = None
+        self._wanted: dict[str, TableSpec] = {}
+        self._desired: dict[str, DesiredTable | None] = {}
+        self._progress: dict[str, Progress] = {}
+        self._look_at: dict[str, float] = {}  # monotonic: when each that is not settled is due
+        for key, stored in store.cursor("meta", SPEC_PREFIX, SPEC_END):
+            members = orjson.loads(log_format.without_checksum(key, stored))
+            self._remember(key.removeprefix(SPEC_PREFIX).decode(), TableSpec(**members))
+
+    def scale_by(self, scaling: ObjectScaling) -> None:
+        """Specs get their auto scaling, and leave alone the units that it sets."""
+        self._scaling = scaling
+        scaling.on_released(self._look_again)
+
+    async def run(self) -> None:
+        """Take steps, forever."""
+        while True:
+            self.look()
+            await asyncio.sleep(LOOK_SECONDS)
+
+    def look(self) -> None:
+        """Take the next step of every table that is due."""
+        now = self._clock.monotonic()
+        for name in [name for name, due in self._look_at.items() if due <= now]:
+            try:
+                self._advance(name)
+            except StorageFailed as error:
+                logger.error("table %s waits for the control store: %s", name, error)
+                self._rest(name, Progress(settled=False, waiting=str(error)), REFUSED_SECONDS)
+
+    # What the operator says.
+
+    def put(self, name: str, wanted: TableSpec, replaces: str | None) -> None:
+        """An object wants this table to be so. One that is older than what is known is passed over.
+
+        `replaces`: the object before, which is gone. Raises Refused, and StorageFailed.
+        """
+        assert wanted.body is not None
+        desired = _parsed(wanted.body)
+        if desired.name != name:
+            message = f"the path says {name}, TableName says {desired.name}"
+            raise Refused(HTTPStatus.BAD_REQUEST, "Malformed", message)
+        before = self._wanted.get(name)
+        if before is not None and before.deleting and before.uid != wanted.uid:
+            if name not in self._catalog.tables:  # Gone a moment ago, and made again at once.
+                self._forget(name)
+        self._check_object(name, wanted.uid, replaces)
+        known = self._wanted.get(name)
+        if known is not None and known.uid == wanted.uid:
+            if known.deleting:
+                raise _is_going(name)
+            if known.generation >= wanted.generation:
+                return
+        present = self._catalog.visible(name)
+        against = None if present is None else table_steps.contradiction(desired, present)
+        if against is not None:
+            raise Refused(HTTPStatus.CONFLICT, "Contradicts", f"table {name}: {against}")
+        if self._scaling is not None and known is not None and known.uid != wanted.uid:
+            self._scaling.disown(name)
+        self._write(name, wanted)
+
+    def delete(self, name: str, wanted: TableSpec) -> None:
+        """The object wants its table to go, with all items. Raises Refused, and StorageFailed."""
+        assert wanted.deleting
+        known = self._wanted.get(name)
+        if known is None and name not in self._catalog.tables:
+            return
+        if wanted.body is not None:
+            _parsed(wanted.body)
+        self._check_object(name, wanted.uid, None)
+        if known is None or not known.deleting or known.generation < wanted.generation:
+            self._write(name, wanted)
+
+    def object_of(self, name: str) -> TableSpec | None:
+        """The spec for this table, if an object has spoken of it."""
+        return self._wanted.get(name)
+
+    def names(self) -> list[str]:
+        """The tables that are wanted, those too that are not there yet."""
+        return list(self._wanted)
+
+    def progress(self, name: str) -> Progress:
+        """How far a table's spec is reconciled."""
+        return self._progress.get(name, SETTLED)
+
+    def scaling_of(self, name: str) -> tuple[str, str] | None:
+        """A reason and a message about a table's auto scaling, where there is any."""
+        desired = self._desired.get(name)
+        return self._scaling.state(desired) if self._scaling and desired else None
+
+    def update_continuous_backups(self, body: Members, caller: Caller) -> bytes | Pending[bytes]:
+        """A client's request. It is refused where the table's object says otherwise."""
+        name, days = recovery.parse_update(body)
+        desired = self._desired.get(name)
+        differs = desired is not None and desired.recovery_days not in (None, days)
+        # Switching it off frees a deletion that waits for the store.
+        if differs and not self._wanted[name].deleting:
+            raise ValidationException(
+                f"Point in time recovery of table {name} is set by its Table object: change or "
+                "remove spec.pointInTimeRecovery there"
+            )
+        return self._operations["UpdateContinuousBackups"](body, caller)
+
+    # Steps.
+
+    def _advance(self, name: str) -> None:
+        """One step for a table, unless it must wait."""
+        if name in self._unanswered:
+            self._take(name, *self._unanswered.pop(name))
+            return
+        if self._asks.is_open(name):
+            waiting = Progress(settled=False, waiting="a client's request is under way")
+            self._rest(name, waiting, 0.0)
+            return
+        present, desired = self._catalog.visible(name), self._desired[name]
+        step: Step | Waiting | None
+        if present is not None:
+            self._asks.creations.forget(name)
+        if self._wanted[name].deleting:
+            # A restore or an import may have taken the name since the last look.
+            if present is None or (present.status == "CREATING" and present.fill is not None):
+                self._forget(name)
+                return
+            step = _deletion(desired, present)
+        elif asked := self._asks.creations.body_of(self._wanted[name].uid):
+            step = Step("CreateTable", asked)
+        else:
+            assert desired is not None
+            if self._scaling is not None and present is not None:
+                desired = self._scaling.want(desired)
+            step = table_steps.next_step(desired, present)
+        if step is None:
+            self._progress[name] = SETTLED
+            del self._look_at[name]
+        elif isinstance(step, Waiting):
+            self._rest(name, Progress(settled=False, waiting=step.text), 0.0)
+        else:
+            self._take(name, step)
+
+    def _take(self, name: str, step: Step, answer: Pending[bytes] | None = None) -> None:
+        """`answer`: of a step that an earlier look has begun."""
+        try:
+            if answer is None:
+                logger.info("table %s: %s, as its object wants it", name, step.operation)
+                answer = as_pending(self._operations[step.operation](step.body, self._caller))
+            if answer.done:
+                answer.result()
+            else:
+                self._unanswered[name] = step, answer
+        except (ResourceInUseException, LimitExceededException, ServiceUnavailable) as error:
+            # What stands against it now passes by itself.
+            self._rest(name, Progress(settled=False, waiting=str(error)), REFUSED_SECONDS)
+        except DynamoDBError as error:
+            refused = (error.name(), error.message or "")
+            self._rest(name, Progress(settled=False, refused=refused), REFUSED_SECONDS)
+        else:
+            self._rest(name, Progress(settled=False, waiting=step.operation), 0.0)
+
+    def _look_again(self, name: str) -> None:
+        if self._desired.get(name) is not None:
+            self._look_at.setdefault(name, 0.0)
+
+    def _rest(self, name: str, progress: Progress, seconds: float) -> None:
+        self._progress[name] = progress
+        self._look_at[name] = self._clock.monotonic() + seconds
+
+    # What is on record.
+
+    def _check_object(self, name: str, uid: str, replaces: str | None) -> None:
+        known = self._wanted.get(name)
+        if known is not None and known.uid not in (uid, replaces):
+            message = f"table {name} belongs to the object with the uid {known.uid}"
+            raise Refused(HTTPStatus.CONFLICT, "NameInUse", message)
+        if known is not None and known.uid != uid and known.deleting:
+            raise _is_going(name)
+
+    def _write(self, name: str, wanted: TableSpec) -> None:
+        key = SPEC_PREFIX + name.encode()
+        sealed = log_format.with_checksum(key, orjson.dumps(asdict(wanted)))
+        self._store.write([("meta", key, sealed)], sync=True)
+        self._remember(name, wanted)
+
+    def _forget(self, name: str) -> None:
+        if self._scaling is not None:
+            self._scaling.forget(name)
+        self._store.write([("meta", SPEC_PREFIX + name.encode(), None)], sync=True)
+        for known in (self._wanted, self._desired, self._progress, self._look_at, self._unanswered):
+            known.pop(name, None)
+
+    def _remember(self, name: str, wanted: TableSpec) -> None:
+        self._wanted[name] = wanted
+        try:
+            desired = None if wanted.body is None else desired_table.parse(wanted.body)
+        except DynamoDBError as error:
+            # On record, and not to be taken any more: what is there stays as it is.
+            logger.error("the spec of table %s cannot be carried out: %s", name, error)
+            self._desired[name] = None
+            refused = (error.name(), error.message or "")
+            self._progress[name] = Progress(settled=False, refused=refused)
+            return
+        self._desired[name] = desired
+        self._rest(name, Progress(settled=False, waiting="not looked at yet"), 0.0)
+
+
+def _parsed(body: Members) -> DesiredTable:
+    try:
+        return desired_table.parse(body)
+    except DynamoDBError as error:
+        message = error.message or error.name()
+        raise Refused(HTTPStatus.UNPROCESSABLE_ENTITY, "InvalidTable", message) from error
+
+
+def _deletion(desired: DesiredTable | None, present: Table) -> Step | Waiting:
+    if present.shown_status == "DELETING":
+        return Waiting("the table is DELETING")
+    is_kept = desired is None or desired.create.deletion_protection
+    if present.deletion_protection and not is_kept:
+        body = {"TableName": present.name, "DeletionProtectionEnabled": False}
+        return Step("UpdateTable", body)
+    return Step("DeleteTable", {"TableName": present.name})
+
+
+def _is_going(name: str) -> Refused:
+    message = f"table {name} is being deleted: it can be made again when it is gone"
+    return Refused(HTTPStatus.CONFLICT, "Deleting", message)

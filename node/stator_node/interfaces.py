@@ -1,0 +1,180 @@
+"""Interfaces to execution, disk and clock: Protocols, each with a real and an in-memory form.
+
+`Executor` stands between the two client servers (`api/http/server.py`, `api/grpc/server.py`)
+and the router; `ItemStore` between the replica and the disk (`storage/rocksdb.py`, `memory.py`);
+`Clock` between everybody and time (`clock.py`, `memory.py`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, get_args
+
+from stator_node.pending import Pending
+
+if TYPE_CHECKING:
+    from stator_core.model.policies.principal import Principal
+
+Family = Literal["items", "indexes", "changes", "expiries", "transactions", "meta", "log"]
+FAMILIES: tuple[Family, ...] = get_args(Family)
+
+# (family, key, value); value None deletes the key.
+Operation = tuple[Family, bytes, bytes | None]
+
+
+class StorageFailed(Exception):
+    """The disk or the database refused; the text is theirs."""
+
+
+class StorageDamaged(StorageFailed):
+    """What the disk holds is not what was written there: a checksum of the database is wrong."""
+
+
+class StorageLocked(StorageFailed):
+    """What is stored under `key` is whole, but its table's key is away, perhaps `briefly`."""
+
+    def __init__(self, text: str, key: bytes = b"", *, briefly: bool = False) -> None:
+        super().__init__(text)
+        self.key = key
+        self.briefly = briefly
+
+
+class TraceParent(NamedTuple):
+    """A span of a trace, by the numbers of W3C Trace Context."""
+
+    trace_id: int
+    span_id: int
+
+
+class Origin(NamedTuple):
+    """The connection that a request came by. `address` is the peer's IP address, or empty."""
+
+    address: str = ""
+    is_secure: bool = False
+    user_agent: str = ""
+
+
+@dataclass(slots=True)
+class Receipt:
+    """The id of the next answer on a connection, where that had to be known before the answer."""
+
+    request_id: bytes | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Caller:
+    """Who signed a request: the access key, and the account and Region that it acts in.
+
+    `endpoint` is the host and port by which the client reached this server; it is needed
+    for DescribeEndpoints only. `invocation` is the SDK's id of the call, where its repeats are to
+    be answered once. `trace` is there if the request is traced.
+    """
+
+    access_key: str
+    account: str
+    region: str
+    endpoint: str = ""
+    invocation: str = ""
+    trace: TraceParent | None = None
+    origin: Origin = field(default=Origin(), compare=False)
+    principal: Principal | None = field(default=None, compare=False)  # None: an administrator
+    receipt: Receipt | None = field(default=None, compare=False)
+
+
+class ScalingCaller(Caller):
+    """Auto scaling, which changes units as a client would. No server makes one."""
+
+    __slots__ = ()
+
+
+class Executor(Protocol):
+    """Answers DynamoDB operations. `router.Router` is the product's."""
+
+    @property
+    def operations(self) -> frozenset[str]:
+        """The names of the operations it knows."""
+
+    def execute(
+        self, operation: str, body: dict[str, Any], caller: Caller
+    ) -> bytes | Pending[bytes]:
+        """The JSON answer, at once or later. Raises (or fails with) DynamoDBError."""
+
+
+# Sends a message to the controller of another Region. None: no such Region is known.
+AskRegion = Callable[[str, dict[str, Any]], Awaitable[dict[str, Any] | None]]
+# Answers one member of such a message. It is given the sender's Region first.
+RegionListener = Callable[[str, Any], Awaitable[dict[str, Any]]]
+
+# Told of a request that is refused before it is executed: operation or "", body, error.
+RefusalCallback = Callable[[str, dict[str, Any], BaseException], None]
+
+
+def ignore_refusal(operation: str, body: dict[str, Any], error: BaseException) -> None:
+    """A `RefusalCallback` for where nothing is counted."""
+
+
+class Clock(Protocol):
+    """Wall time and monotonic time, in seconds."""
+
+    def now(self) -> float:
+        """Seconds since the epoch."""
+
+    def monotonic(self) -> float:
+        """Seconds since some fixed moment; never goes back, and counts the machine's sleep."""
+
+
+class Cursor(Protocol):
+    """A walk over the entries of a range in key order, or against it, as they were at its start."""
+
+    def take(self, count: int) -> list[tuple[bytes, bytes]]:
+        """The next entries; fewer than `count` only at the end. Raises StorageFailed."""
+
+    def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
+        """The entries one by one. Raises StorageFailed."""
+
+
+class SeekingCursor(Cursor, Protocol):
+    def seek(self, key: bytes) -> None:
+        """Go on from the first entry at or above `key`; in reverse, from the last one below it."""
+
+
+class ItemStore(Protocol):
+    """Ordered bytes in families, atomic batches, explicit durability."""
+
+    get: Callable[[bytes], bytes | None]  # of the family "items": the hot path's point read
+
+    def get_from(self, family: Family, key: bytes) -> bytes | None: ...
+
+    def cursor(
+        self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
+    ) -> Cursor: ...
+
+    def write(self, operations: Sequence[Operation], *, sync: bool) -> None: ...
+
+    def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
+        """Write, unless the store is behind with its own work: then False, and nothing is done."""
+
+    def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
+        """Durable no later than any write that follows it."""
+
+    def sync(self) -> None: ...
+
+    def reopen(self) -> None: ...
+
+    def close(self) -> None: ...
+
+
+class DiskStore(ItemStore, Protocol):
+    """An item store as the process sees it that has opened it."""
+
+    def flush(self) -> None:
+        """Leave no log to replay."""
+
+
+class SeekingStore(DiskStore, Protocol):
+    """What an encrypted store needs below it."""
+
+    def cursor(
+        self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
+    ) -> SeekingCursor: ...

@@ -1,0 +1,152 @@
+"""Both front doors together: opened, told of, closed. Shared by every way to run a gateway.
+
+In: an executor and the settings of the command line, from `local.py` and `local_zones.py`. Out: two
+ports that are served, and the line that says so. Invariant: either both doors are open or none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Protocol
+
+from stator_node.api.access_keys import AccessKeys
+from stator_node.api.certificate_files import CertificateFiles
+from stator_node.api.grpc.server import GrpcServer
+from stator_node.api.http.request import ExtraEndpoint
+from stator_node.api.http.server import HttpServer
+from stator_node.api.server_certificate import CertificateRefused, ServerCertificate
+from stator_node.api.sigv4 import SignatureVerifier
+from stator_node.features.access.accounts.account_cache import AccountCache
+from stator_node.features.access.sessions.bearers import Bearers
+from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
+from stator_node.printing import announce, host_and_port
+from stator_node.processes.tracing import Tracing
+from stator_node.roles.role import CannotStart
+from stator_node.telemetry.settings import TelemetrySettings
+
+DRAIN_SECONDS = 10.0
+
+
+class ServerAddresses(Protocol):
+    """Where to listen, and as whom."""
+
+    @property
+    def host(self) -> str: ...
+    @property
+    def port(self) -> int: ...
+    @property
+    def grpc_port(self) -> int: ...
+    @property
+    def account(self) -> str: ...
+    @property
+    def region(self) -> str: ...
+    @property
+    def https(self) -> CertificateFiles | None: ...
+    @property
+    def deduplicate_retries(self) -> bool: ...
+    @property
+    def telemetry(self) -> TelemetrySettings: ...
+
+
+@dataclass(frozen=True, slots=True)
+class ClientServers:
+    """HTTP and gRPC, both open."""
+
+    settings: ServerAddresses
+    http: HttpServer
+    grpc: GrpcServer
+    grpc_port: int
+    accepts_any: bool
+    tracing: Tracing
+    certificate: ServerCertificate | None = None  # that clients are shown
+    renewal: asyncio.Task[None] | None = None  # of it
+
+    @classmethod
+    async def open(
+        cls,
+        settings: ServerAddresses,
+        executor: Executor,
+        access_keys: AccessKeys,
+        clock: Clock,
+        extra_endpoints: Mapping[bytes, ExtraEndpoint] | None = None,
+        directory: AccountCache | None = None,
+        turned_away: RefusalCallback = ignore_refusal,
+    ) -> ClientServers:
+        """Listen on both ports. Raises CannotStart."""
+        certificate = _certificate(settings.https)
+        account, region = settings.account, settings.region
+        verifier = SignatureVerifier(access_keys, clock, account=account)
+        tracing = Tracing(settings.telemetry)
+        executor = tracing.before(executor)
+        http = HttpServer(
+            executor,
+            verifier,
+            clock,
+            region=region,
+            extra_endpoints=extra_endpoints,
+            deduplicate_retries=settings.deduplicate_retries,
+            sample=tracing.sample,
+            turned_away=turned_away,
+        )
+        credentials = None if certificate is None else certificate.credentials
+        grpc = GrpcServer(
+            executor,
+            access_keys,
+            clock,
+            account=account,
+            region=region,
+            credentials=credentials,
+            deduplicate_retries=settings.deduplicate_retries,
+            sample=tracing.sample,
+            bearers=None if directory is None else Bearers(directory, clock),
+            turned_away=turned_away,
+        )
+        tls = None if certificate is None else certificate.context
+        try:
+            await http.start(settings.host, settings.port, tls=tls)
+        except OSError as error:
+            raise _cannot_listen(settings.host, settings.port, "--port", error) from error
+        try:
+            grpc_port = await grpc.start(settings.host, settings.grpc_port)
+        except (OSError, RuntimeError) as error:
+            await http.stop(0.0)
+            raise _cannot_listen(settings.host, settings.grpc_port, "--grpc-port", error) from error
+        renewal = None if certificate is None else asyncio.create_task(certificate.run())
+        accepts_any = access_keys.accepts_any
+        return cls(settings, http, grpc, grpc_port, accepts_any, tracing, certificate, renewal)
+
+    def say_ready(self, where: str) -> None:
+        """Print the line that people read and scripts wait for. `where` the data is, in words."""
+        host, port = self.settings.host, self.http.port
+        scheme = "http" if self.settings.https is None else "https"
+        url = f"{scheme}://{host_and_port(host, port)}"
+        keys = "any access key is taken" if self.accepts_any else "signatures are verified"
+        announce(
+            f"Stator is ready: {url} (gRPC {host_and_port(host, self.grpc_port)}), "
+            f"{where}, {keys}.\n"
+            f"Try: aws dynamodb list-tables --endpoint-url {url}"
+        )
+
+    async def close(self) -> None:
+        """Take no new requests, let the running ones finish."""
+        if self.renewal is not None:
+            self.renewal.cancel()
+        await asyncio.gather(self.http.stop(DRAIN_SECONDS), self.grpc.stop(DRAIN_SECONDS))
+        await self.tracing.close()
+
+
+def _certificate(files: CertificateFiles | None) -> ServerCertificate | None:
+    """What clients are shown, if anything. Raises CannotStart."""
+    try:
+        return None if files is None else ServerCertificate(files)
+    except CertificateRefused as error:
+        raise CannotStart(str(error)) from error
+
+
+def _cannot_listen(host: str, port: int, option: str, error: Exception) -> CannotStart:
+    return CannotStart(
+        f"cannot listen on {host_and_port(host, port)}: {error}. "
+        f"Another server may be using the port; choose one with {option}"
+    )

@@ -1,0 +1,88 @@
+"""`stator gateway`: the gateway role alone. It finds the storage pods and the supervisor by name.
+
+Invariant: it has nothing of its own on any disk, and needs only storage pods to serve items.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from collections.abc import Callable, Mapping
+
+from stator_node.clock import SystemClock
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.operations.streams import StreamOperation, StreamOperations
+from stator_node.engine.routing.remote_tables import RemoteTables
+from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.routing.streams import ClusterStreams
+from stator_node.engine.tables.reading import TableReading
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.seeds import Seeds
+from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
+from stator_node.engine.transport.tls_renewal import renewing
+from stator_node.engine.usage.deltas import Sources
+from stator_node.interfaces import Executor
+from stator_node.processes import process
+from stator_node.processes.features import Features
+from stator_node.processes.serving import serving
+from stator_node.processes.tracing import trace_partition_calls
+from stator_node.roles.gateway import ControlLink, GatewayRole
+from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import GatewaySettings, Seed
+
+
+def run(settings: GatewaySettings) -> int:
+    """Serve until told to stop. Returns the exit code."""
+    return process.run(_serve(settings))
+
+
+async def _serve(settings: GatewaySettings) -> int:
+    features = Features(settings)
+    try:
+        tls = for_connecting(settings.tls)
+    except TlsRefused as error:
+        raise CannotStart(str(error)) from error
+    health, health_server = await process.open_health(settings.health_port, settings.telemetry)
+    clock, chance = SystemClock(), random.Random()
+    hello = Hello(settings.cluster_id, process.process_name("gateway"), "gateway", settings.zone)
+    links = Links(hello, clock, chance.random, tls=tls)
+    view = ClusterView(links, clock, settings.zone)
+    reading = TableReading(view.all_tables, view.statistics, clock, settings.account)
+    remote = RemoteTables(links, view.poll, reading)
+    partition_calls = trace_partition_calls(
+        settings.telemetry, PartitionCalls(view, clock, chance.random)
+    )
+    control, operations = ControlLink(remote.operation, remote), remote.operations(features.names())
+    role = GatewayRole(settings, view, control, operations, partition_calls, Sources(), clock)
+
+    def router(of_control: Mapping[str, StreamOperation]) -> Executor:
+        streams = StreamOperations(ClusterStreams(view, partition_calls, view), clock)
+        return ClusterRouter(view, partition_calls, {**of_control, **streams.operations()})
+
+    def seeds(of: tuple[Seed, ...], joined: Callable[[Hello, Address], None]) -> Seeds:
+        return Seeds(of, hello, joined, links.is_up, lambda: links.tls)
+
+    pods, supervisor = seeds(settings.seeds, view.met), seeds(settings.supervisor, remote.joined)
+    stopped = asyncio.Event()
+    process.stop_on_signals(stopped)
+    # These outlive the role, whose last audit records still need the cluster.
+    background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view)]
+    background += renewing(settings.tls, links)
+    try:
+        async with serving(role, features, router) as servers:
+            await pods.look()  # A pod that has not been met may know of tables that no other does.
+            await view.first_reports(lambda: not stopped.is_set())
+            for ready in role.ready:
+                await ready()
+            health.serves(process.nothing_to_hand_over, role.families)
+            servers.say_ready(f"cluster {settings.cluster_id}")
+            await stopped.wait()
+            health.ends()
+    finally:
+        for task in background:
+            task.cancel()
+        links.close()
+        await health_server.stop()
+    return 0

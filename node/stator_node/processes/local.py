@@ -1,0 +1,116 @@
+"""`stator local`: one process with the control and gateway roles, over the items of one folder.
+
+Prints one line when it serves (`Stator is ready: …`), which scripts may wait for. Exit codes: 0
+after a clean stop (SIGTERM, SIGINT), 1 where it cannot start; the reason is on standard error.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Mapping
+from functools import partial
+
+from stator_core.model.formats.item_format import Damaged
+from stator_node.clock import SystemClock
+from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.local.expiries import LocalExpiries
+from stator_node.engine.local.router import Router
+from stator_node.engine.local.streams import LocalStreams
+from stator_node.engine.local.table_work import LocalTableWork
+from stator_node.engine.operations.streams import StreamOperation, StreamOperations
+from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
+from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.statistics import TableCounter
+from stator_node.engine.transactions import memo_sweep
+from stator_node.engine.usage.meters import Meters
+from stator_node.interfaces import DiskStore, Executor, StorageFailed
+from stator_node.movable_clock import MovableClock
+from stator_node.processes import process
+from stator_node.processes.control import control_role
+from stator_node.processes.features import Features
+from stator_node.processes.serving import serve_locally
+from stator_node.processes.tracing import trace_commit
+from stator_node.roles.control import ControlRole, LocalData
+from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import LocalSettings
+
+logger = logging.getLogger(__name__)
+
+
+def run(settings: LocalSettings) -> int:
+    """Serve until told to stop. Returns the exit code."""
+    return process.run(_serve(settings))
+
+
+async def _serve(settings: LocalSettings) -> int:
+    features = Features(settings)
+    verify = f"\nRun `stator verify {settings.folder}` to see what is damaged."
+    try:
+        folder = DataFolder(settings.folder, create=True, now=SystemClock().now())
+    except FolderRefused as error:
+        raise CannotStart(str(error)) from error
+    try:
+        budget = MemoryBudget.of(allowance(settings.memory))
+        encryption, settings = features.encryption.open_local(folder, settings)
+        below = RocksItemStore(folder.database_path, forgetful=encryption.forgetful, budget=budget)
+        store = encryption.over(below)
+    except (FolderRefused, StorageFailed) as error:
+        folder.close()
+        raise CannotStart(f"{error}{verify * isinstance(error, StorageFailed)}") from error
+    try:
+        try:
+            control, data = local_control(settings, features, store)
+        except (Damaged, ValueError, StorageFailed) as error:
+            raise CannotStart(f"the catalog of tables cannot be read: {error}{verify}") from error
+        router = partial(_router, control, data)
+        await serve_locally(settings, features, control, router, asyncio.Event())
+        await _flush(data.commit, store)
+        return 0
+    finally:
+        store.close()
+        folder.close()
+
+
+def local_control(
+    settings: LocalSettings, features: Features, store: DiskStore
+) -> tuple[ControlRole, LocalData]:
+    """The control role, which here also runs the background work on items."""
+    loop, clock = asyncio.get_running_loop(), SystemClock()
+    of_tables = MovableClock(clock) if settings.test_clock else clock
+    catalog, commit = Catalog(store), GroupCommit(store, loop, of_tables, sync=settings.sync)
+    trace_commit(settings.telemetry, commit)
+    streams, counter = LocalStreams(catalog, commit, of_tables), TableCounter(store, clock)
+    meters = Meters(clock, enforces=settings.enforce_capacity)
+    replica = Replica(commit, loop, of_tables, commit.stamps, counter.writes, meters=meters)
+    data = LocalData(commit, replica, streams, meters, settings.folder)
+    work = LocalTableWork(catalog, replica, counter)
+    role = control_role(settings, features, store, catalog, work, data, of_tables)
+    role.operations |= role.life.answered_when_done(role.operations.copy())
+    expiries = LocalExpiries(catalog, replica, of_tables, round_seconds=settings.ttl_round_seconds)
+    if isinstance(of_tables, MovableClock):
+        of_tables.on_moved = expiries.wake
+    role.run(expiries.run)
+    role.run(streams.run)
+    role.run(partial(counter.run, catalog.tables))
+    role.run(partial(memo_sweep.run_alone, commit, of_tables))
+    return role, data
+
+
+def _router(
+    control: ControlRole, data: LocalData, operations: Mapping[str, StreamOperation]
+) -> Executor:
+    streams = StreamOperations(data.streams, control.clock)
+    return Router(control.catalog, data.replica, control.life, streams, operations)
+
+
+async def _flush(commit: GroupCommit, store: DiskStore) -> None:
+    await commit.drain()
+    commit.close()
+    try:
+        store.flush()
+    except StorageFailed as error:
+        logger.error("stopped without flushing, the next start reads the log instead: %s", error)

@@ -1,0 +1,256 @@
+"""`stator local --zones 3`: the control and gateway roles here, and three storage processes.
+
+    FOLDER/control/     the control store: tables, identifiers, the supervisor's record; and
+                        cluster.json, by which `stator cluster` finds the supervisor
+    FOLDER/node-1/ …    one data folder for each zone's process
+
+It starts, prints its line and stops as `local.py` does.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import random
+from collections.abc import Callable, Mapping
+from functools import partial
+from pathlib import Path
+
+from stator_core.engine.placement.types import Configuration
+from stator_core.model.formats.item_format import Damaged
+from stator_core.model.formats.log_format import LogDamaged
+from stator_node.clock import SystemClock
+from stator_node.engine.cluster.clock import ClusterClock
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.operations.streams import StreamOperation, StreamOperations
+from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.routing.streams import ClusterStreams
+from stator_node.engine.storage import node_identity
+from stator_node.engine.storage.control_store import ControlStore
+from stator_node.engine.storage.folder import DataFolder, FolderRefused, make_private
+from stator_node.engine.supervisor.record_recovery import RecordRecovery
+from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.server import FrameServer
+from stator_node.engine.transport.tls_files import TlsFiles, TlsRefused, for_connecting
+from stator_node.interfaces import Clock, DiskStore, StorageFailed
+from stator_node.movable_clock import MovableClock
+from stator_node.processes import cluster_file, process
+from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused, Place
+from stator_node.processes.control import cluster_control
+from stator_node.processes.features import Features
+from stator_node.processes.node_flags import node_flags
+from stator_node.processes.node_processes import HOST, NodeProcesses, folder_of
+from stator_node.processes.serving import serve_locally
+from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import LocalSettings
+
+logger = logging.getLogger(__name__)
+
+GATEWAY_ZONE = "zone-1"
+NEWS_SECONDS_MAX = 10.0
+# On one machine a lost process is back in a moment or its folder is gone: no need to wait long.
+CONFIGURATION = Configuration(dead_node_seconds=60.0, settled_seconds=5.0)
+
+
+def run(settings: LocalSettings) -> int:
+    """Serve until told to stop. Returns the exit code."""
+    return process.run(_serve(settings))
+
+
+async def _serve(settings: LocalSettings) -> int:
+    clock = SystemClock()
+    _check_not_of_one_process(settings.folder)
+    features = Features(settings)
+    try:
+        folder = DataFolder(settings.folder / "control", create=True, now=clock.now())
+        make_private(settings.folder)
+    except FolderRefused as error:
+        raise CannotStart(str(error)) from error
+    try:
+        encryption, settings = features.encryption.open_local(folder, settings)
+        store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
+    except (FolderRefused, StorageFailed) as error:
+        folder.close()
+        raise CannotStart(str(error)) from error
+    try:
+        return await _serve_cluster(settings, store, folder, clock, features)
+    except TlsRefused as error:
+        raise CannotStart(str(error)) from error
+    except (Damaged, LogDamaged, ValueError) as error:
+        raise CannotStart(f"the control store cannot be read: {error}") from error
+    finally:
+        store.close()
+        folder.close()
+
+
+def _check_not_of_one_process(folder: Path) -> None:
+    """An empty cluster beside the tables of one process would look as if they were lost.
+
+    A folder that has a cluster as well keeps opening. Raises CannotStart.
+    """
+    if not any(os.path.exists(folder / name) for name in ("FORMAT", "rocksdb")):
+        return
+    if not any(os.path.exists(each) for each in (folder / "control", folder_of(folder, 1))):
+        raise CannotStart(
+            f"{folder} holds the data of one process, which three zones cannot read; start without "
+            "--zones 3, or choose another folder (--folder, or FOLDER= for make)"
+        )
+    logger.warning("%s also holds tables of one process: they are served without --zones 3", folder)
+
+
+class ClusterFileWriter:
+    """The port that `stator cluster` speaks to, and the file that says where it is."""
+
+    def __init__(self, folder: DataFolder, tls: TlsFiles | None) -> None:
+        self._control = folder.path
+        self._server: FrameServer | None = None
+        self._tls = tls
+        try:
+            self.before = cluster_file.read(self._control).nodes
+        except ClusterFileRefused:
+            self.before = {}  # A new cluster. All that the file would say can be learned again.
+        self._nodes = dict(self.before)
+
+    async def serve(self, server: FrameServer) -> None:
+        """Listen, and say where. Raises CannotStart."""
+        try:
+            await server.start(HOST, 0)
+            self._server = server
+            self._write(server)
+        except OSError as error:
+            raise CannotStart(f"the supervisor has no port of its own: {error}") from error
+
+    def note(self, zone: str, place: Place) -> None:
+        """The pod of a zone is this one."""
+        self._nodes[zone] = place
+        if self._server is None:
+            return
+        try:
+            self._write(self._server)
+        except OSError as error:
+            logger.warning("%s could not be written: %s", cluster_file.FILE_NAME, error)
+
+    def _write(self, server: FrameServer) -> None:
+        hello = server.hello
+        place = Place(hello.sender_id, HOST, server.port)
+        cluster_file.write(
+            self._control, ClusterFile(hello.cluster_id, place, self._nodes, self._tls)
+        )
+
+
+def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
+    """That which the nodes' folders have: they outlive a control folder that is lost.
+
+    Raises CannotStart.
+    """
+    folders = [folder_of(settings.folder, number) for number in range(1, settings.zones + 1)]
+    try:
+        found = {each.cluster_id for folder in folders if (each := node_identity.read(folder))}
+    except FolderRefused as error:
+        raise CannotStart(str(error)) from error
+    if len(found) > 1:
+        named = ", ".join(sorted(found))
+        raise CannotStart(f"{settings.folder} is put together of several clusters: {named}")
+    return found.pop() if found else control.folder_id
+
+
+class LostNodes:
+    """Nodes whose folders were emptied: given up, as soon as there is a supervisor to do it."""
+
+    def __init__(self) -> None:
+        self._names: list[str] = []
+        self._give_up: Callable[[str], None] = self._names.append
+
+    def __call__(self, node_id: str) -> None:
+        self._give_up(node_id)
+
+    def known_to(self, supervisor: Supervisor) -> None:
+        """Tell it of those before, and from now on."""
+        self._give_up = supervisor.membership.give_up
+        for node_id in self._names:
+            self._give_up(node_id)
+
+
+async def _start(
+    processes: NodeProcesses, store: DiskStore, view: ClusterView, clock: Clock, features: Features
+) -> None:
+    """Start the nodes and hear them: they listen soon, but without news no table is known."""
+    await processes.start()
+    lost_seconds = CONFIGURATION.dead_node_seconds
+    found = RecordRecovery(store, view, clock, lost_seconds, lambda: 0, features.outdated)
+    await found.take_up(lambda: True)
+    begun = clock.monotonic()
+    await view.first_reports(lambda: clock.monotonic() - begun < NEWS_SECONDS_MAX)
+
+
+async def _serve_cluster(
+    settings: LocalSettings,
+    store: DiskStore,
+    folder: DataFolder,
+    clock: SystemClock,
+    features: Features,
+) -> int:
+    """Start the nodes, serve, end them."""
+    chance, tls = random.Random(), settings.tls
+    cluster_id = _cluster_id(settings, folder)
+    hello = Hello(cluster_id, f"gateway-{os.getpid()}", "gateway", GATEWAY_ZONE)
+    links = Links(hello, clock, chance.random, tls=for_connecting(tls))
+    view = ClusterView(links, clock, GATEWAY_ZONE)
+    record, lost = ClusterFileWriter(folder, tls), LostNodes()
+
+    def joined(node_id: str, zone: str, address: Address) -> None:
+        view.join(node_id, zone, address)
+        record.note(zone, Place(node_id, address.host, address.port))
+
+    processes = NodeProcesses(
+        settings.folder,
+        settings.zones,
+        cluster_id,
+        record.before,
+        joined,
+        lost,
+        tls=tls,
+        options=node_flags(settings),
+    )
+    try:
+        await _start(processes, store, view, clock, features)
+        code = await _serve_clients(settings, store, view, record, lost, features)
+    finally:
+        await processes.stop()
+        links.close()
+    store.flush()
+    return code
+
+
+async def _serve_clients(
+    settings: LocalSettings,
+    store: DiskStore,
+    view: ClusterView,
+    record: ClusterFileWriter,
+    lost: LostNodes,
+    features: Features,
+) -> int:
+    """Run the control and gateway roles. Returns the exit code."""
+    clock = MovableClock(SystemClock()) if settings.test_clock else SystemClock()
+    control = cluster_control(settings, features, store, view, CONFIGURATION, clock)
+    role, partition_calls, supervisor = (
+        control.role,
+        control.data.partition_calls,
+        control.data.supervisor,
+    )
+    stopped = asyncio.Event()
+    supervisor.on_outdated = stopped.set
+    lost.known_to(supervisor)
+    role.at_start(partial(record.serve, control.server))
+    if isinstance(clock, MovableClock):
+        role.run(ClusterClock(clock, view).run)
+
+    def router(operations: Mapping[str, StreamOperation]) -> ClusterRouter:
+        streams = StreamOperations(ClusterStreams(view, partition_calls, role.catalog), clock)
+        return ClusterRouter(view, partition_calls, {**operations, **streams.operations()})
+
+    await serve_locally(settings, features, role, router, stopped)
+    return 1 if supervisor.check.outdated else 0

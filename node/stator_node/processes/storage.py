@@ -1,0 +1,226 @@
+"""`stator node`: the storage role, over one volume.
+
+It takes the folder if that is this node's, and serves until it is told to stop. A pod that is
+fenced ends. When it is started again it waits with its folder closed, so that others can look at
+it, until the fence is down. With `--seeds` it finds its peers by name, also while there is no
+supervisor. Prints one line when it serves: `Stator node ID is ready on HOST:PORT`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import random
+from collections.abc import Coroutine
+from functools import partial
+from typing import Any
+
+from stator_core.model.formats.log_format import LogDamaged
+from stator_core.raft.settings import Settings
+from stator_node.clock import SystemClock
+from stator_node.engine.cluster import metrics
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.object_store.store import open_store
+from stator_node.engine.storage import node_identity
+from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
+from stator_node.engine.storage.node_identity import NodeIdentity
+from stator_node.engine.storage.queued_store import QueuedStore
+from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.engine.storage_node.fence import Fence
+from stator_node.engine.storage_node.metrics import storage_families
+from stator_node.engine.storage_node.node import Node, build
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Address
+from stator_node.engine.transport.seeds import Seeds
+from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
+from stator_node.health import Health
+from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
+from stator_node.movable_clock import MovableClock
+from stator_node.printing import announce, host_and_port
+from stator_node.processes import process
+from stator_node.processes.features import Features
+from stator_node.processes.tracing import Tracing
+from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import NodeSettings, RegionSettings
+from stator_node.roles.storage import StorageRole
+
+logger = logging.getLogger(__name__)
+
+LEFTOVER_SECONDS = 0.1
+
+
+def run(settings: NodeSettings) -> int:
+    """Serve until told to stop. Returns the exit code."""
+    return process.run(_serve(settings))
+
+
+def storage_role(
+    features: Features,
+    node: Node,
+    archive: Objects | None = None,
+    regions: RegionSettings | None = None,
+) -> StorageRole:
+    """Add all features to a node that has not started yet."""
+    role = StorageRole(node, archive, regions)
+    for feature in features.all:
+        feature.storage(role)
+    return role
+
+
+async def _serve(settings: NodeSettings) -> int:
+    health, door = await process.open_health(settings.health_port, settings.telemetry)
+    stopped, fence = asyncio.Event(), Fence(settings.fence_file)
+    process.stop_on_signals(stopped)
+    if settings.with_parent:
+        process.stop_at_end_of_input(stopped)
+    try:
+        if fence.is_up():
+            health.fences()
+            logger.warning("this pod is fenced: it serves nothing until the fence is down")
+            await _first(fence.goes_down(), stopped.wait())
+        return 0 if stopped.is_set() else await _serve_folder(settings, health, stopped, fence)
+    finally:
+        await door.stop()
+
+
+async def _serve_folder(
+    settings: NodeSettings, health: Health, stopped: asyncio.Event, fence: Fence
+) -> int:
+    """Serve what is in the folder until there is a reason not to. Returns the exit code."""
+    clock: Clock = MovableClock(SystemClock()) if settings.test_clock else SystemClock()
+    try:
+        folder = DataFolder(settings.folder, create=True, now=clock.now())
+    except FolderRefused as error:
+        raise CannotStart(str(error)) from error
+    try:
+        identity = NodeIdentity(settings.cluster_id, settings.zone, folder.folder_id)
+        node_identity.take(folder.path, identity)
+        await _refuse_a_twin(settings, identity)
+        budget = MemoryBudget.of(allowance(settings.memory))
+        features = Features(settings)
+        encryption = features.encryption.open(folder, settings)
+        path, forgetful = folder.database_path, encryption.forgetful
+        queued = QueuedStore(
+            RocksItemStore(path, buffered_log=True, forgetful=forgetful, budget=budget)
+        )
+        store = encryption.over(queued)
+    except (FolderRefused, StorageFailed, TlsRefused) as error:
+        folder.close()
+        raise CannotStart(_with_way_out(error)) from error
+    try:
+        objects = open_store(settings.store)
+        node = build(
+            store,
+            Hello(settings.cluster_id, folder.folder_id, "node", settings.zone),
+            clock,
+            Settings(),
+            random.Random(),
+            folder.path,
+            settings.tls,
+            ttl_round_seconds=settings.ttl_round_seconds,
+            enforce_capacity=settings.enforce_capacity,
+        )
+        role = storage_role(features, node, objects.archive if objects else None, settings.regions)
+        node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
+        await _serve_until(settings, role, health, stopped, fence)
+        return 1 if node.failed else 0
+    except (TlsRefused, LogDamaged) as error:
+        raise CannotStart(_with_way_out(error)) from error
+    except StorageFailed as error:
+        raise CannotStart(f"the disk refuses: {error}") from error
+    except OSError as error:
+        where = host_and_port(settings.host, settings.port)
+        raise CannotStart(f"cannot listen on {where}: {error}") from error
+    finally:
+        store.close()
+        folder.close()
+
+
+def _with_way_out(error: Exception) -> str:
+    """The text of an error, and what to do about damage: what a pod promised is lost with it.
+
+    So it must not go on under its name; with an empty folder it is another pod.
+    """
+    if isinstance(error, LogDamaged | StorageDamaged):
+        return f"{error}; delete the folder to have it rebuilt from peers"
+    return str(error)
+
+
+async def _refuse_a_twin(settings: NodeSettings, identity: NodeIdentity) -> None:
+    """See that no other process has this very identity. Raises FolderRefused, TlsRefused.
+
+    A copy of a volume would answer for what only the other one has promised.
+    """
+    twins: list[Address] = []
+
+    def met(found: Hello, address: Address) -> None:
+        if found.sender_id == identity.node_id:
+            twins.append(address)
+
+    asking = Hello(settings.cluster_id, process.process_name("starting"), "gateway", settings.zone)
+    tls = for_connecting(settings.tls)
+    await Seeds(settings.seeds, asking, met, lambda _: False, lambda: tls).look()
+    if twins:
+        raise FolderRefused(
+            f"node {identity.node_id} answers at {host_and_port(twins[0].host, twins[0].port)}"
+            " already: this volume is a copy of its, or its pod has not ended; wait for its end,"
+            " or give this pod an empty volume"
+        )
+
+
+async def _serve_until(
+    settings: NodeSettings, role: StorageRole, health: Health, stopped: asyncio.Event, fence: Fence
+) -> None:
+    """Serve until the process is stopped or fenced, or the disk refuses."""
+    node, tracing = role.node, Tracing(settings.telemetry)
+    tracing.serve(node)
+    await node.server.start(settings.host, settings.port)
+    node.host.start()
+    await role.start()
+    links = node.links
+    # Under a name of its own: at one of the addresses it meets itself.
+    looking = Hello(settings.cluster_id, process.process_name("looking"), "gateway", settings.zone)
+    peers = Seeds(settings.seeds, looking, node.members.met, links.is_up, lambda: links.tls)
+    loop = asyncio.get_running_loop()
+    node.background.append(loop.create_task(peers.run()))
+    process.settle()
+    role.add_metrics(lambda: storage_families(node.requests.report()))
+    health.catches_up(node.hand_over, role.families)
+    told = health.metrics.figures or tuple
+    node.requests.register({OperationCode.FIGURES: partial(metrics.answer, told)})
+    node.background.append(loop.create_task(_become_ready(node, health)))
+    announce(
+        f"Stator node {links.hello.sender_id} is ready "
+        f"on {host_and_port(settings.host, node.server.port)}"
+    )
+    await _first(node.ended.wait(), stopped.wait(), fence.goes_up())
+    health.ends()
+    await node.stop()
+    await tracing.close()
+    await role.stop()
+
+
+async def _sync_leftovers(store: QueuedStore, node: Node) -> None:
+    """Bring what was applied last to the disk: a restart then shows it without a leader's word."""
+    while True:
+        await asyncio.sleep(LEFTOVER_SECONDS)
+        if store.has_unsynced:
+            node.host.sync.append((), lambda: None)
+
+
+async def _become_ready(node: Node, health: Health) -> None:
+    """Have the pod count as ready once it has what its peers have."""
+    await node.catching_up.run()
+    health.has_caught_up()
+
+
+async def _first(*happenings: Coroutine[Any, Any, object]) -> None:
+    """Wait for whatever happens first."""
+    tasks = [asyncio.ensure_future(each) for each in happenings]
+    try:
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    finally:
+        for task in tasks:
+            task.cancel()

@@ -1,0 +1,74 @@
+"""What `verify.py` reads in a cluster's folders alone: replicas with their logs, and records.
+
+In: a store, and where to say what is damaged and what is worth a note. Out: the states of the
+replicas whose items can be checked. Reads only. Invariant: a replica that is left out is named.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats import log_format
+from stator_core.model.formats.log_format import LogDamaged
+from stator_node.engine.cluster.counters import COUNTERS_KEY
+from stator_node.engine.cluster.members import MEMBERS_KEY
+from stator_node.engine.storage.log_store import LogStore, read_replica, stored_partitions
+from stator_node.engine.supervisor.record import RECORD_KEY
+from stator_node.interfaces import ItemStore, StorageFailed
+
+Say = Callable[[str], None]
+SLICE_BYTES = 4 * 1024 * 1024
+
+
+def check_records(store: ItemStore, damage: Say, note: Say) -> None:
+    """A node's list of its peers, and the supervisor's record."""
+    for key, name in (
+        (MEMBERS_KEY, "the list of nodes"),
+        (RECORD_KEY, "the supervisor's record"),
+        (COUNTERS_KEY, "the counters of the supervisor's record"),
+    ):
+        try:
+            stored = store.get_from("meta", key)
+            if stored is not None:
+                log_format.without_checksum(key, stored)
+                if key == RECORD_KEY:
+                    note("this is a supervisor's folder; the items are in those of the nodes")
+        except (LogDamaged, StorageFailed) as error:
+            damage(f"{name}: {error}")
+
+
+def checked_replicas(store: ItemStore, damage: Say, note: Say) -> Iterator[PartitionState]:
+    """The state of each replica that has one, after a look at its record and its log."""
+    try:
+        for partition_id in stored_partitions(store):
+            try:
+                record = read_replica(store, partition_id)
+            except LogDamaged as error:
+                damage(f"partition {partition_id}, whose items cannot be checked: {error}")
+                continue
+            if record is None:
+                damage(f"partition {partition_id} has a log but no replica record")
+            elif record.destroyed:
+                continue
+            elif record.state is None or record.needs_snapshot is not None:
+                note(f"partition {partition_id} waits for a copy from its peers and is not checked")
+            else:
+                _check_log(store, partition_id, damage)
+                yield record.state
+    except StorageFailed:
+        damage("the replicas cannot all be read, see the damaged files")
+
+
+def _check_log(store: ItemStore, partition_id: int, damage: Say) -> None:
+    """Every entry's checksum, that none is missing, and that what is applied lies within."""
+    where = f"the log of partition {partition_id}"
+    try:
+        log = LogStore(store, partition_id)
+        index, last = log.first_index(), log.last_index()
+        if not index - 1 <= log.applied <= last:
+            damage(f"{where}: it holds entries {index} to {last}, and {log.applied} is applied")
+        while index <= last:
+            index += len(log.entries(index, last + 1, SLICE_BYTES))
+    except (LogDamaged, StorageFailed) as error:
+        damage(f"{where}: {error}")

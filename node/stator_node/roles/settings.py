@@ -1,0 +1,148 @@
+"""What each server process runs with. The command line makes them, and its roles read them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from stator_node.api.certificate_files import CertificateFiles
+from stator_node.engine.object_store.settings import StoreSettings
+from stator_node.engine.transport.links import Address
+from stator_node.engine.transport.tls_files import TlsFiles
+from stator_node.telemetry.settings import TelemetrySettings
+
+Seed = tuple[str, int]  # a host's name, whose every address counts, and a port
+
+
+@dataclass(frozen=True, slots=True)
+class RegionSettings:
+    """Which Region a process is of. Without these, all Regions are one."""
+
+    own: str
+    endpoints: dict[str, str]  # HOST:PORT by Region; the own may be among them
+    tls: Path | None
+    listens: Address | None  # None: it only calls
+
+
+@dataclass(frozen=True, slots=True)
+class AuditSettings:
+    """What is audited, and where to."""
+
+    sink: str  # a file's path, `-`, or `table:NAME`
+    kinds: frozenset[str] = frozenset()  # of acts on data
+    tables: frozenset[str] = frozenset()  # none: all
+    values: str = "none"
+
+
+@dataclass(frozen=True, slots=True)
+class LocalSettings:
+    """What `stator local` runs with."""
+
+    folder: Path
+    host: str
+    port: int
+    grpc_port: int
+    access_keys: Path | None
+    region: str
+    account: str
+    sync: bool
+    table_delay_seconds: float
+    zones: int
+    test_clock: bool
+    ttl_round_seconds: float
+    tls: TlsFiles | None = None
+    https: CertificateFiles | None = None
+    memory: int | None = None  # bytes; None: by the container's limit
+    deduplicate_retries: bool = False
+    metrics_port: int | None = None  # None: nobody scrapes
+    strict: bool = False
+    store: StoreSettings | None = None
+    regions: RegionSettings | None = None
+    enforce_capacity: bool = False
+    telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
+    prices: Path | None = None  # None: those that come with Stator
+    access: Path | None = None
+    encryption_key: Path | None = None  # with neither, the folder is not encrypted
+    kms_socket: Path | None = None
+    old_kms_socket: Path | None = None
+    audit: AuditSettings | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class NodeSettings:
+    """What `stator node` runs with."""
+
+    folder: Path
+    host: str
+    port: int
+    cluster_id: str
+    zone: str
+    with_parent: bool
+    ttl_round_seconds: float
+    test_clock: bool = False
+    tls: TlsFiles | None = None
+    health_port: int | None = None  # None: nobody asks
+    seeds: tuple[Seed, ...] = ()
+    fence_file: Path | None = None  # None: nobody can keep it out
+    memory: int | None = None  # bytes; None: by the container's limit
+    store: StoreSettings | None = None  # None: there is no archive
+    regions: RegionSettings | None = None
+    enforce_capacity: bool = False
+    telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
+    encryption_key: Path | None = None  # with neither, the folder is not encrypted
+    kms_socket: Path | None = None
+    old_kms_socket: Path | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class GatewaySettings:
+    """What `stator gateway` runs with."""
+
+    host: str
+    port: int
+    grpc_port: int
+    cluster_id: str
+    zone: str
+    seeds: tuple[Seed, ...]
+    supervisor: tuple[Seed, ...]
+    access_keys: Path | None
+    region: str
+    account: str
+    health_port: int | None
+    tls: TlsFiles | None
+    https: CertificateFiles | None
+    deduplicate_retries: bool
+    regions: RegionSettings | None = None
+    enforce_capacity: bool = False
+    telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
+    account_patience_seconds: float = 3_600.0
+    audit: AuditSettings | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class SupervisorSettings:
+    """What `stator supervisor` runs with."""
+
+    folder: Path
+    host: str
+    port: int
+    cluster_id: str
+    seeds: tuple[Seed, ...]
+    account: str
+    table_delay_seconds: float
+    operator_port: int | None  # None: there is no operator
+    tables_by_operator: bool  # `Table` objects are the truth; clients ask them
+    region: str
+    health_port: int | None
+    tls: TlsFiles | None
+    store: StoreSettings | None = None  # None: there is no archive
+    regions: RegionSettings | None = None
+    enforce_capacity: bool = False
+    telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
+    prices: Path | None = None  # None: those that come with Stator
+    encryption_key: Path | None = None  # with neither, the folder is not encrypted
+    kms_socket: Path | None = None
+    old_kms_socket: Path | None = None
+
+
+ServerSettings = LocalSettings | NodeSettings | GatewaySettings | SupervisorSettings

@@ -1,4 +1,0 @@
-"""The catalog, and the lifecycle of tables from CREATING to deleted.
-
-In: table operations. Out: durable descriptors, and work for `single/` or `supervisor/` to do.
-"""

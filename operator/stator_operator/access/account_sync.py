@@ -1,0 +1,237 @@
+"""Sends each pool's supervisor everything that the access objects of its namespace declare.
+
+Run by `each_pool.py`, so that no queue of other objects stands before a key that is disabled. A
+watch wakes it. Invariant: a declaration is made of whole lists of all five kinds, or not at all.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import logging
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import datetime
+from http import HTTPStatus
+from typing import Final
+from weakref import WeakKeyDictionary
+
+from stator_core.features.access.manifests.declaring import Declared, declare
+from stator_core.features.access.manifests.manifest import KEY, KINDS, ROLE, Flaw, Manifest
+from stator_core.features.access.manifests.specs import Cluster
+from stator_operator import naming
+from stator_operator.access import status
+from stator_operator.access.key_secrets import KeySecrets
+from stator_operator.backups.outcome import Blocked, Outcome, status_of
+from stator_operator.kubernetes.errors import NotFound, RoleLacksRule
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.status_writing import StatusWriter
+from stator_operator.kubernetes.token_issuer import TokenIssuer
+from stator_operator.kubernetes.work_queue import Key
+from stator_operator.objects.secrets import ACCESS_KEYS_KEY
+from stator_operator.pools.observe import Observer
+from stator_operator.pools.supervisor_client import Members, SupervisorAway, SupervisorRefused
+
+logger = logging.getLogger(__name__)
+
+ACCESS_KINDS: Final = tuple(KINDS)
+ROUND_SECONDS: Final = 10.0  # for ends of keys, and a supervisor that has lost its store
+SECRETS_SECONDS: Final = 1.0
+AWAY_SECONDS: Final = 1.0
+IDLE_SECONDS: Final = 300.0  # while a pool has no such objects
+PAUSE_SECONDS: Final = 0.2  # between two looks, however much happens
+STATUSES_MAX: Final = 20  # written in one look
+
+
+@dataclass(slots=True)
+class _Pool:
+    namespace: str
+    secrets: KeySecrets
+    woken: asyncio.Event = field(default_factory=asyncio.Event)
+    has_had_objects: bool = False
+
+
+class AccountSync:
+    """One for the process. `wall`: the time of day."""
+
+    def __init__(
+        self, observer: Observer, status_writer: StatusWriter, wall: Callable[[], datetime]
+    ) -> None:
+        self._observer, self._status_writer, self._wall = observer, status_writer, wall
+        self._api = observer.api
+        self._issuer = TokenIssuer(self._api)
+        # By the task that `each_pool.py` has for a pool, so it goes with the pool.
+        self._pools: WeakKeyDictionary[asyncio.Task[object], _Pool] = WeakKeyDictionary()
+
+    def concerned(self, body: Object) -> Iterable[Key]:
+        """For the watches. All pools of the namespace look: the object may have been another's."""
+        own = body["metadata"]
+        self._wake(own["namespace"])
+        return (Key(body["kind"], own["namespace"], own["name"]),)
+
+    async def reconcile(self, key: Key) -> float | None:
+        """What no pool does: for an object that is gone, or has no pool. Raises ApiError."""
+        body = await self._api.get(key.kind, key.namespace, key.name)
+        if body is None:
+            self._status_writer.metrics.said(key.kind, key.namespace, key.name, [])
+        elif await self._api.metadata("StoragePool", key.namespace, _pool_of(body)) is None:
+            text = f"namespace {key.namespace} has no StoragePool {_pool_of(body)}: set spec.pool"
+            await self._say(body, status.flawed(Flaw("PoolUnknown", text)))
+        elif "status" not in body:  # No watch may have told of it.
+            self._wake(key.namespace)
+        return None
+
+    async def once(self, namespace: str, name: str) -> float:
+        """Look, and wait until there is cause to look again. Raises ApiError."""
+        task = asyncio.current_task()
+        assert task is not None
+        secrets = KeySecrets(self._api, self._status_writer.metrics, task.get_loop().time)
+        pool = self._pools.setdefault(task, _Pool(namespace, secrets))
+        pool.woken.clear()
+        left = await self._look(pool, name)
+        while left > 0:
+            seconds = min(left, SECRETS_SECONDS) if len(pool.secrets) else left
+            left -= seconds
+            with suppress(TimeoutError):
+                async with asyncio.timeout(seconds):
+                    await pool.woken.wait()
+            if pool.woken.is_set() or await pool.secrets.have_changed():
+                break
+        return PAUSE_SECONDS
+
+    def _wake(self, namespace: str) -> None:
+        for pool in self._pools.values():
+            if pool.namespace == namespace:
+                pool.woken.set()
+
+    async def _look(self, pool: _Pool, name: str) -> float:
+        """The seconds until the next."""
+        try:
+            bodies = await self._objects(pool.namespace, name)
+        except (NotFound, RoleLacksRule) as error:
+            # The process has said at its start that definitions or roles are older than it is.
+            level = logging.WARNING if pool.has_had_objects else logging.DEBUG
+            logger.log(level, "access to %s/%s stays as it is: %s", pool.namespace, name, error)
+            return ROUND_SECONDS if pool.has_had_objects else IDLE_SECONDS
+        pool.has_had_objects |= bool(bodies)
+        manifests, flaws = await _manifests(bodies, pool.secrets)
+        cluster = await self._cluster(pool.namespace, name, manifests)
+        declared = declare(
+            (each for each in manifests if each not in flaws), status.ACCOUNT, cluster
+        )
+        held = None
+        try:
+            flaws |= _refused(await self._hand_in(pool.namespace, name, declared), manifests)
+        except Blocked as error:
+            held = error
+        flaws |= await self._administrators(pool.namespace, name, manifests) | declared.flaws
+        if bodies and await self._api.metadata("StoragePool", pool.namespace, name) is None:
+            return AWAY_SECONDS  # It has just gone, and `reconcile` says so.
+        written = 0
+        for manifest, body in manifests.items():
+            if manifest in flaws:
+                outcome: Outcome | None = status.flawed(flaws[manifest])
+            else:
+                outcome = status.sound(body, manifest, held, self._wall())
+            if (written := written + await self._say(body, outcome)) == STATUSES_MAX:
+                return 0.0
+        if held is not None:
+            return AWAY_SECONDS if pool.has_had_objects else ROUND_SECONDS
+        return ROUND_SECONDS if bodies else IDLE_SECONDS
+
+    async def _objects(self, namespace: str, pool: str) -> list[Object]:
+        """One that is being deleted counts as gone, whatever finalizer holds it."""
+        found = []
+        for kind in ACCESS_KINDS:
+            for body in await self._api.items(kind, namespace):
+                own = body["metadata"]
+                if _pool_of(body) == pool and "deletionTimestamp" not in own:
+                    for large in ("managedFields", "annotations"):
+                        own.pop(large, None)
+                    found.append(body)
+        return found
+
+    async def _cluster(self, namespace: str, pool: str, manifests: Iterable[Manifest]) -> Cluster:
+        has_roles = any(each.kind == ROLE for each in manifests)
+        if has_roles and (issuer := await self._issuer.current()):
+            return Cluster(namespace, issuer.name, issuer.provider(namespace, pool))
+        return Cluster(namespace, "", {})
+
+    async def _hand_in(self, namespace: str, pool: str, declared: Declared) -> list[Members]:
+        """The supervisor's problems with it. Raises Held."""
+        text = f"it does not hold yet: the supervisor of StoragePool {pool}"
+        away = Blocked("SupervisorAway", f"{text} does not answer", passes=True)
+        address = await self._observer.supervisor(namespace, pool)
+        if address is None:
+            raise away
+        try:
+            members = {"declared": declared.members}
+            answer = await self._observer.supervisors.ask(address, "PUT", "/v1/access", members)
+        except SupervisorAway:
+            raise away from None
+        except SupervisorRefused as refused:
+            if refused.status == HTTPStatus.NOT_FOUND:
+                raise Blocked(
+                    "Postponed", f"{text} is of an earlier release", passes=True
+                ) from None
+            raise Blocked("SupervisorRefuses", f"{text} says: {refused.message}") from None
+        return list(answer["problems"])
+
+    async def _administrators(
+        self, namespace: str, pool: str, manifests: Iterable[Manifest]
+    ) -> dict[Manifest, Flaw]:
+        """Keys that the pool's own Secret has too. Gateways find them there first."""
+        keys = [each for each in manifests if each.kind == KEY]
+        name = naming.access_keys_secret_name(pool)
+        secret = await self._api.get("Secret", namespace, name) if keys else None
+        text = base64.b64decode((secret or {}).get("data", {}).get(ACCESS_KEYS_KEY, ""))
+        words = status.words_of(text.decode(errors="replace"))
+        message = f"it may do everything, even if disabled, until you take it out of Secret {name}"
+        flaw = Flaw("AdministratorKey", message)
+        return {each: flaw for each in keys if each.declared_name in words}
+
+    async def _say(self, body: Object, outcome: Outcome | None) -> bool:
+        """Whether that was a write."""
+        if outcome is None:
+            return False
+        wanted = status_of(body, outcome, self._wall(), ends=False)
+        await self._status_writer.write(body, wanted)
+        return wanted != body.get("status")
+
+
+def _pool_of(body: Object) -> str:
+    return str(body["spec"].get("pool", "default"))
+
+
+async def _manifests(
+    bodies: list[Object], secrets: KeySecrets
+) -> tuple[dict[Manifest, Object], dict[Manifest, Flaw]]:
+    """Each with its object, and the flaws of Secrets. Raises ApiError."""
+    entries = await secrets.of([each for each in bodies if each["kind"] == KEY])
+    manifests, flaws = {}, {}
+    for body in bodies:
+        own = body["metadata"]
+        secret = entries.get(own["uid"])
+        since = own.get("creationTimestamp")
+        created = int(datetime.fromisoformat(since).timestamp()) if since else 0
+        usable = None if isinstance(secret, Flaw) else secret
+        manifest = Manifest(body["kind"], own["name"], body["spec"], usable, own["uid"], created)
+        manifests[manifest] = body
+        if isinstance(secret, Flaw):
+            flaws[manifest] = secret
+    return manifests, flaws
+
+
+def _refused(problems: list[Members], manifests: Iterable[Manifest]) -> dict[Manifest, Flaw]:
+    """What only the supervisor knows, such as names that IAM's API has taken."""
+    by_name = {(each["kind"], each["name"]): each for each in problems}
+    of_issuer = next((each for each in problems if each["kind"] == "providers"), None)
+    reasons = {"NameTaken": "NameInUse", "Missing": "DependencyUnknown"}
+    flaws = {}
+    for manifest in manifests:
+        problem = by_name.get((KINDS[manifest.kind], manifest.declared_name))
+        if problem := problem or (of_issuer if manifest.spec.get("serviceAccounts") else None):
+            reason = reasons.get(problem["reason"], "InvalidSpec")
+            flaws[manifest] = Flaw(reason, problem["message"])
+    return flaws

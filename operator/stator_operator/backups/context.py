@@ -1,0 +1,131 @@
+"""The context of a reconcile: access to the objects of one namespace and to its supervisors.
+
+Whatever keeps a supervisor from doing what is asked is raised as Held. ApiError goes through.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from dataclasses import dataclass
+from http import HTTPStatus
+
+from stator_operator.backups.outcome import Blocked
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.errors import Conflict
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.metrics import Metrics
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, path_of
+from stator_operator.tables.adoption import TableAdoption
+from stator_operator.tables.object import table_object
+from stator_operator.tables.observing import TableObserver
+from stator_operator.tables.plan import supervisor_away
+
+ANSWER_SECONDS_MAX = 15.0  # some operations read the store
+# Beside errors of the server. NotFound: its pod has not got the archive, or the Region, yet.
+PASSING_ERRORS = frozenset(
+    {
+        "NotFound",
+        "BackupInUseException",
+        "ContinuousBackupsUnavailableException",
+        "LimitExceededException",
+        "TableInUseException",
+    }
+)
+
+
+@dataclass(frozen=True, slots=True)
+class ReconcileContext:
+    observer: TableObserver
+    metrics: Metrics
+    namespace: str
+
+    @property
+    def _api(self) -> KubernetesApi:
+        return self.observer.api
+
+    async def get(self, kind: str, name: str) -> Object | None:
+        return await self._api.get(kind, self.namespace, name)
+
+    async def backups(self, labels: str) -> list[Object]:
+        return await self._api.items("Backup", self.namespace, labels)
+
+    async def tables(self, table_name: str) -> list[Object]:
+        return await self.observer.objects(self.namespace, table_name)
+
+    async def namesakes(self, body: Object) -> list[Object]:
+        """The objects of its kind and tableName."""
+        fields = f"spec.tableName={body['spec']['tableName']}"
+        return await self._api.items(body["kind"], self.namespace, fields=fields)
+
+    async def pool_of(self, table_name: str) -> str:
+        """The name of the pool that a table lies in."""
+        found = [table_object(each) for each in await self.tables(table_name)]
+        if not found:
+            text = f"no Table has the tableName {table_name}: see `kubectl get tables`"
+            raise Blocked("TableUnknown", text)
+        for table in found:
+            if table.table_id is not None:
+                return table.pool
+        raise Blocked("Postponed", f"table {table_name} is not made yet", passes=True)
+
+    async def any_pool(self, name: str) -> Object:
+        body = await self.get("StoragePool", name)
+        if body is None or "deletionTimestamp" in body["metadata"]:
+            raise Blocked("PoolUnknown", f"namespace {self.namespace} has no StoragePool {name}")
+        return body
+
+    async def pool(self, name: str) -> Object:
+        """A pool that has an archive."""
+        body = await self.any_pool(name)
+        if "archive" not in body["spec"]:
+            raise Blocked("NoArchive", f"StoragePool {name} has no archive: set its spec.archive")
+        return body
+
+    async def run(self, pool: str, operation: str, body: Object) -> Object:
+        """The answer to an operation, as a client would get it."""
+        await self.pool(pool)
+        return await self.ask(pool, "POST", path_of("operations", operation), body)
+
+    async def adopt(self, pool: str, table_name: str) -> list[Object]:
+        """Give a table its object, unless it has one. The objects of that table name."""
+        entry = await self.ask(pool, "GET", path_of("tables", table_name), None)
+        adoption = TableAdoption(self._api, self.observer.supervisors, self.observer, self.metrics)
+        await adoption.adopt(self.namespace, pool, entry)
+        return await self.tables(table_name)
+
+    async def ask(self, pool: str, method: str, path: str, body: Object | None) -> Object:
+        address = await self.observer.observer.supervisor(self.namespace, pool)
+        away = Blocked("SupervisorAway", supervisor_away(pool).message, passes=True)
+        if address is None:
+            raise away
+        try:
+            return await self.observer.supervisors.ask(
+                address, method, path, body, seconds=ANSWER_SECONDS_MAX
+            )
+        except SupervisorAway:
+            raise away from None
+        except SupervisorRefused as refused:
+            error = refused.reason
+            passes = refused.status >= HTTPStatus.INTERNAL_SERVER_ERROR or error in PASSING_ERRORS
+            reason = "Postponed" if passes else "Refused"
+            raise Blocked(
+                reason, f"{error}: {refused.message}", passes=passes, error=error
+            ) from None
+
+    async def make(self, body: Object) -> None:
+        """It may be there already."""
+        self.metrics.wrote(body["kind"])
+        with contextlib.suppress(Conflict):
+            await self._api.create(body)
+
+    async def delete(self, body: Object) -> None:
+        metadata = body["metadata"]
+        self.metrics.wrote(body["kind"])
+        await self._api.delete(body["kind"], self.namespace, metadata["name"], metadata["uid"])
+
+    async def set_finalizers(self, body: Object, finalizers: list[str]) -> None:
+        metadata = body["metadata"]
+        if finalizers != metadata.get("finalizers", []):
+            own = {"finalizers": finalizers, "resourceVersion": metadata["resourceVersion"]}
+            self.metrics.wrote(body["kind"])
+            await self._api.merge(body["kind"], self.namespace, metadata["name"], {"metadata": own})

@@ -1,0 +1,54 @@
+"""The shared reconcile of objects whose work a supervisor does: read, take a step, write status."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import ClassVar
+
+from stator_operator.backups.context import ReconcileContext
+from stator_operator.backups.outcome import Blocked, Outcome, status_of
+from stator_operator.kubernetes.errors import Refused, WebhookFails
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.status_writing import StatusWriter
+from stator_operator.kubernetes.work_queue import Key
+from stator_operator.pools.apply import write_refused
+from stator_operator.tables.observing import TableObserver
+
+
+@dataclass(frozen=True, slots=True)
+class ObjectReconcile(ABC):
+    """`wall`: the time of day. `ends`: the objects have the condition Succeeded."""
+
+    observer: TableObserver
+    status_writer: StatusWriter
+    wall: Callable[[], datetime]
+    ends: ClassVar[bool]
+
+    async def __call__(self, key: Key) -> float | None:
+        """Look at the object once. Raises ApiError."""
+        context = ReconcileContext(self.observer, self.status_writer.metrics, key.namespace)
+        body = await context.get(key.kind, key.name)
+        if body is None:
+            context.metrics.said(key.kind, key.namespace, key.name, [])
+            return None
+        try:
+            outcome = await self.step(context, body)
+        except Blocked as held:
+            outcome = self.blocked(held)
+        except (Refused, WebhookFails) as error:
+            refused = write_refused(error)
+            outcome = self.blocked(Blocked(refused.reason, refused.message))
+        if outcome is None:
+            return None
+        await self.status_writer.write(body, status_of(body, outcome, self.wall(), ends=self.ends))
+        return outcome.again
+
+    @abstractmethod
+    async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
+        """None: the object was let go. Raises Held."""
+
+    @abstractmethod
+    def blocked(self, held: Blocked) -> Outcome: ...

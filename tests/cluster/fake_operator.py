@@ -1,0 +1,51 @@
+"""A fake operator that keeps `Table` objects for a supervisor with `--tables-by-operator`."""
+
+from __future__ import annotations
+
+import json
+import threading
+import urllib.request
+from typing import Any
+
+
+class FakeOperator:
+    """What an operator does, with objects in memory: takes up what clients ask for."""
+
+    def __init__(self, port: int) -> None:
+        self._address = f"http://127.0.0.1:{port}/v1/"
+        self._ending = threading.Event()
+        self._thread = threading.Thread(target=self._run)
+        self.objects: dict[str, dict[str, Any]] = {}
+
+    def __enter__(self) -> FakeOperator:
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._ending.set()
+        self._thread.join()
+
+    def ask(self, method: str, path: str, **members: Any) -> Any:
+        body = json.dumps(members).encode() if members else None
+        request = urllib.request.Request(self._address + path, body, method=method)
+        with urllib.request.urlopen(request, timeout=10) as answer:
+            return json.load(answer)
+
+    def put(self, name: str, **more: str) -> None:
+        """The object of a table as it is now."""
+        self.ask("PUT", f"tables/{name}", uid=f"uid of {name}", **self.objects[name], **more)
+
+    def _run(self) -> None:
+        while not self._ending.is_set():
+            for ask in self.ask("GET", "asks?wait=1")["asks"]:
+                self._take_up(ask)
+
+    def _take_up(self, ask: dict[str, Any]) -> None:
+        name = ask["name"]
+        if ask["after"] is None:
+            del self.objects[name]
+            self.ask("DELETE", f"tables/{name}", uid=f"uid of {name}", ask=ask["id"])
+            return
+        before = self.objects.get(name, {"generation": 0})
+        self.objects[name] = {"generation": before["generation"] + 1, "table": ask["after"]}
+        self.put(name, ask=ask["id"])

@@ -1,0 +1,138 @@
+"""The steps of a transaction, on a partition that is a dictionary."""
+
+from __future__ import annotations
+
+import itertools
+
+import orjson
+import pytest
+
+from stator_core.engine.partitions.partition import View
+from stator_core.engine.transactions import messages, steps
+from stator_core.engine.transactions.evaluation import WriteView
+from stator_core.engine.transactions.messages import ABORTED, NO_VOTES, UNDECIDED, Outcome, Votes
+from stator_core.limits import ITEM_COLLECTION_BYTES_MAX
+from stator_core.model.formats.transaction_format import Attempt
+from stator_core.model.keys import keys
+from stator_core.requests.items import put_item
+from stator_core.requests.items.delete_item import DeleteItem
+from stator_core.requests.transactions.actions import Action, ConditionCheck
+from support.one_node import item, key, table_body
+from support.table_bodies import active, index
+
+TABLE = active(table_body(LocalSecondaryIndexes=[index("by-b", "pk", "b")]))
+KEY = keys.item_key(TABLE, key())
+COUNTER = "indexes", keys.collection_counter_key(TABLE, key())
+FIRST, SECOND = (Attempt(steps.attempt_id(began, 7), KEY[:12]) for began in (1, 2))
+VOTES = Votes([{"away": 1}, None], [b"an anchor..."], 5)
+
+
+def action(request):
+    return Action(TABLE, keys.item_key(TABLE, request.key_item()), request, None)
+
+
+def put(**attributes):
+    return action(put_item.parse({"TableName": "Music", "Item": item(**attributes)}))
+
+
+class Partition:
+    def __init__(self, stamp=10):
+        self.stored = {}
+        view = View(self._of("items"), self._of("indexes"), 1)
+        self.write_view = WriteView(
+            view, self._of("transactions"), {KEY}, itertools.count(stamp).__next__, 0
+        )
+
+    def _of(self, family):
+        return lambda key: self.stored.get((family, key))
+
+    def store(self, writes):
+        self.stored |= {(family, key): value for family, key, value in writes}
+        self.stored = {key: value for key, value in self.stored.items() if value is not None}
+
+    def do(self, step, *arguments):
+        writes, answer = step(*arguments, self.write_view)
+        self.store(writes)
+        return answer
+
+    def finish(self, resolution):
+        self.store(steps.finish(TABLE, self.write_view.lock(KEY), resolution, self.write_view))
+
+
+def test_whichever_of_commit_and_abort_comes_first_stays():
+    primary = Partition()
+    assert steps.resolution_of(FIRST, primary.write_view.record) == UNDECIDED
+
+    verdict = primary.do(steps.decide, FIRST, [put()], VOTES)
+    assert (verdict.outcome, verdict.answers) == (Outcome.DONE, [{"away": 1}, {}])
+    assert primary.do(steps.abort, FIRST) == verdict.stamp
+
+    assert primary.do(steps.abort, SECOND) == ABORTED
+    assert primary.do(steps.decide, SECOND, [put()], VOTES).outcome is Outcome.GIVEN_UP
+
+
+def test_an_attempt_that_has_outslept_its_token_is_not_done_a_second_time():
+    primary = Partition()
+    asleep, repeat = (each._replace(token=b"t" * 16) for each in (FIRST, SECOND))
+    assert primary.do(steps.decide, repeat, [put()], NO_VOTES).outcome is Outcome.DONE
+
+    primary.write_view.now = 2 * steps.TOKEN_SPAN
+    primary.write_view.stamp = itertools.count(primary.write_view.now).__next__
+
+    assert primary.do(steps.decide, asleep, [put()], NO_VOTES).outcome is Outcome.GIVEN_UP
+
+
+def test_without_a_token_only_an_attempt_with_locks_can_be_late():
+    primary = Partition(steps.ATTEMPT_SPAN + 2)
+
+    assert primary.do(steps.decide, FIRST, [put()], VOTES).outcome is Outcome.GIVEN_UP
+    assert primary.stored == {}
+    assert primary.do(steps.decide, FIRST, [put()], NO_VOTES).outcome is Outcome.DONE
+
+
+@pytest.mark.parametrize(
+    "kind, fate, stays",
+    [(ConditionCheck, 9, True), (DeleteItem, ABORTED, True), (DeleteItem, 9, False)],
+)
+def test_an_item_is_held_until_its_resolution_comes(kind, resolution, stays):
+    away = Partition()
+    away.do(steps.decide, FIRST, [put(b=1)], NO_VOTES)
+    before = dict(away.stored)
+
+    away.do(steps.prepare, FIRST, [action(kind("Music", key()))])
+    (reason,) = away.do(steps.prepare, SECOND, [put()]).reasons
+    away.finish(resolution)
+
+    assert reason["Code"] == "TransactionConflict"
+    assert away.stored == (before if stays else {})
+
+
+def test_items_of_one_collection_are_counted_together():
+    primary, actions = Partition(), [put(sk="1"), put(sk="2")]
+
+    primary.do(steps.decide, FIRST, actions, NO_VOTES)
+
+    assert int.from_bytes(primary.stored[COUNTER]) == sum(
+        each.request.item_size for each in actions
+    )
+
+
+def test_a_collection_that_has_filled_up_takes_what_was_promised_and_no_more():
+    away = Partition()
+    away.do(steps.prepare, FIRST, [put()])
+    away.stored[COUNTER] = ITEM_COLLECTION_BYTES_MAX.to_bytes(8)
+
+    away.finish(9)
+
+    assert ("items", KEY) in away.stored
+    (reason,) = away.do(steps.prepare, SECOND, [put(b=1)]).reasons
+    assert reason["Code"] == "ItemCollectionSizeLimitExceeded"
+
+
+def test_messages_are_read_as_they_were_meant():
+    verdict = messages.Verdict(Outcome.CANCELLED, 2**63 + 1, [], [None, {"Code": "X"}])
+    finishes = [messages.Finish(FIRST.primary, FIRST.id, 2**63 + 1)]
+
+    assert messages.read_step(messages.step_body(FIRST, [{}], VOTES)) == (FIRST, [{}], VOTES)
+    assert messages.read_verdict(orjson.dumps(verdict)) == verdict
+    assert messages.read_finishes(messages.finish_body(finishes)) == finishes

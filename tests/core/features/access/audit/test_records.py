@@ -1,0 +1,116 @@
+"""What a record shows of a request, and which requests have one."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from stator_core.features.access.audit import event_selection, management, records
+from stator_core.features.access.audit.event_selection import EventSelector
+from stator_core.features.access.audit.records import AuditEvent, Outcome, Recorder, Who
+from stator_core.features.access.audit.statements import REDACTED, seen
+from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT, READERS
+
+WHO = Who(None, "AKIA1", "111122223333", "us-east-1", "10.0.0.7", "tool/1")
+DONE = Outcome(b"{}")
+
+
+def record_of(operation, body, values="none", outcome=DONE):
+    return Recorder({}, values).record(AuditEvent(operation, body, WHO, 1.8e9, "R1"), outcome, "E1")
+
+
+def test_the_bytes_of_a_record():
+    body = {"TableName": "Music", "Key": {"pk": {"S": "a"}}, "ConsistentRead": True, "New": 1}
+
+    assert record_of("GetItem", body).line == (
+        b'{"eventVersion":"1.08","userIdentity":{"type":"Root","principalId":"111122223333",'
+        b'"arn":"arn:aws:iam::111122223333:root","accountId":"111122223333","accessKeyId":"AKIA1"},'
+        b'"eventTime":"2027-01-15T08:00:00Z","eventSource":"dynamodb.amazonaws.com",'
+        b'"eventName":"GetItem","awsRegion":"us-east-1","sourceIPAddress":"10.0.0.7",'
+        b'"userAgent":"tool/1","requestParameters":{"tableName":"Music",'
+        b'"key":{"pk":"***(Redacted)"},"consistentRead":true},"responseElements":null,'
+        b'"requestID":"R1","eventID":"E1","readOnly":true,"resources":[{"accountId":"111122223333",'
+        b'"type":"AWS::DynamoDB::Table","ARN":"arn:aws:dynamodb:us-east-1:111122223333:table/Music"'
+        b'}],"eventType":"AwsApiCall","apiVersion":"2012-08-10","managementEvent":false,'
+        b'"recipientAccountId":"111122223333","eventCategory":"Data"}'
+    )
+
+
+@pytest.mark.parametrize(
+    "text, shown",
+    [
+        ("SELECT a FROM \"T.1\" WHERE b='x''y' -- z", 'SELECT a FROM "T.1" WHERE b=#'),
+        ("INSERT INTO T /* z */ VALUE {'a': [1, true, ?]}", "INSERT INTO T VALUE {#: [#, #, ?]}"),
+        ('DELETE FROM T WHERE a = 1 AND "b" = "meant"', 'DELETE FROM T WHERE a = # AND "b" = #'),
+        ("SELECT * FROM T WHERE a = it's", "#"),
+    ],
+)
+def test_a_statement_is_shown_without_values(text, shown):
+    assert seen(text).text == shown.replace("#", REDACTED)
+
+
+def test_the_choice_of_acts_on_data():
+    select, delete = (
+        {"Statement": f"{verb} FROM Music WHERE a=1"} for verb in ("SELECT *", "DELETE")
+    )
+    writes = EventSelector(frozenset({"writes"}), frozenset({"Music"}))
+    refusals = EventSelector(frozenset({"refusals"}))
+    by_arn = {"TableName": "arn:aws:dynamodb:us-east-1:111122223333:table/Music"}
+
+    assert EventSelector().passed_over() == event_selection.DATA
+    assert writes.passed_over() == event_selection.READS
+    assert writes.takes("ExecuteStatement", delete, is_refused=False)
+    assert not writes.takes("ExecuteStatement", select, is_refused=True)
+    assert writes.takes("PutItem", by_arn, is_refused=False)
+    assert not writes.takes("PutItem", {"TableName": "Other"}, is_refused=False)
+    assert writes.takes("DescribeTable", {"TableName": "Other"}, is_refused=False)
+    assert refusals.takes("Scan", by_arn, is_refused=True)
+    assert not refusals.takes("Scan", by_arn, is_refused=False)
+
+
+def test_what_is_not_known_to_read_is_a_change():
+    names = {*READERS, *OF_THE_ACCOUNT} - event_selection.DATA
+    reads = {name for name in names if event_selection.only_reads(name, {})}
+
+    assert {"StatorListArchive", "iam:GetUser", "sts:AssumeRole", "DescribeStream"} <= reads
+    assert {"StatorRestore", "iam:CreateAccessKey", "monitoring:SetAlarmState"} <= names - reads
+
+
+def test_padding_one_member_hides_no_other():
+    body = {"UserName": "eve", "PolicyDocument": " " * records.MEMBERS_BYTES_MAX}
+
+    record = json.loads(record_of("iam:PutUserPolicy", body).line)
+
+    assert record["requestParameters"] == {"userName": "eve"}
+    assert record["additionalEventData"] == {"omitted": ["policyDocument"]}
+
+
+NAMES = st.sampled_from(
+    [
+        *("TableName", "Key", "Keys", "Item", "RequestItems", "TransactItems", "Put", "Statement"),
+        *("Statements", "ShardIterator", "StreamArn", "TableCreationParameters", "S", "Tags"),
+    ]
+)
+JSON = st.recursive(
+    st.none() | st.integers(0, 9) | st.text(max_size=5),
+    lambda inner: st.lists(inner, max_size=2) | st.dictionaries(NAMES, inner, max_size=2),
+    max_leaves=6,
+)
+
+
+@settings(max_examples=40)
+@given(st.dictionaries(NAMES, JSON, max_size=5), st.sampled_from(["none", "keys", "all"]))
+def test_any_body_has_a_record(body, values):
+    for operation in (*event_selection.DATA, "ImportTable", "DescribeStream"):
+        assert json.loads(record_of(operation, body, values).line)["eventName"] == operation
+
+
+def test_a_body_of_any_depth_has_a_record():
+    deep = json.loads("[" * 500 + "]" * 500)
+
+    assert "Tags" in management.ASKED
+    assert record_of("TagResource", {"Tags": deep}).line
+    assert b'"omitted":["item"]' in record_of("PutItem", {"Item": deep}, "all").line

@@ -1,0 +1,179 @@
+"""The rules of the decision as examples, with AWS's words. `test_model.py` tries their mixtures."""
+
+from __future__ import annotations
+
+import pytest
+
+from stator_core.model.policies.decisions import AccessRequest, decide
+from stator_core.model.policies.documents import parse
+from stator_core.model.policies.managed import ARN_PREFIX, managed_policies
+from stator_core.model.policies.principal import Named, Principal, PrincipalType
+from support.policy_words import (
+    ACCOUNT,
+    GET,
+    PROVIDER,
+    ROLE,
+    ROOT,
+    SESSION,
+    TABLE,
+    USER,
+    allow,
+    deny,
+    document,
+    named,
+    session,
+    user,
+)
+
+ELSE = named(allow(Action="dynamodb:Scan"))
+NO = named(allow(), deny())
+THE_ROOT = Principal(PrincipalType.ROOT, ROOT, ACCOUNT, ACCOUNT)
+KEYS = "dynamodb:LeadingKeys"
+
+
+def lacks(what: str) -> str:
+    return f"because no {what} allows the {GET} action"
+
+
+def naming(*arns: str) -> dict:
+    return allow(Principal={"AWS": list(arns)})
+
+
+@pytest.mark.parametrize(
+    "principal, statement, reason",
+    [
+        (user(allow()), None, ""),
+        (user(), None, lacks("identity-based policy")),
+        (user(deny()), naming(USER), "with an explicit deny in an identity-based policy"),
+        (THE_ROOT, None, ""),
+        (THE_ROOT, deny(Principal="*"), "with an explicit deny in a resource-based policy"),
+        (user(allow(), boundary=ELSE), None, lacks("permissions boundary")),
+        (user(allow(), boundary=NO), None, "with an explicit deny in a permissions boundary"),
+        (user(boundary=named(allow())), None, lacks("identity-based policy")),
+        (session(allow(), session_policies=(ELSE,)), None, lacks("session policy")),
+        (session(allow(), session_policies=()), None, lacks("session policy")),
+        (session(allow(), session_policies=(ELSE, named(allow()))), None, ""),
+        (session(session_policies=(NO,)), None, "with an explicit deny in a session policy"),
+        (user(boundary=ELSE), naming(USER), ""),
+        (session(session_policies=(ELSE,)), naming(SESSION), ""),
+        (session(session_policies=(ELSE,)), naming(ROLE), lacks("session policy")),
+        (session(), naming(ROLE), ""),
+        (user(), naming(ACCOUNT), lacks("identity-based policy")),
+        (user(), allow(Principal="*"), ""),
+        (session(allow()), deny(NotPrincipal={"AWS": [ROOT, ROLE, SESSION]}), ""),
+        (
+            session(allow()),
+            deny(NotPrincipal={"AWS": [ROOT, ROLE]}),
+            "with an explicit deny in a resource-based policy",
+        ),
+    ],
+)
+def test_policies_of_all_kinds_decide_together(principal, statement, reason: str) -> None:
+    decision = decide(
+        principal, AccessRequest(GET, TABLE), statement and parse(statement, "resource")
+    )
+
+    assert (decision.allowed, decision.reason) == (not reason, reason)
+
+
+def test_another_accounts_table_needs_both_sides() -> None:
+    ask = AccessRequest(GET, TABLE.replace(ACCOUNT, "444455556666"))
+    policy = parse(naming(USER), "resource")
+
+    assert decide(user(allow()), ask).reason == lacks("resource-based policy")
+    assert decide(user(), ask, policy).reason == lacks("identity-based policy")
+    assert decide(user(allow()), ask, policy).allowed
+
+
+def test_a_refusal_names_the_session_the_action_and_the_resource() -> None:
+    ask = AccessRequest(GET, TABLE)
+
+    assert decide(session(), ask).message(session(), ask) == (
+        f"User: {SESSION} is not authorized to perform: dynamodb:GetItem on resource: {TABLE} "
+        "because no identity-based policy allows the dynamodb:GetItem action"
+    )
+
+
+@pytest.mark.parametrize(
+    "operator, key, wanted, given, expected",
+    [
+        ("StringEquals", "a:b", "x", None, False),
+        ("StringNotEquals", "a:b", "x", None, True),
+        ("StringEqualsIfExists", "a:b", "x", None, True),
+        ("ForAllValues:StringEquals", KEYS, "x", None, True),
+        ("ForAllValues:StringEquals", KEYS, "x", ("x", "y"), False),
+        ("ForAnyValue:StringNotEquals", KEYS, "x", (), False),
+        ("ForAnyValue:StringNotEquals", KEYS, "x", ("x", "y"), True),
+        ("StringEquals", KEYS, "x", ("x",), False),
+        ("StringNotEquals", KEYS, "x", None, False),
+        ("Null", KEYS, False, ("x",), True),
+        ("StringNotEquals", "a:b", "${aws:PrincipalTag/none}", "", True),
+        ("StringEquals", "a:b", "${aws:PrincipalTag/none}", "", False),
+        ("NotIpAddress", "aws:SourceIp", "10.0.0.0/8", "::1", False),
+        ("NotIpAddress", "aws:SourceIp", ["10.0.0.0/8", "fd00::/8"], "::1", True),
+        ("IpAddress", "aws:SourceIp", "10.0.0.0/8", "::ffff:10.0.0.1", True),
+        ("ArnNotLike", "a:b", USER, "ann", False),
+        ("DateLessThan", "aws:EpochTime", "1970-01-02", "86399", True),
+        ("NumericLessThan", "a:b", 10, "9.5", True),
+        ("StringEquals", "AWS:PrincipalType", "User", None, True),
+        ("StringEquals", "aws:ResourceAccount", "${aws:PrincipalAccount}", None, True),
+    ],
+)
+def test_a_condition_holds_or_not(operator, key, wanted, given, expected: bool) -> None:
+    policy = parse(allow(Condition={operator: {key: wanted}}), "identity", stored=True)
+    principal = Principal(PrincipalType.USER, USER, ACCOUNT, "id", policies=(Named("p", policy),))
+    context = {} if given is None else {key.lower(): given}
+
+    assert decide(principal, AccessRequest(GET, TABLE, context)).allowed is expected
+
+
+def test_a_tag_in_another_case_does_not_hide_one_that_is_denied() -> None:
+    statements = allow(), deny(Condition={"StringEquals": {"aws:PrincipalTag/Stage": "test"}})
+
+    assert decide(
+        user(*statements, tags={"stage": "test", "STAGE": "x"}), AccessRequest(GET, TABLE)
+    ).denied
+
+
+def test_a_role_is_assumed_only_by_whom_it_trusts() -> None:
+    def assumes(principal: Principal, trusted: str) -> bool:
+        trust = parse(allow(Principal={"AWS": trusted}, Resource=None), "trust")
+        return decide(principal, AccessRequest("sts:AssumeRole", ROLE), trust).allowed
+
+    assert assumes(user(), USER)
+    assert assumes(user(allow()), ROOT)
+    assert not assumes(user(), ROOT)
+    assert not assumes(user(allow()), SESSION)
+    assert not assumes(THE_ROOT, USER)
+
+
+def test_a_token_needs_its_provider_named_and_its_claims_met() -> None:
+    def assumes(trusted, subject: str) -> bool:
+        wanted = {"StringLike": {"issuer.example:sub": "system:serviceaccount:shop:*"}}
+        trust = parse(document(allow(Principal=trusted, Resource=None, Condition=wanted)), "trust")
+        bearer = Principal(PrincipalType.FEDERATED, PROVIDER, ACCOUNT, subject)
+        ask = AccessRequest("sts:AssumeRoleWithWebIdentity", ROLE, {"issuer.example:sub": subject})
+        return decide(bearer, ask, trust).allowed
+
+    assert assumes({"Federated": PROVIDER}, "system:serviceaccount:shop:cart")
+    assert not assumes({"Federated": PROVIDER}, "system:serviceaccount:other:cart")
+    assert not assumes("*", "system:serviceaccount:shop:cart")
+
+
+@pytest.mark.parametrize(
+    "name, expected",
+    [
+        ("AmazonDynamoDBReadOnlyAccess", 2),
+        ("AmazonDynamoDBFullAccess_v2", 5),
+        ("AmazonDynamoDBFullAccess", 5),
+        ("AdministratorAccess", 6),
+    ],
+)
+def test_the_managed_policies_allow_more_and_more(name: str, expected: int) -> None:
+    actions = [GET, "cloudwatch:GetMetricData", "dynamodb:GetRecords"]
+    actions += ["dynamodb:PutItem", "dynamodb:StatorRestore", "iam:CreateUser"]
+    policies = (Named(name, managed_policies()[ARN_PREFIX + name]),)
+    principal = Principal(PrincipalType.USER, USER, ACCOUNT, "id", policies=policies)
+
+    allowed = [one for one in actions if decide(principal, AccessRequest(one, TABLE)).allowed]
+    assert allowed == actions[:expected]

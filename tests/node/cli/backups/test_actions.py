@@ -1,0 +1,86 @@
+"""How the commands wait, repeat and end. With real servers: tests/cluster/test_archive.py."""
+
+import itertools
+
+import pytest
+
+from stator_node.cli import commands
+from stator_node.cli.backups.actions import PATIENCE_SECONDS, ArchiveCommand
+from stator_node.cli.backups.endpoint import Unanswered
+
+THERE = {"Configured": True}
+RUNNING = {"Status": "IN_PROGRESS", "Message": "restoring"}
+PASSED = {"Status": "PASSED", "Message": "All are equal."}
+FAILED = {"Status": "FAILED", "Message": "one differs"}
+
+
+def run(words, answers):
+    """The exit code, and the time and token of each request after the first."""
+    answers, slept, asked = iter(answers), [], []
+
+    def call(_operation, members):
+        asked.append((sum(slept), members.get("ClientToken")))
+        if isinstance(answer := next(answers), BaseException):
+            raise answer
+        return answer
+
+    command = ArchiveCommand(commands.parse(words.split()), call, slept.append, lambda: sum(slept))
+    return command.run(), asked[1:]
+
+
+def test_a_restart_of_the_server_begins_no_second_rehearsal(capsys):
+    code, asked = run("rehearse Music", [THERE, Unanswered("away"), RUNNING, PASSED])
+
+    assert (code, len({token for _, token in asked})) == (0, 1)
+    assert capsys.readouterr() == ("Music passed. All are equal.\n", "stator: waiting: away\n")
+
+
+def test_rehearsals_keep_their_period_until_one_fails(capsys):
+    code, asked = run("rehearse Music --every 6h", [THERE, RUNNING, PASSED, PASSED, FAILED])
+
+    assert (code, len({token for _, token in asked})) == (1, 3)
+    assert [when for when, _ in asked[2:]] == [6 * 3600, 12 * 3600]
+    assert capsys.readouterr().err == "stator: failed: one differs\n"
+
+
+def test_only_a_server_that_has_answered_is_waited_for_and_not_for_ever():
+    silence = itertools.repeat(Unanswered("away"))
+    code, asked = run("archive list", itertools.chain([THERE], silence))
+
+    assert code == 1 and PATIENCE_SECONDS < asked[-1][0] < PATIENCE_SECONDS + 10
+    assert run("archive list", silence) == (1, [])
+
+
+def test_a_pool_without_an_archive_and_an_interruption_are_said(capsys):
+    assert run("archive status", [{"Configured": False}])[0] == 1
+    assert "has no archive" in capsys.readouterr().err
+    assert run("rehearse Music", [THERE, KeyboardInterrupt()])[0] == 1
+    assert "the server goes on" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "target,asked",
+    [
+        ("arn:export", ("StatorCancelExport", {"ExportArn": "arn:export"})),
+        ("arn:backup", ("DeleteBackup", {"BackupArn": "arn:backup"})),
+        ("New", ("StatorCancelImport", {"ImportArn": "arn:import"})),
+        ("Music", ("StatorCancelRehearsal", {"TableName": "Music"})),
+        ("Copy", ("StatorCancelRestore", {"TableName": "Copy"})),
+        ("arn:ended", None),
+    ],
+)
+def test_each_kind_of_job_is_cancelled_by_its_operation(target, asked):
+    jobs = [
+        {"Kind": "export", "Id": "arn:export", "TableName": "Music"},
+        {"Kind": "backup", "Id": "arn:backup", "TableName": "Music"},
+        {"Kind": "import", "Id": "arn:import", "TableName": "New"},
+        {"Kind": "rehearsal", "Id": "Music", "TableName": "Music"},
+    ]
+    calls = []
+
+    def call(*request):
+        calls.append(request)
+        return THERE | {"Jobs": jobs}
+
+    code = ArchiveCommand(commands.parse(["archive", "cancel", target]), call).run()
+    assert (code, calls[1:]) == ((0, [asked]) if asked else (1, []))

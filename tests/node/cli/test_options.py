@@ -1,0 +1,33 @@
+"""Flags that several commands have mean the same in each."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from stator_node.cli.commands import parse
+from stator_node.engine.transport.tls_files import TlsFiles
+from stator_node.roles.settings import LocalSettings, NodeSettings
+
+TLS = "--tls-certificate a --tls-key b --tls-authority c"
+
+
+@pytest.mark.parametrize("command", ["local --zones 3", "node --folder f --cluster-id c --zone z"])
+def test_certificates_are_found_from_wherever_a_process_is_started(command: str) -> None:
+    settings = parse([*command.split(), *TLS.split()])
+    assert isinstance(settings, LocalSettings | NodeSettings)
+    here = Path.cwd()
+    assert settings.tls == TlsFiles(here / "a", here / "b", here / "c")
+    plain = parse(command.split())
+    assert isinstance(plain, LocalSettings | NodeSettings)
+    assert plain.tls is None
+    named = parse([*command.split(), *TLS.split(), "--tls-peer-name=db.ours.svc"])
+    assert isinstance(named, LocalSettings | NodeSettings)
+    assert named.tls == TlsFiles(here / "a", here / "b", here / "c", "db.ours.svc")
+
+
+@pytest.mark.parametrize("size,expected", [("512Mi", 2**29), ("1.5Gi", 3 * 2**29), ("2G", 2e9)])
+def test_memory_is_written_as_kubernetes_writes_it(size: str, expected: int) -> None:
+    for command in ("local", "node --folder f --cluster-id c --zone z"):
+        assert parse([*command.split(), "--memory", size]).memory == expected

@@ -1,0 +1,148 @@
+"""A gateway takes a transaction through its steps, whatever changes between two of them."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from stator_core.errors import (
+    IdempotentParameterMismatchException,
+    ServiceUnavailable,
+    TransactionInProgressException,
+)
+from stator_node.engine.cluster.operation_codes import OperationCode
+from support.two_tables import AWAY, BOTH, HOME, add, codes_of, on_two_tables, put
+
+NAMES = "abcdefgh"
+
+
+@on_two_tables
+async def test_items_of_one_partition_take_one_entry(cluster):
+    log = cluster.leader().partitions[1].log
+    before = log.applied
+
+    await cluster.write(add(HOME), add(HOME, "b"), ClientRequestToken="t")
+    await asyncio.sleep(1)
+
+    assert log.applied == before + 1
+    assert await cluster.count(HOME, "b") == 1
+
+
+@on_two_tables
+async def test_the_end_of_one_transaction_shares_its_entry_with_the_next(cluster):
+    log = cluster.leader(2).partitions[2].log
+    before = log.applied
+
+    for _ in range(20):
+        await cluster.write(*BOTH)
+        await asyncio.sleep(0.002)
+
+    assert log.applied - before < 30
+    assert await cluster.counts() == (20, 20)
+
+
+@on_two_tables
+async def test_reasons_of_all_partitions_come_in_request_order_and_nothing_stays_locked(cluster):
+    false = {"ConditionExpression": "attribute_exists(pk)"}
+    failed = "ConditionalCheckFailed"
+
+    mixed = cluster.write(add(AWAY, **false), add(HOME, "b"), add(HOME, **false), add(AWAY, "b"))
+    assert await codes_of(mixed) == [failed, "None", failed, "None"]
+    assert await codes_of(cluster.write(add(AWAY), add(HOME, **false))) == ["None", failed]
+    await cluster.write(*BOTH)
+
+    assert await cluster.counts() == (1, 1)
+
+
+@on_two_tables
+async def test_a_token_is_in_progress_and_then_replayed_by_the_next_leader(cluster):
+    token = {"ClientRequestToken": "t"}
+    first = await cluster.stop_before(OperationCode.DECIDE, cluster.write(*BOTH, **token))
+
+    with pytest.raises(TransactionInProgressException):
+        await cluster.write(*BOTH, **token)
+    with pytest.raises(IdempotentParameterMismatchException):
+        await cluster.write(add(HOME), put(AWAY), **token)
+    cluster.go_on()
+    await first
+    await cluster.leader().kill()
+    await asyncio.sleep(1)
+    await cluster.write(*BOTH, **token)
+
+    assert await cluster.counts() == (1, 1)
+
+
+@on_two_tables
+async def test_of_two_calls_with_one_token_that_hold_each_others_items_the_first_writes(cluster):
+    await cluster.create_table("Third")
+    actions, token = (*BOTH, add("Third")), {"ClientRequestToken": "t"}
+    first = await cluster.stop_before(OperationCode.PREPARE, cluster.write(*actions, **token))
+    first_goes_on = cluster.go_on
+    second = await cluster.stop_before(OperationCode.FINISH, cluster.write(*actions, **token))
+
+    first_goes_on()
+    await asyncio.sleep(0.1)
+    cluster.go_on()
+
+    with pytest.raises(TransactionInProgressException):
+        await second
+    await first
+    assert await cluster.counts() == (1, 1)
+
+
+@pytest.mark.parametrize("table", [HOME, AWAY])
+@pytest.mark.parametrize("step", [OperationCode.PREPARE, OperationCode.DECIDE])
+@on_two_tables
+async def test_a_split_between_two_steps(cluster, step, table):
+    call = cluster.write(*(add(of, name) for of in (HOME, AWAY) for name in NAMES))
+    await cluster.stop_before(step, call)
+
+    await cluster.split(table)
+    cluster.go_on()
+    await call
+
+    assert {await cluster.count(of, name) for of in (HOME, AWAY) for name in NAMES} == {1}
+    await cluster.until(cluster.is_at_rest)
+
+
+@pytest.mark.long
+@on_two_tables
+async def test_small_updates_of_more_than_a_frame_holds(cluster):
+    names = [str(number) for number in range(50)]
+    for name in names:
+        await cluster.write(put(HOME, name, text={"S": "x" * 400_000}))
+    old = {
+        "ConditionExpression": "attribute_exists(n)",
+        "ReturnValuesOnConditionCheckFailure": "ALL_OLD",
+    }
+
+    refused = await codes_of(cluster.write(*(add(HOME, name, **old) for name in names)))
+    call = cluster.write(*(add(HOME, name) for name in names))
+    await cluster.stop_before(OperationCode.DECIDE, call, skip=1)
+    await asyncio.sleep(2)
+    assert not cluster.is_at_rest(), "so much is given longer to replicate"
+    cluster.go_on()
+    await call
+
+    assert refused == ["ConditionalCheckFailed"] * 50
+    assert {await cluster.count(HOME, name) for name in names} == {1}
+
+
+@on_two_tables
+async def test_a_primary_whose_clock_is_far_ahead_still_commits(cluster):
+    for pod in cluster.pods:
+        pod.node.host.stamps.next(int(cluster.clock.now() + 86_400) * 1000)
+
+    await cluster.write(*BOTH)
+
+    assert await cluster.counts() == (1, 1)
+
+
+@on_two_tables
+async def test_nothing_is_begun_while_a_node_knows_no_transactions(cluster):
+    cluster.pods[2].node.requests.reported.clear()
+    await asyncio.sleep(0.5)
+
+    with pytest.raises(ServiceUnavailable, match="once all storage nodes"):
+        await cluster.write(*BOTH)

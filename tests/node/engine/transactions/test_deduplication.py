@@ -1,0 +1,48 @@
+"""A write that an SDK sends again is done once."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+import orjson
+import pytest
+
+from stator_core.errors import (
+    ConditionalCheckFailedException,
+    TransactionConflictException,
+)
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.pending import wait
+from support.small_cluster import CALLER
+from support.two_tables import AWAY, BOTH, add, on_two_tables
+
+
+async def update(cluster, invocation, access_key="key", **members):
+    caller = replace(CALLER, invocation=invocation, access_key=access_key)
+    body = add(AWAY, ReturnValues="ALL_NEW", **members)["Update"]
+    answer = await wait(cluster.router.execute("UpdateItem", body, caller))
+    return int(orjson.loads(answer)["Attributes"]["n"]["N"])
+
+
+@on_two_tables
+async def test_a_repeat_is_answered_as_before_by_the_next_leader_and_under_a_lock(cluster):
+    assert [await update(cluster, each) for each in "xy"] == [1, 2]
+    await cluster.leader(2).kill()
+    await asyncio.sleep(1)
+    await cluster.stop_before(OperationCode.DECIDE, cluster.write(*BOTH))
+
+    assert await update(cluster, "x") == 1
+    with pytest.raises(TransactionConflictException):
+        await update(cluster, "z")
+
+
+@on_two_tables
+async def test_a_refusal_another_body_and_another_key_make_no_repeat(cluster):
+    exists = {"ConditionExpression": "attribute_exists(pk)"}
+    with pytest.raises(ConditionalCheckFailedException):
+        await update(cluster, "x", **exists)
+
+    assert await update(cluster, "x") == 1
+    assert await update(cluster, "x", **exists) == 2
+    assert await update(cluster, "x", "another key") == 3

@@ -1,0 +1,103 @@
+"""In one process a transaction is one batch, and nobody hears of it before its sync."""
+
+from __future__ import annotations
+
+import asyncio
+
+import orjson
+import pytest
+
+from stator_core.errors import (
+    InternalServerError,
+)
+from stator_core.model.formats.transaction_format import MEMO, bounds
+from stator_node.engine.transactions import memo_sweep
+from stator_node.pending import wait
+from support import virtual_time
+from support.one_node import Node, item, key, table_body
+from support.two_tables import add
+
+
+def write(node, token="t"):
+    actions = [add("Music", Key=key(sk=each)) for each in "12"]
+    return node.send("TransactWriteItems", {"TransactItems": actions, "ClientRequestToken": token})
+
+
+async def counts(node):
+    return [int(each["n"]["N"]) for each in (await node.call("Scan", TableName="Music"))["Items"]]
+
+
+async def started():
+    node = Node()
+    await node.create(table_body())
+    return node
+
+
+def test_items_and_token_are_one_synced_batch_and_the_token_lasts_ten_minutes():
+    async def run():
+        node = await started()
+        node.store.done.clear()
+        await wait(write(node))
+        ((_, _, synced),) = node.store.done
+        assert synced
+
+        node = Node(await node.crash())
+        for seconds, count in ((599, 1), (2, 2)):
+            node.clock.advance(seconds)
+            await wait(write(node))
+            assert await counts(node) == [count, count]
+
+    virtual_time.run(run())
+
+
+def test_a_replay_and_a_read_wait_for_the_sync():
+    async def run():
+        node = await started()
+        node.store.hold()
+        calls = [write(node), write(node)]
+        await asyncio.sleep(1)
+        gets = [{"Get": {"TableName": "Music", "Key": key()}}]
+        calls += [write(node), node.send("TransactGetItems", {"TransactItems": gets})]
+        await asyncio.sleep(1)
+        assert not any(each.done for each in calls)
+
+        node.store.release()
+        answers = [orjson.loads(await wait(each)) for each in calls]
+        assert answers == [{}, {}, {}, {"Responses": [{"Item": item(n=1)}]}]
+
+    virtual_time.run(run())
+
+
+def test_a_full_disk_leaves_neither_items_nor_token():
+    async def run():
+        node = await started()
+        node.store.fail_with = "No space left on device"
+        with pytest.raises(InternalServerError):
+            await wait(write(node))
+        assert await counts(node) == []
+
+        node.store.fail_with = None
+        await asyncio.sleep(2)
+        await wait(write(node))
+        assert await counts(node) == [1, 1]
+
+    virtual_time.run(run())
+
+
+def test_tokens_leave_the_disk_when_their_time_is_over(monkeypatch):
+    monkeypatch.setattr(memo_sweep, "SLICE_MEMOS", 2)
+
+    async def run():
+        node = await started()
+        sweeping = asyncio.ensure_future(memo_sweep.run_alone(node.commit, node.clock))
+        kept = []
+        for tokens in ("abcde", "f", "", "g", ""):
+            for token in tokens:
+                await wait(write(node, token))
+            node.clock.advance(400)
+            await asyncio.sleep(memo_sweep.ROUND_SECONDS + 1)
+            kept.append(len(list(node.store.cursor("transactions", *bounds(MEMO)))))
+        sweeping.cancel()
+        assert kept == [5, 1, 0, 1, 0]
+
+    virtual_time.run(run())

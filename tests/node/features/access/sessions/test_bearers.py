@@ -1,0 +1,129 @@
+"""A bearer token as a session; tests/examples/test_go_client.py shows one through the server."""
+
+import asyncio
+
+import grpc
+import pytest
+
+from stator_core.errors import (
+    AccessDeniedException,
+    ExpiredTokenException,
+    ThrottlingException,
+    UnrecognizedClientException,
+)
+from stator_node.features.access.sessions.bearers import Bearers
+from stator_node.interfaces import Caller, Origin
+from support.session_gateway import Gateway
+from support.small_table import SmallTable, running_door
+from support.web_identity import ISSUER, NUMBER, Issuer, role, role_arn, trusting_token
+
+OURS = Issuer()
+WEB = role(trusting_token())
+
+
+class Door(Gateway):
+    def __init__(self, **roles):
+        super().__init__(roles=roles, providers={ISSUER: OURS.provider()})
+        self.bearers = Bearers(self.directory, self.clock)
+        self.token = OURS.token(self.clock.now())
+
+    def call(self, role="", token=None, address="10.0.0.1", is_secure=True):
+        nobody = Caller("", NUMBER, "us-east-1", origin=Origin(address, is_secure))
+        return self.bearers.caller(token or self.token, role, nobody)
+
+
+def test_the_only_role_that_trusts_it_is_taken_and_the_verdict_is_kept():
+    door = Door(web=WEB, other=role(trusting_token("another")), keys=role())
+
+    caller = door.call()
+
+    assert caller.principal.arn == f"arn:aws:sts::{NUMBER}:assumed-role/web/shop.web"
+    assert all(door.call() is caller for _ in range(1_000))
+
+
+def test_one_of_several_must_be_named():
+    door = Door(one=WEB, two=WEB, other=role(trusting_token("another")))
+
+    assert door.call("one").principal.role_arn == role_arn("one")
+    assert door.call(role_arn("two")).principal.role_arn == role_arn("two")
+    for named, said in (("", "x-stator-role"), ("other", "Not authorized"), ("no", "Not auth")):
+        with pytest.raises(AccessDeniedException, match=said):
+            door.call(named)
+
+
+def test_a_verdict_is_for_one_address():
+    door = Door(web=role(trusting_token(IpAddress={"aws:SourceIp": "10.0.0.1/32"})))
+    door.call()
+
+    with pytest.raises(AccessDeniedException, match="no role trusts"):
+        door.call(address="10.0.0.2")
+
+
+def test_it_needs_tls_and_a_short_life():
+    door = Door(web=WEB)
+
+    with pytest.raises(UnrecognizedClientException, match="only over TLS"):
+        door.call(is_secure=False)
+    with pytest.raises(UnrecognizedClientException, match="86400 s at most"):
+        door.call(token=OURS.token(door.clock.now(), exp=door.clock.now() + 86_401))
+
+
+@pytest.mark.parametrize(
+    "roles,issuer,error",
+    [({}, OURS, AccessDeniedException), ({"web": WEB}, Issuer(), UnrecognizedClientException)],
+)
+def test_a_verdict_goes_when_the_account_changes(roles, issuer, error):
+    door = Door(web=WEB)
+    door.call()
+
+    door.declare(roles=roles, providers={ISSUER: issuer.provider()})
+
+    with pytest.raises(error):
+        door.call()
+
+
+def test_it_ends_with_the_token_wherever_the_clock_goes_next():
+    door = Door(web=WEB)
+    began = door.clock.now()
+    door.call()
+
+    for now, address in ((began + 600, "10.0.0.1"), (began, "10.0.0.1"), (began, "10.0.0.2")):
+        door.clock.set_now(now)
+        with pytest.raises(ExpiredTokenException):
+            door.call(address=address)
+
+
+def test_a_flood_of_bad_tokens_is_cut_short_and_holds_up_no_good_one():
+    door, errors = Door(web=WEB), []
+    door.call()
+
+    for _ in range(300):
+        with pytest.raises((UnrecognizedClientException, ThrottlingException)) as refused:
+            door.call(token="bad")
+        errors.append(refused.type)
+    door.declare(roles={"web": WEB}, providers={ISSUER: OURS.provider()})
+
+    assert errors[200:] == [ThrottlingException] * 100
+    assert door.call().principal.role_arn == role_arn("web")
+
+
+@pytest.mark.parametrize("has_keys,has_providers", [(True, False), (False, True), (False, False)])
+def test_a_server_without_tls_says_why_unless_it_is_open_to_all(has_keys, has_providers):
+    door = Door(web=WEB)
+    if not has_providers:
+        door.declare()
+    keys = door.access_keys if has_keys else None
+
+    async def status():
+        async with (
+            running_door(SmallTable(), keys, bearers=door.bearers) as (_, address),
+            grpc.aio.insecure_channel(address) as channel,
+        ):
+            method = channel.unary_unary("/stator.v1.DynamoDB/ListTables")
+            call = method(b"", metadata=[("authorization", f"Bearer {door.token}")])
+            return await call.code(), await call.details()
+
+    code, text = asyncio.run(status())
+
+    is_refused = code is grpc.StatusCode.UNAUTHENTICATED and "only over TLS" in text
+    assert is_refused == (has_keys or has_providers)

@@ -1,0 +1,21 @@
+"""Records against Python's own writer of CSV."""
+
+import csv
+import io
+import re
+
+from hypothesis import example, given
+from hypothesis import strategies as st
+
+from stator_node.features.backups.files.csv_records import Records
+
+
+@given(st.lists(st.lists(st.text('a ;"\r\n'), min_size=1)))
+@example([['"', "", 'a;"\r\n"'], [""], ["a", ""]])
+def test_what_was_written_is_read_wherever_the_text_is_cut(rows):
+    file = io.StringIO()
+    csv.writer(file, delimiter=";").writerows(rows)
+
+    for pieces in ([file.getvalue()], re.findall(r"\r\n|.|\n", file.getvalue())):
+        records = Records(";")
+        assert [row for piece in pieces for row in records.feed(piece, False)] == rows

@@ -1,0 +1,52 @@
+"""Client tokens, dry runs and the state of the archive."""
+
+from __future__ import annotations
+
+import asyncio
+
+from support.archived_table import away
+from support.one_node import item
+from support.restoring import LATEST, with_music
+
+
+@with_music
+async def test_a_token_gives_one_backup_and_one_restore_also_after_a_restart(music):
+    backup = {"TableName": "Music", "BackupName": "nightly", "ClientToken": "t"}
+    restore = LATEST | {"ClientToken": "t"}
+    twice = (music.call("StatorCreateBackup", **backup) for _ in range(2))
+    made, _ = await asyncio.gather(*twice, return_exceptions=True)
+    begun, again = await asyncio.gather(music.restore(**restore), music.restore(**restore))
+    await music.restart()
+    await music.check_copy()
+
+    available = made["BackupDetails"] | {"BackupStatus": "AVAILABLE"}
+    assert await music.call("StatorCreateBackup", **backup) == {"BackupDetails": available}
+    assert len((await music.call("ListBackups"))["BackupSummaries"]) == 2
+    assert begun["TargetTableId"] == again["TargetTableId"] == music.tables["Copy"].table_id
+    assert (await music.restore(**restore))["Status"] == "COMPLETED"
+    assert "Mismatch" in await music.refusal("StatorCreateBackup", **backup | {"BackupName": "abc"})
+    assert "Mismatch" in await music.refusal("StatorRestore", TargetTableName="Other", **restore)
+
+
+@with_music
+async def test_a_dry_run_judges_and_makes_nothing(music):
+    dry = LATEST | {"DryRun": True}
+    shown = await music.restore(**dry)
+
+    assert (shown["Status"], shown["TableDefinition"]["TableName"]) == ("FEASIBLE", "Copy")
+    assert (
+        list(music.tables) == ["Music"] and len(music.process.archive_manager.retained_points) == 1
+    )
+    assert "already exists" in await music.refusal("StatorRestore", TargetTableName="Music", **dry)
+    assert "Give either" in await music.refusal("StatorRestore", BackupArn=music.arn, **dry)
+
+
+@with_music
+async def test_a_store_that_is_away_is_reported_with_the_lag(music):
+    music.archive.before = away
+    await music.call("PutItem", TableName="Music", Item=item())
+    await asyncio.sleep(30)
+
+    shown = await music.call("StatorDescribeArchive")
+    assert shown["Trouble"]["Reason"] == "StoreAway" and shown["Tables"][0]["LagSeconds"] > 20
+    assert (await music.refusal("StatorListArchive")).startswith("ServiceUnavailable")

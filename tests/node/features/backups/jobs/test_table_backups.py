@@ -1,0 +1,114 @@
+"""The backup that a deletion makes: once, before the items go, and for 35 days."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from stator_node.features.backups.jobs import table_backups
+from support.archived_table import away
+from support.memory_store import at_once
+from support.one_node import item, table_body
+from support.restoring import ITEMS, with_music
+
+
+async def system_backups(music):
+    return (await music.call("ListBackups", BackupType="SYSTEM"))["BackupSummaries"]
+
+
+@with_music
+async def test_a_deletion_waits_for_the_store_through_a_crash_and_keeps_the_last_write(music):
+    music.archive.before = away
+    await music.call("DeleteTable", TableName="Music")
+    await music.call("PutItem", TableName="Music", Item=item(b=1))
+    await asyncio.sleep(10)
+    await music.restart()
+    assert "Table not found" in await music.refusal(
+        "CreateBackup", TableName="Music", BackupName="abc"
+    )
+    await asyncio.sleep(10)
+    assert music.tables["Music"].status == "DELETING"
+    music.archive.before = at_once
+    await music.until(lambda: not music.tables)
+
+    (last,) = await system_backups(music)
+    await music.restore(BackupArn=last["BackupArn"])
+    await music.check_copy(items=[*ITEMS, item(b=1)])
+
+
+@with_music
+async def test_switching_recovery_off_prevents_it_and_frees_the_deletion(music):
+    music.archive.before = away
+    await music.call("DeleteTable", TableName="Music")
+    await asyncio.sleep(10)
+    await music.set_recovery(False)
+
+    await music.until(lambda: not music.tables)
+    assert await system_backups(music) == []
+
+
+@with_music
+async def test_it_expires_after_35_days_but_a_clock_that_jumps_destroys_nothing(music):
+    await music.call("DeleteTable", TableName="Music")
+    await music.until(lambda: not music.tables)
+    (last,) = await system_backups(music)
+    assert round(last["BackupExpiryDateTime"] - last["BackupCreationDateTime"]) == 35 * 86_400
+    clock, points = music.process.clock, music.process.archive_manager.retained_points
+
+    clock.now = lambda: last["BackupExpiryDateTime"]
+    await asyncio.sleep(3_600)
+    assert await system_backups(music) == []
+    assert "not found" in await music.refusal("DescribeBackup", BackupArn=last["BackupArn"])
+    del clock.now
+    assert await system_backups(music) == [last]
+
+    clock.now = lambda: last["BackupExpiryDateTime"]
+    await asyncio.sleep(25 * 3_600)
+    assert [point.note["backup"]["BackupDetails"]["BackupArn"] for point in points.values()] == [
+        music.arn
+    ]
+
+
+@with_music
+async def test_a_backup_over_damage_says_so_and_a_deletion_makes_a_sound_one(music):
+    async def damage():
+        await music.call("PutItem", TableName="Music", Item=item(b=len(music.archive.objects)))
+        await music.call("DeleteItem", TableName="Music", Key=item())
+        await asyncio.sleep(10)
+        name = max(each for each in music.archive.objects if "/changes/" in each)
+        music.archive.objects[name] += b"!"
+        return name
+
+    name, asked = await damage(), {"TableName": "Music", "BackupName": "abc", "ClientToken": "t"}
+    await music.call("StatorCreateBackup", **asked)
+    await asyncio.sleep(10)
+    (failed,) = (await music.call("StatorDescribeArchive"))["FailedBackups"]
+    assert name in failed["Message"] and name in await music.refusal("StatorCreateBackup", **asked)
+
+    await damage()
+    await music.call("DeleteTable", TableName="Music")
+    await music.until(lambda: not music.tables)
+    (last,) = await system_backups(music)
+    await music.restore(BackupArn=last["BackupArn"])
+    await music.check_copy()
+
+
+@with_music
+async def test_a_backup_says_why_it_waits_and_fails_unless_its_table_is_being_deleted(music):
+    await music.process.create(table_body("Other"))
+    music.archive.before = away
+    await music.call("PutItem", TableName="Music", Item=item(b=1))
+    for name in ("Music", "Other"):
+        await music.call("CreateBackup", TableName=name, BackupName="late")
+    await music.call("DeleteTable", TableName="Other")
+    with pytest.MonkeyPatch.context() as shorter:
+        shorter.setattr(table_backups, "ARCHIVE_WAIT_SECONDS_MAX", 20)
+        await asyncio.sleep(45)
+
+    shown = await music.call("StatorDescribeArchive")
+    (failed,), (waiting,) = shown["FailedBackups"], shown["Jobs"]
+    assert "/Music/" in failed["BackupArn"] and "waited too long" in failed["Message"]
+    assert waiting["TableName"] == "Other" and "does not answer" in waiting["Message"]
+    await music.call("DeleteBackup", BackupArn=waiting["Id"])
+    await music.until(lambda: "Other" not in music.tables)

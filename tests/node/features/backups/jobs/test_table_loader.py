@@ -1,0 +1,173 @@
+"""A table is filled in a cluster, through splits, elections and new supervisors."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from stator_core.engine.placement.types import SplitPartition
+from stator_core.errors import ResourceNotFoundException
+from stator_core.model.keys.key_format import hash_of
+from stator_node.features.backups.jobs import restores, table_loader
+from stator_node.features.backups.jobs.item_sinks import ClusterSink
+from support import small_cluster, virtual_hosts
+from support.archived_table import away
+from support.memory_store import MemoryStore
+from support.one_node import key, table_body
+from support.restoring import ITEMS, Restoring
+from support.small_cluster import SmallCluster
+
+
+def half_filled(story):
+    async def main():
+        async with SmallCluster() as cluster:
+            music = await Restoring(cluster).make_music()
+            free = music.hold_slices(after=3)  # The first is read to try the keys.
+            await music.restore(BackupArn=music.arn)
+            (job,) = cluster.backups.jobs.running()
+            await music.until(lambda: sum(done for *_, done in job.facts["shares"]) == 2)
+            await story(cluster, music, free)
+
+    def test():
+        virtual_hosts.run(main())
+
+    return test
+
+
+@half_filled
+async def test_no_client_reaches_it_and_it_is_filled_whatever_happens(cluster, music, free):
+    table = music.tables["Copy"]
+    whole, child = (
+        cluster.view.partition_of(table.identifier, 0),
+        cluster.supervisor.next_partition_id,
+    )
+    split = SplitPartition(whole.partition_id, table.identifier, whole.epochs, 7 << 61, child)
+    assert await cluster.supervisor.carry_out(split)
+    await cluster.begin_supervisor_anew()
+    await cluster.until(lambda: cluster.has_leader(child))
+
+    assert cluster.view.tables["Copy"] == table  # as every gateway hears it
+    assert "ResourceNotFound" in await music.refusal("GetItem", TableName="Copy", Key=key())
+    leader = cluster.leader(child)
+    await leader.kill()
+    free.set()
+    await asyncio.sleep(0.5)
+    await leader.start()
+    await music.check_copy()
+    with pytest.raises(ResourceNotFoundException):
+        await ClusterSink(cluster.partition_calls).write(table, [(bytes(12), b"{}")])
+
+
+@half_filled
+async def test_it_is_not_active_before_its_global_index_is_complete(cluster, music, free):
+    async def not_yet(*_):
+        return await asyncio.sleep(0.2, False)
+
+    for pod in cluster.pods:
+        pod.node.feeder.deliver = not_yet
+    free.set()
+    await asyncio.sleep(2)
+    assert (await music.progress())["Items"] == len(ITEMS)
+    assert music.tables["Copy"].status == "CREATING"
+
+    for pod in cluster.pods:
+        del pod.node.feeder.deliver
+    await music.check_copy()
+
+
+@half_filled
+async def test_it_is_taken_away_when_the_record_of_its_job_is_lost(cluster, music, free):
+    await asyncio.sleep(1)
+    await cluster.lose_record()
+    assert music.tables["Copy"].is_being_filled
+
+    await music.until(lambda: list(music.tables) == ["Music"])
+
+
+@half_filled
+async def test_it_is_given_up_half_filled_or_before_it_has_partitions(cluster, music, free):
+    await music.restore("Early", BackupArn=music.arn)
+    for name in ("Early", "Copy"):
+        await music.call("StatorCancelRestore", TableName=name)
+    await music.ended()
+
+    assert list(music.tables) == list(cluster.view.tables) == ["Music"]
+
+
+@half_filled
+async def test_one_of_unknown_size_has_no_partitions_lacks_none_and_can_go(cluster, music, free):
+    music.archive.before = away
+    for name in ("Cancelled", "Orphan"):
+        await music.restore(name, BackupArn=music.arn, ClientToken=name)
+    await asyncio.sleep(1)
+    assert [partitions(cluster, name) for name in ("Copy", "Orphan")] == [[1, 1], [0, 0]]
+    assert "Orphan" not in cluster.supervisor.served_names()
+
+    await music.call("StatorCancelRestore", TableName="Cancelled")
+    cluster.store.write([("meta", b"job/restore/Orphan", None)], sync=True)
+    await cluster.begin_supervisor_anew()
+    await music.until(lambda: set(music.tables) == {"Music", "Copy"})
+
+
+def partitions(cluster, name):
+    table = cluster.catalog.tables[name]
+    return [len(cluster.view.leaders_of(of.identifier)) for of in (table, *table.global_indexes)]
+
+
+@pytest.mark.parametrize(
+    "items, mebibytes, count",
+    [(0, 0, 1), (99_999, 63, 1), (100_000, 1, 2), (300, 96, 4), (10**8, 21_000, 8), (1, 10**9, 64)],
+)
+def test_partitions_follow_from_the_size(items, mebibytes, count):
+    assert table_loader.partitions_for(items, mebibytes << 20) == count
+
+
+def test_a_large_one_fills_four_partitions_at_once_also_under_a_new_supervisor(monkeypatch):
+    eager = {"merges": True, "merge_rest_seconds": 0.0, "split_rest_seconds": 0.0}
+    configuration = replace(small_cluster.CONFIGURATION, **eager)
+    monkeypatch.setattr(small_cluster, "CONFIGURATION", configuration)
+    monkeypatch.setattr(table_loader, "WRITER_ITEMS", 5)
+    monkeypatch.setattr(restores, "SHARE_ITEMS", 2)
+    write, unanswered, free = ClusterSink.write, [], asyncio.Event()
+
+    async def write_and_hold(sink, table, entries):
+        await write(sink, table, entries)
+        unanswered.append([(table.identifier, hash_of(stored)) for stored, _ in entries])
+        await free.wait()
+
+    async def main():
+        async with SmallCluster() as cluster:
+            music = await Restoring(cluster).make_music()
+            await music.restore(BackupArn=music.arn)
+            for _ in range(2):
+                await music.until(lambda: len(unanswered) == 4)
+                await asyncio.sleep(1)  # Time to merge them.
+                of = cluster.view.partition_of
+                takers = [{of(*each).partition_id for each in batch} for batch in unanswered]
+                assert sum(map(len, takers)) == len(set().union(*takers)) == 4
+                assert partitions(cluster, "Copy") == [4, 4]
+                unanswered.clear()
+                await cluster.begin_supervisor_anew()
+            free.set()
+            await music.check_copy()
+
+    monkeypatch.setattr(ClusterSink, "write", write_and_hold)
+    virtual_hosts.run(main())
+
+
+def test_an_import_is_divided_by_the_size_of_its_files(monkeypatch):
+    store, rows = MemoryStore("files"), b"pk,sk\n" + b"".join(b"%d,1\n" % n for n in range(20))
+    store.buckets["files"].objects["a.csv"] = rows
+    monkeypatch.setattr(table_loader, "WRITER_BYTES", len(rows) // 2)
+
+    async def main():
+        async with SmallCluster(object_store=store) as cluster:
+            source = {"S3BucketSource": {"S3Bucket": "files"}, "InputFormat": "CSV"}
+            await cluster.execute("ImportTable", **source, TableCreationParameters=table_body())
+            await cluster.active()
+            assert partitions(cluster, "Music") == [2]
+            assert (await cluster.execute("Scan", TableName="Music"))["Count"] == 20
+
+    virtual_hosts.run(main())

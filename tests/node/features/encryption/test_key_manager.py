@@ -1,0 +1,295 @@
+"""Keys rotate, are changed, go and come back, and nothing that they have encrypted is lost."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from stator_core.errors import ValidationException
+from stator_core.model.formats.change_format import change_key
+from stator_core.model.keys import keys
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
+from stator_node.features.encryption.key_manager import REMOVAL_ROUNDS, KeyManager
+from stator_node.features.encryption.key_source import Wrapped
+from stator_node.interfaces import StorageLocked
+from stator_node.memory import MemoryItemStore
+from support.encrypted_stores import Encryption
+from support.partition_states import INDEXED, table_of
+from support.small_cluster import SmallCluster
+from support.virtual_hosts import run
+
+OWN = INDEXED.changed(name="Own", key_name="own")
+USUAL = table_of(9)
+OWN_KEY, USUAL_KEY = (keys.item_key(each, {"pk": {"S": "a"}}) for each in (OWN, USUAL))
+INDEX_KEY = OWN.global_indexes[0].identifier.to_bytes(4, "big") + OWN_KEY[4:]
+WRITES = [("items", key, b"item") for key in (OWN_KEY, USUAL_KEY, INDEX_KEY)]
+WRITES.append(("changes", change_key(OWN.identifier, 1), b"change"))
+
+
+class Folder:
+    def __init__(self, *, is_plain: bool = False) -> None:
+        self.below, self.sealing = MemoryItemStore(), Encryption()
+        self.keys = self.sealing.keys
+        first = self.below if is_plain else self.sealing(self.below)
+        for table in (OWN, USUAL):
+            Catalog(first).save(table)
+        first.write(WRITES, sync=True)
+        self.start().round()
+
+    def start(self) -> Folder:
+        self.store = self.sealing(self.below)
+        self.key_manager = KeyManager(self.store, self.keys, is_whole=False)
+        return self
+
+    def round(self) -> None:
+        run(self.key_manager.round())
+
+    def wrappers(self) -> dict[int, str | None]:
+        return {number: each.key for number, each in self.sealing.key_files.items()}
+
+    def has_all(self) -> bool:
+        return all(self.store.get_from(family, key) == value for family, key, value in WRITES)
+
+
+def test_a_table_and_its_index_are_wrapped_by_the_key_that_it_names() -> None:
+    folder = Folder()
+    assert folder.wrappers() == {FOLDER_KEY_SET: "", 3: "own", 4: "own", 9: None}
+
+    for name, wrapper in (("other", "other"), ("", None)):
+        Catalog(folder.store).save(OWN.changed(key_name=name))
+        folder.keys.away.add("own")
+        folder.round()
+
+        assert folder.wrappers() == {FOLDER_KEY_SET: "", 3: wrapper, 4: wrapper, 9: None}
+        assert folder.start().has_all()
+
+
+def test_after_a_rotation_the_old_version_is_not_needed() -> None:
+    folder = Folder()
+
+    folder.keys.versions.insert(0, "2")
+    folder.round()
+    folder.keys.versions.pop()
+
+    assert folder.key_manager.progress().versions == {"": ["2"], "own": ["2"]}
+    assert folder.start().has_all()
+
+
+def test_a_key_that_takes_the_place_of_the_right_one_wraps_nothing() -> None:
+    folder = Folder()
+    before = dict(folder.sealing.key_files)
+
+    folder.keys.versions = ["wrong"]
+    folder.round()
+
+    assert (folder.sealing.key_files, set(folder.key_manager.away)) == (before, {"", "own"})
+    folder.keys.versions = ["1"]
+    folder.round()
+    assert not folder.key_manager.away
+
+
+def test_a_wrapping_that_does_not_unwrap_is_not_stored() -> None:
+    folder = Folder()
+    before = dict(folder.sealing.key_files)
+    folder.keys.versions.insert(0, "2")
+    folder.keys.wrap = lambda *_: Wrapped("2", bytes(32))
+
+    folder.round()
+
+    assert folder.sealing.key_files == before
+
+
+def test_a_key_that_is_away_at_the_start_locks_its_table_alone() -> None:
+    folder = Folder()
+    folder.keys.away.add("own")
+    store = folder.start().store
+
+    assert not folder.key_manager.refusal(OWN).briefly
+    assert (folder.key_manager.refusal(USUAL), store.get(USUAL_KEY)) == (None, b"item")
+    for family, key, _ in (WRITES[0], *WRITES[2:]):
+        with pytest.raises(StorageLocked):
+            store.get_from(family, key)
+        with pytest.raises(StorageLocked):
+            store.cursor(family, key[:4], key + b"\0").take(1)
+        with pytest.raises(StorageLocked):
+            store.write([(family, key, b"other")], sync=True)
+
+    folder.keys.away.clear()
+    folder.round()
+    assert folder.key_manager.refusal(OWN) is None
+    assert folder.has_all()
+
+
+def test_a_table_can_be_deleted_without_its_key() -> None:
+    folder = Folder()
+    folder.keys.away.add("own")
+    store = folder.start().store
+
+    store.delete_range("items", OWN_KEY[:4], USUAL_KEY[:4])
+    Catalog(store).remove("Own")
+    folder.round()
+
+    assert ([*store.cursor("items", b"", b"\xff")], folder.key_manager.away) == (
+        [(USUAL_KEY, b"item")],
+        {},
+    )
+
+
+@pytest.mark.parametrize(
+    "family, key",
+    [
+        ("items", OWN_KEY),
+        ("indexes", OWN_KEY),
+        ("changes", change_key(OWN.identifier, 1)),
+        ("expiries", OWN.identifier.to_bytes(8, "big") + bytes(8) + OWN_KEY),
+        ("log", OWN.identifier.to_bytes(8, "big") + b"E" + bytes(8)),
+        ("transactions", b"memo/" + OWN_KEY[:12] + b"token"),
+        ("transactions", b"tombstone/" + OWN_KEY),
+    ],
+)
+def test_a_deleted_table_s_keys_go_with_its_last_entry_once_that_is_durable(family, key) -> None:
+    folder = Folder()
+
+    def rings_left(*, is_synced: bool = True) -> set[int]:
+        async def sync() -> bool:
+            return is_synced
+
+        async def rounds() -> None:
+            for _ in range(REMOVAL_ROUNDS[-1]):
+                await folder.key_manager.remove_unused(sync)
+
+        run(rounds())
+        return folder.wrappers().keys() - {FOLDER_KEY_SET}
+
+    folder.store.write([(*each[:2], None) for each in WRITES], sync=True)
+    assert rings_left() == {3, 4, 9}
+    folder.store.write([(family, key, b"left")], sync=True)
+    Catalog(folder.store).remove("Own")
+    folder.start()
+    assert (rings_left(), folder.store.get_from(family, key)) == ({3, 9}, b"left")
+
+    folder.store.write([(family, key, None)], sync=False)
+    assert rings_left(is_synced=False) == {3, 9}
+    assert rings_left() == {9}
+    folder.store.write([(family, key, b"back")], sync=True)  # as a replica that returns
+    assert folder.start().store.get_from(family, key) == b"back"
+
+
+def test_a_migration_passes_over_a_locked_table_and_comes_back_to_it() -> None:
+    folder = Folder(is_plain=True)
+    folder.store.write(WRITES[:1], sync=True)
+    folder.below.write([("items", OWN_KEY + b"more", b"item")], sync=True)
+    folder.round()
+    folder.keys.away.add("own")
+    folder.start()
+
+    for _ in range(9):
+        folder.store.move()
+    progress = folder.key_manager.progress()
+    assert (progress.stage, progress.plain_tables) == ("sealing", [OWN.identifier])
+
+    folder.keys.away.clear()
+    folder.round()
+    while folder.store.plain:
+        folder.store.move()
+    assert folder.key_manager.progress().stage == "purging"
+    assert folder.has_all()
+
+
+class SealedPods:
+    """The pods of a small cluster, each with an encrypted store and a key manager."""
+
+    def __init__(self, cluster: SmallCluster) -> None:
+        self.cluster = cluster
+        self.below = {pod.node_id: pod.store for pod in cluster.pods}
+        self.sealings = {pod.node_id: Encryption(pod.node_id) for pod in cluster.pods}
+        self.stewards: dict[str, KeyManager] = {}
+        for pod in cluster.pods:
+            self._seal(pod)
+
+    def _seal(self, pod) -> None:
+        sealing, below = self.sealings[pod.node_id], self.below[pod.node_id]
+        pod.store = sealing(below)
+        pod.store.lose_power = below.lose_power
+        pod.keys = self.stewards[pod.node_id] = KeyManager(pod.store, sealing.keys, is_whole=True)
+
+    async def restart(self, *pods) -> None:
+        for pod in pods:
+            await pod.kill()
+            self._seal(pod)
+            await pod.start()
+        await asyncio.sleep(1)
+
+    async def move_key(self, *pods, is_away: bool) -> None:
+        for pod in pods:
+            self.sealings[pod.node_id].keys.away = {"own"} if is_away else set()
+            await self.stewards[pod.node_id].round()
+
+
+def test_replicas_wait_for_their_key_and_are_not_rebuilt(caplog) -> None:
+    async def story() -> None:
+        cluster = SmallCluster()
+        encrypted, pods = SealedPods(cluster), cluster.pods
+        async with cluster:
+            for name in ("Own", "Usual"):
+                await cluster.create_table(name)
+            cluster.catalog.save(cluster.catalog.tables["Own"].changed(key_name="own"))
+            await cluster.until(
+                lambda: all(it.partitions[1].state.table.key_name == "own" for it in pods)
+            )
+            await put(cluster, "Own", "a")
+            await encrypted.move_key(*pods, is_away=False)
+
+            leader = cluster.leader()
+            await encrypted.move_key(leader, is_away=True)  # From one node: the others serve.
+            assert await names(cluster, "Own") == {"a"}
+            await encrypted.restart(leader)
+            await put(cluster, "Own", "b")
+            assert leader.partitions[1].stopped
+            assert await names(cluster, "Own") == {"a", "b"}
+
+            await encrypted.move_key(*pods, is_away=True)
+            await is_refused(cluster)
+            await encrypted.restart(*pods)
+            await is_refused(cluster)
+            await asyncio.sleep(5)
+
+            await encrypted.move_key(*pods, is_away=False)
+            await put(cluster, "Own", "c")
+            assert await names(cluster, "Own") == {"a", "b", "c"}
+            await cluster.until(lambda: len({it.partitions[1].log.applied for it in pods}) == 1)
+
+            await encrypted.move_key(leader, is_away=True)
+            await encrypted.restart(leader)
+            await cluster.execute("DeleteTable", TableName="Own")
+            await cluster.until(lambda: not any(1 in it.partitions for it in pods))
+            for pod in pods:
+                assert not pod.store.cursor("log", bytes(7) + b"\1E", bytes(7) + b"\1F").take(1)
+
+    run(story())
+
+    assert not [each for each in caplog.messages if "rebuilt" in each or "damage" in each]
+
+
+async def put(cluster: SmallCluster, table: str, name: str) -> None:
+    await cluster.execute("PutItem", TableName=table, Item={"pk": {"S": name}})
+
+
+async def names(cluster: SmallCluster, table: str, *, strong: bool = True) -> set[str]:
+    found = await cluster.execute("Scan", TableName=table, ConsistentRead=strong)
+    return {each["pk"]["S"] for each in found["Items"]}
+
+
+async def is_refused(cluster: SmallCluster) -> None:
+    for asked in (
+        names(cluster, "Own"),
+        names(cluster, "Own", strong=False),
+        put(cluster, "Own", "x"),
+    ):
+        with pytest.raises(
+            ValidationException, match=r"KMS key disabled error: .*/own is disabled"
+        ):
+            await asked
+    await put(cluster, "Usual", "a")

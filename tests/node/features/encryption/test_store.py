@@ -1,0 +1,274 @@
+"""An encrypted store answers as a plain one does: also amid a migration, and after a power cut."""
+
+from __future__ import annotations
+
+import itertools
+import random
+from pathlib import Path
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from xxhash import xxh3_64_digest
+
+from stator_core.model.formats.log_format import LogDamaged, entry_key
+from stator_core.model.keys.key_format import Layout, successor
+from stator_core.model.tables.table import KeyAttribute
+from stator_node.engine.storage.queued_store import QueuedStore
+from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.features.encryption import key_layout, store, walk
+from stator_node.features.encryption.key_layout import ENCRYPTED
+from stator_node.interfaces import FAMILIES, StorageDamaged, StorageFailed
+from stator_node.memory import MemoryItemStore
+from support.encrypted_stores import Encryption
+
+END = b"\xff" * 9
+S, N, B, R = (KeyAttribute(*each) for each in (("s", "S"), ("n", "N"), ("b", "B"), ("r", "S")))
+TABLE = Layout(1, (S,), (R,))
+ITEMS = [
+    {"s": {"S": s}, "n": {"N": n}, "b": {"B": b}, "r": {"S": r}}
+    for s, n, b in (
+        ("hidden", "7", "AAE="),
+        ("hidden\0", "-0.5", "AQ=="),
+        ("\2hidden", "0", "/w=="),
+    )
+    for r in ("a", "a\0", "ab", "b", "c", "d", "e")
+]
+
+
+def keys_of(*layouts: Layout) -> list[bytes]:
+    return sorted({layout.key(item) for layout in layouts for item in ITEMS})
+
+
+# The last ones have an item's hash, and are other partition keys.
+IN_ITEMS = keys_of(TABLE, Layout(2, (N,), ()), Layout(3, (B, S, N), (R, S)))
+IN_ITEMS += [TABLE.key(ITEMS[0])[:12] + each for each in (b"", b"h", b"hidden", b"z\0\1a")]
+LOCAL = [Layout(1, (S,), (R, R), index) for index in (4, 5, 6)]
+KEYS = [
+    *(("items", key) for key in IN_ITEMS),
+    *(("indexes", key) for key in keys_of(*LOCAL, Layout(1, (S,), (), 0), Layout(3, (B, N), (R,)))),
+    *(("expiries", bytes(15) + at + key) for at in (b"\1", b"\2") for key in keys_of(TABLE)[::2]),
+    *(("transactions", kind + key) for kind in (b"lock/", b"tombstone/") for key in IN_ITEMS[::3]),
+    *(("transactions", b"memo/" + key[:12] + b"name") for key in IN_ITEMS[::9]),
+    *((family, entry_key(1, index)) for family in ("log", "changes") for index in range(5)),
+    *(("meta", key) for key in (b"identifiers", b"job/1", b"job/2")),
+]
+
+
+def bound_near(key: bytes, chance: random.Random) -> bytes:
+    cut = key[: chance.randint(1, len(key))]
+    return chance.choice((key, key + b"\0", cut, cut, successor(cut), b"", END))
+
+
+def some_range(chance: random.Random) -> tuple[str, bytes, bytes]:
+    family, key = chance.choice(KEYS)
+    other = chance.choice((key, chance.choice([each for of, each in KEYS if of == family])))
+    return family, *sorted((bound_near(key, chance), bound_near(other, chance)))
+
+
+def some_writes(chance: random.Random, count: int) -> list:
+    return [
+        (*each, chance.choice((None, b"", b"value", b"value %d" % chance.randrange(99))))
+        for each in chance.choices(KEYS, k=count)
+    ]
+
+
+def content(of) -> dict:
+    return {family: [*of.cursor(family, b"", END)] for family in FAMILIES}
+
+
+def compare(sealed, plain, chance: random.Random) -> None:
+    family, key = chance.choice(KEYS)
+    assert sealed.get_from(family, key) == plain.get_from(family, key)
+    assert sealed.get(key) == plain.get(key)
+    for reverse in (False, True):
+        family, start, end = some_range(chance)
+        found = [*sealed.cursor(family, start, end, reverse=reverse)]
+        if family in ("meta", "transactions"):  # They are one column of RocksDB's.
+            found = [each for each in found if (family, each[0]) in KEYS]
+        assert found == [*plain.cursor(family, start, end, reverse=reverse)]
+
+
+@pytest.fixture(autouse=True)
+def _small_steps(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(walk, "FIRST_ENTRIES", 2)
+    monkeypatch.setattr(walk, "ENTRIES_MAX", 8)
+    monkeypatch.setattr(store, "MOVED_ENTRIES", 15)
+
+
+STEPS = st.lists(st.sampled_from(("write", "move", "move", "range", "cut", "hold")), min_size=8)
+
+
+@settings(max_examples=30)
+@given(st.integers(0, 2**32), st.booleans(), STEPS)
+def test_it_answers_as_a_plain_store(seed: int, is_brought_over: bool, steps: list[str]) -> None:
+    chance, sealing = random.Random(seed), Encryption(seed)
+    plain, below = MemoryItemStore(), MemoryItemStore()
+    first = some_writes(chance, 400)
+    plain.write(first, sync=True)
+    (below if is_brought_over else sealing(below)).write(first, sync=True)
+    encrypted, held = sealing(below), []
+    for step in steps:
+        if step == "write":
+            writes, sync = some_writes(chance, 20), chance.random() < 0.5
+            for each in (encrypted, plain):
+                each.write(writes, sync=sync)
+        elif step == "move" and encrypted.plain:
+            encrypted.move()
+        elif step == "range":
+            deleted = some_range(chance)
+            for each in (encrypted, plain):
+                each.delete_range(*deleted)
+                each.sync()
+        elif step == "cut":
+            below.lose_power()
+            plain.lose_power()
+            encrypted = sealing(below)
+        elif step == "hold":
+            walked = some_range(chance)
+            held.append((encrypted.cursor(*walked), plain.cursor(*walked)))
+        for _ in range(3):
+            compare(encrypted, plain, chance)
+
+    assert content(encrypted) == content(plain)
+    assert all([*ours] == [*theirs] for ours, theirs in held)
+
+
+def test_a_power_cut_after_any_batch_of_a_migration_loses_nothing() -> None:
+    writes = [(family, key, b"value " + key) for family, key in KEYS]
+    for kept in itertools.count():
+        below, sealing = MemoryItemStore(), Encryption()
+        below.write(writes, sync=True)
+        before, encrypted = content(below), sealing(below)
+        for _ in range(kept):
+            encrypted.move()
+        was_last = not encrypted.plain
+        below.sync()
+        while encrypted.plain:
+            encrypted.move()
+
+        below.lose_power()
+        encrypted = sealing(below)
+
+        assert content(encrypted) == before
+        while encrypted.plain:
+            assert encrypted.move()
+        assert content(encrypted) == before
+        assert not any(below.cursor(family, b"", ENCRYPTED).take(1) for family in FAMILIES)
+        if was_last:
+            break
+    assert kept > 10
+
+
+def test_moves_that_a_reopening_has_undone_are_made_again() -> None:
+    below = MemoryItemStore()
+    below.write([("items", IN_ITEMS[0], b"value")], sync=True)
+    encrypted = Encryption()(below)
+    encrypted.move()
+
+    below.lose_power()
+    encrypted.reopen()
+
+    assert encrypted.get(IN_ITEMS[0]) == b"value"
+    assert encrypted.plain_tables() == [1]
+
+
+def test_it_answers_alike_over_the_queue_of_a_pod(tmp_path: Path) -> None:
+    chance, plain = random.Random(1), MemoryItemStore()
+    database = RocksItemStore(tmp_path, buffered_log=True)
+    below = QueuedStore(database)
+    first = some_writes(chance, 400)
+    for each in (below, plain):
+        each.write(first, sync=False)
+    encrypted = Encryption()(below)
+    for _ in range(7):
+        with below._turn:  # As while a sync is under way: all of this is queued.
+            for _ in range(4):
+                writes, deleted = some_writes(chance, 30), some_range(chance)
+                for each in (encrypted, plain):
+                    each.write(writes, sync=False)
+                    if deleted[0] in ("items", "indexes", "expiries") and len(deleted[1]) > 9:
+                        each.delete_range(*deleted)
+                if encrypted.plain:
+                    encrypted.move()
+                for _ in range(12):
+                    compare(encrypted, plain, chance)
+        below.sync()
+        for _ in range(40):
+            compare(encrypted, plain, chance)
+
+    assert not encrypted.plain
+    assert all(encrypted.get_from(*each) == plain.get_from(*each) for each in KEYS)
+    encrypted.close()
+
+
+def test_partition_keys_of_one_hash_keep_their_order(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(key_layout, "xxh3_64_digest", lambda _: bytes(8))
+    keys = [bytes(12) + b"%d\0\1%02d" % (key, at) for key in range(9) for at in range(20)]
+    encrypted = Encryption()(MemoryItemStore())
+
+    encrypted.write([("items", key, b"") for key in keys], sync=False)
+
+    assert [key for key, _ in encrypted.cursor("items", keys[7], keys[-7])] == keys[7:-7]
+    assert [key for key, _ in encrypted.cursor("items", b"", END, reverse=True)] == keys[::-1]
+
+
+@pytest.mark.parametrize("hashed", [(S,), (N,), (B,), (N, S), (S, B, N, R)])
+@pytest.mark.parametrize("index", [None, 9])
+def test_the_partition_key_is_found_without_a_descriptor(hashed: tuple, index: int | None) -> None:
+    layout = Layout(1, hashed, (R, S), index)
+    for item in ITEMS:
+        end = key_layout.partition_key_end("indexes" if index else "items", layout.key(item), 12)
+
+        assert layout.key(item)[:end] == layout.collection([item[each.name] for each in hashed])
+
+
+def test_values_and_partition_keys_do_not_show_below() -> None:
+    below, key = MemoryItemStore(), TABLE.key(ITEMS[3])
+    below.write([("items", IN_ITEMS[-1], b"")], sync=True)  # So it is amid a migration.
+    heads = {"items": b"", "expiries": bytes(16), "transactions": b"lock/"}
+    writes = [(family, head + key, b"hidden") for family, head in heads.items()]
+    writes += [("indexes", LOCAL[0].key(ITEMS[3]), b"hidden"), ("meta", b"job/1", b"hidden")]
+
+    Encryption()(below).write([*writes, ("items", TABLE.key(ITEMS[9]), None)], sync=False)
+
+    assert len(below._unsynced) == 6
+    assert "hidden" not in repr((below._unsynced, content(below)))
+    assert below._unsynced[0][1].startswith(ENCRYPTED + key[:4] + xxh3_64_digest(b"Shidden\0\1"))
+
+
+@pytest.mark.parametrize("family, error", [("items", StorageDamaged), ("log", LogDamaged)])
+def test_a_value_that_is_changed_or_misplaced_is_damaged(family: str, error: type) -> None:
+    below, (one, other) = MemoryItemStore(), keys_of(TABLE)[:2]
+    encrypted = Encryption()(below)
+    encrypted.write([(family, one, b"1"), (family, other, b"2")], sync=True)
+    (stored, value), (_, others) = below.cursor(family, b"", END)
+    flipped = [value[:at] + bytes([value[at] ^ 1]) + value[at + 1 :] for at in range(len(value))]
+
+    for wrong in (others, b"", value[:20], *flipped):
+        below.write([(family, stored, wrong)], sync=False)
+        with pytest.raises(error):
+            encrypted.get_from(family, one)
+
+
+def test_a_walk_that_has_met_damage_does_not_seem_to_end() -> None:
+    below = MemoryItemStore()
+    encrypted = Encryption()(below)
+    encrypted.write([("items", IN_ITEMS[0], b"1")], sync=True)
+    ((stored, value),) = below.cursor("items", b"", END)
+    below.write([("items", stored[:25] + b"?" + stored[26:], value)], sync=True)
+    cursor = encrypted.cursor("items", b"", END)
+
+    for _ in range(2):
+        with pytest.raises(StorageFailed, match="is not what was sealed"):
+            cursor.take(1)
+
+
+def test_items_whose_data_key_is_gone_are_not_taken_for_absent() -> None:
+    below, sealing = MemoryItemStore(), Encryption()
+    sealing(below).write([("items", IN_ITEMS[0], b"1")], sync=True)
+
+    del sealing.key_files[1]
+
+    with pytest.raises(StorageDamaged, match="keys/1 is missing"):
+        sealing(below)

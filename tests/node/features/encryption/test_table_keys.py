@@ -1,0 +1,113 @@
+"""Selecting a table's key, and a key that is away, at a node in memory."""
+
+from __future__ import annotations
+
+import pytest
+
+from stator_core.errors import ValidationException
+from stator_core.model.tables.encryption import INACCESSIBLE
+from stator_node.engine.object_store.keyring import make_keys
+from stator_node.engine.storage.records import Records
+from stator_node.features.encryption.file_key_source import FileKeySource
+from stator_node.features.encryption.table_keys import AWAY, STARTING_SECONDS, TableKeys
+from support import virtual_time
+from support.one_node import Node
+from support.table_bodies import create_body
+
+NAME = create_body()["TableName"]
+
+
+def sse(key):
+    return {"SSESpecification": {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": key}}
+
+
+def with_keys(node, folder, nodes, own=((), ())):
+    make_keys(folder / "key.orders")
+    records = Records(node.store, AWAY, node.life.storage_failed)
+    source = FileKeySource(folder / "key")
+    node.life.keys = TableKeys(
+        source, node.catalog, records, node.clock, lambda: own, lambda: nodes
+    )
+    return lambda: node.life.keys.round(node.life.save)
+
+
+async def described(node):
+    return (await node.call("DescribeTable", TableName=NAME))["Table"]
+
+
+def test_a_key_that_two_nodes_lack_is_away_with_one_date_over_a_restart(tmp_path):
+    async def story():
+        node, nodes = Node(), {"a": {"away": {"orders": ""}, "versions": {}}, "b": None}
+        look = with_keys(node, tmp_path, nodes)
+        await node.create(create_body(**sse("alias/orders")))
+        look()
+        well = await described(node)
+        assert well["TableStatus"] == "ACTIVE"
+
+        nodes["b"], since = nodes["a"], node.clock.now()
+        look()
+        node.clock.advance(60)
+        node = Node(await node.crash(), clock=node.clock)
+        look = with_keys(node, tmp_path, {})  # No node is heard yet.
+        look()
+        shown = await described(node)
+        assert shown["TableStatus"] == INACCESSIBLE
+        assert shown["SSEDescription"]["InaccessibleEncryptionDateTime"] == since
+        for name in (NAME, shown["TableArn"]):
+            with pytest.raises(ValidationException, match="key/orders is disabled"):
+                await node.call("Scan", TableName=name)
+
+        node.clock.advance(STARTING_SECONDS)
+        look()
+        assert await described(node) == well
+        await node.call("Scan", TableName=NAME)
+
+    virtual_time.run(story())
+
+
+def test_a_key_that_was_away_stays_so_while_it_fails_and_nodes_that_unwrap_know_better(tmp_path):
+    async def story():
+        node, nodes, away, failing = Node(), {}, set(), set()
+        look = with_keys(node, tmp_path, nodes, (away, failing))
+        await node.create(create_body(**sse("alias/orders")))
+        node.clock.advance(STARTING_SECONDS)
+
+        async def is_away():
+            look()
+            return (await described(node))["TableStatus"] == INACCESSIBLE
+
+        failing.add("orders")
+        assert not await is_away()
+        away.add("orders")
+        assert await is_away()
+        away.clear()  # as after a restart
+        assert await is_away()
+        away.add("orders")
+        nodes["a"] = nodes["b"] = {"away": {}, "versions": {"orders": ["1"]}}
+        assert not await is_away()
+
+    virtual_time.run(story())
+
+
+def test_a_key_named_before_encryption_is_the_default_until_it_is_named_again(tmp_path):
+    async def story():
+        node = Node()
+        await node.create(create_body(**sse("orders")))
+        named = (await described(node))["SSEDescription"]["KMSMasterKeyArn"]
+        with_keys(node, tmp_path, {})()
+        assert node.catalog.tables[NAME].key_name == ""
+        assert (await described(node))["SSEDescription"]["KMSMasterKeyArn"] != named
+
+        (tmp_path / "key.emptied").touch()
+        for key, words in (("other", "does not exist"), ("emptied", "is disabled")):
+            with pytest.raises(ValidationException, match=words):
+                await node.call("UpdateTable", TableName=NAME, **sse(key))
+        assert node.catalog.tables[NAME].sse == sse("orders")["SSESpecification"]
+
+        await node.call("UpdateTable", TableName=NAME, **sse(named))
+        await node.rest()
+        assert node.catalog.tables[NAME].key_name == "orders"
+        await node.call("UpdateTable", TableName=NAME, SSESpecification={"Enabled": False})
+        assert node.catalog.tables[NAME].key_name is None
+
+    virtual_time.run(story())

@@ -1,0 +1,114 @@
+"""A request is answered by the Region that its signature names."""
+
+import asyncio
+
+import orjson
+import pytest
+
+from stator_core import errors
+from stator_core.services import ServiceError
+from stator_node.features.global_tables.links.forwarding import Forwarding
+from stator_node.features.global_tables.links.protocol import Call
+from stator_node.interfaces import Caller
+from stator_node.pending import as_pending, wait
+from support.region_link import HOST, open_link
+from support.virtual_hosts import run
+
+
+class Telling:
+    operations = frozenset({"PutItem"})
+
+    def __init__(self, place):
+        self.place = place
+
+    def execute(self, operation, body, caller):
+        return orjson.dumps({"place": self.place, operation: body, "caller": caller}, default=list)
+
+
+def door_of_eu(border, known_to_us=("eu",)):
+    border.handle = Forwarding(Telling("us"), "us", "2", dict.fromkeys(known_to_us), None).serve
+    door = Forwarding(Telling("eu"), "eu", "1", {"us": border.endpoint}, border.calls)
+
+    async def put(region, **body):
+        answer = door.execute("PutItem", body, Caller("key", "1", region, "door:1", "call"))
+        return orjson.loads(await wait(as_pending(answer)))
+
+    return put
+
+
+@pytest.mark.parametrize(
+    "signed, place, account", [("eu", "eu", "1"), ("us", "us", "2"), ("local", "eu", "1")]
+)
+def test_the_signature_chooses_the_region_and_other_names_stay_here(signed, place, account):
+    async def story():
+        async with open_link() as link:
+            answer = await door_of_eu(link)(signed, a=1)
+            assert Caller(**answer.pop("caller")) == Caller("key", account, place, "door:1", "call")
+            assert answer == {"place": place, "PutItem": {"a": 1}}
+
+    run(story())
+
+
+def test_iam_is_answered_where_it_was_asked_and_never_for_another_region():
+    async def story():
+        door = Forwarding(Telling("eu"), "eu", "1", {"us": "us:1"}, None, is_strict=True)
+        for signed in ("us", "nowhere"):
+            answer = door.execute("iam:ListUsers", {}, Caller("key", "1", signed))
+            assert orjson.loads(answer)["place"] == "eu"
+        texts = dict.fromkeys(("access_key", "endpoint", "invocation"), "")
+        with pytest.raises(errors.ValidationException, match="cannot be read"):
+            await door.serve("us", orjson.dumps({"operation": "iam:ListUsers", "body": {}} | texts))
+
+    run(story())
+
+
+def test_an_error_of_another_service_comes_back_with_its_code_and_status():
+    async def refuse(*_):
+        raise ServiceError("ResourceNotFound", "no alarm", "Code", 404)
+
+    async def story():
+        async with open_link() as link:
+            put, link.handle = door_of_eu(link), refuse
+            with pytest.raises(ServiceError, match="no alarm") as raised:
+                await put("us")
+            assert (raised.value.code, raised.value.status) == ("Code", 404)
+
+    run(story())
+
+
+def test_a_write_whose_link_breaks_gets_500_and_is_not_sent_again():
+    async def story():
+        async with open_link() as link:
+            put, link.handle = door_of_eu(link), link.stall
+            writing = asyncio.create_task(put("us"))
+            await asyncio.sleep(1)
+            await link.port.stop()
+            with pytest.raises(errors.InternalServerError, match="may or may not"):
+                await writing
+            with pytest.raises(errors.ServiceUnavailable):
+                await put("us")
+            await link.port.start(HOST, link.number)
+            await asyncio.sleep(20)
+            assert len(link.taken) == 1
+
+    run(story())
+
+
+def test_a_region_serves_only_the_clients_of_those_that_its_flag_names():
+    async def story():
+        async with open_link() as link:
+            with pytest.raises(errors.AccessDeniedException, match="do not name eu"):
+                await door_of_eu(link, known_to_us=())("us")
+
+    run(story())
+
+
+def test_what_cannot_be_written_or_read_is_refused():
+    async def story():
+        async with open_link() as link:
+            with pytest.raises(errors.ValidationException, match="Nesting"):
+                await door_of_eu(link)("us", a=orjson.loads("[" * 300 + "]" * 300))
+            with pytest.raises(errors.ValidationException, match="cannot be read"):
+                await link.send(b'{"operation":1}', call=Call.CLIENT)
+
+    run(story())

@@ -1,0 +1,102 @@
+"""Peers that are slow, wrong, newer or lost are reported, and harm nobody."""
+
+import asyncio
+
+import pytest
+
+from stator_core.model.replicas.agreement import Agreement
+from stator_core.model.samples import series, value
+from stator_core.sdk_metrics import page
+from support.slow_disk import SlowDisk
+from support.virtual_regions import in_regions, linked, refusal, together
+
+
+def adding(region, facts):
+    async def answer(*message):
+        told = await region.tables.receive(*message)
+        told["tables"]["Music"] |= {"facts": facts, "news": 1}
+        return told | {"news": 1}
+
+    return answer
+
+
+@in_regions
+async def test_a_silent_peer_holds_up_no_other(west, east, south):
+    await linked(west, east, south)
+    east.answers = lambda *_: asyncio.sleep(999)
+    await asyncio.sleep(9)
+    await west.call("UpdateTable", SSESpecification={"Enabled": True})
+    await asyncio.sleep(0.2)
+    assert south.table.sse
+    assert await west.problems() == {"east": "Unreachable"}
+    assert 'stator_replication_link_up{region="east"} 0' in page(west.tables.families())
+
+
+@in_regions
+async def test_rubbish_changes_nothing_and_news_is_handed_on(west, east):
+    await linked(west, east)
+    await asyncio.sleep(2)
+    before, late = west.table, 2**60
+    for facts in (7, {"a": 1}, {"member:x": [0, "", {}]}, {"read:": [late, "", "many"]}):
+        east.answers = adding(east, facts)
+        await asyncio.sleep(1.2)
+        assert await west.problems() == {"east": "BadAnswer"}
+    assert "cannot be read" in await refusal(west.tables.receive("east", {"tables": {"Music": 1}}))
+    assert "in use" in await refusal(west.tables.receive("west", {}))
+    assert west.table is before
+    east.answers = adding(east, {"colour": [1, "", "red"]})
+    await asyncio.sleep(2)
+    assert (await west.problems(), Agreement.of(east.table).get("colour")) == ({}, "red")
+
+
+@in_regions
+async def test_what_a_region_lacks_is_reported_once_a_minute(west, east):
+    await linked(west, east)
+    east.cut = {"west"}
+    await west.put("b")
+    await west.put("c")
+    await asyncio.sleep(4)
+
+    named = series("PendingReplicationCount", TableName="Music", ReceivingRegion="east")
+    assert [list(west.tables.samples()) for _ in range(2)] == [[(named, value(2))], []]
+    west.skew = 60
+    assert len(list(west.tables.samples())) == 1
+
+
+@in_regions
+async def test_skew_is_said_and_stops_nothing(west, east, caplog):
+    east.skew = 0.4
+    await linked(west, east)
+    assert await west.problems() == {}
+    east.skew = 3
+    await east.put("b")
+    await asyncio.sleep(3)
+    assert (await west.problems(), await west.held()) == ({"east": "ClockSkew"}, "ab")
+    assert caplog.text.count("Region east differs from this one by 3.0 s") == 1
+    assert float(page(west.tables.families()).split()[-1]) == pytest.approx(3, abs=0.01)
+
+
+@in_regions
+async def test_a_region_that_returns_empty_is_given_up_and_added_again(west, east):
+    await linked(west, east)
+    await east.crash(put_back=SlowDisk())
+    await asyncio.sleep(2)
+    assert await west.problems() == {"east": "ReplicaMissing"}
+    assert "give it up" in await refusal(west.change("Delete", "east"))
+    await west.steer("GIVE_UP", "east")
+    await west.change("Create", "east")
+    await together(west, east)
+    assert await east.held() == "a"
+
+
+@in_regions
+async def test_of_two_that_give_each_other_up_the_third_believes_one(west, east, south):
+    await linked(west, east, south)
+    east.cut = {"west", "south"}
+    await east.steer("GIVE_UP", "west")
+    await west.steer("GIVE_UP", "east")
+    await together(west, south)
+    east.cut = set()
+    await together(east)
+    await asyncio.sleep(2)
+    await together(west, south)
