@@ -89,7 +89,7 @@ kubernetes-programs: setup kubernetes-packages ## fetch and build ahead what tes
 kubernetes-packages: # what a cluster of one's own needs of the machine's packages
 	@tests/kubernetes/packages.sh
 
-check: setup ## what CI wants of the source: style, types, walls, tidiness
+check: setup ## what CI wants of the source: style, types, import rules, tidiness
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy

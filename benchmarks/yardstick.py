@@ -189,7 +189,7 @@ def prefix(table: str, hash_value: dict[str, str]) -> bytes:
     return b"%s\0%b%s\0" % (table.encode(), xxhash.xxh3_64_digest(value), value)
 
 
-class Door(asyncio.Protocol):
+class Endpoint(asyncio.Protocol):
     """One connection: bytes to requests, and answers to bytes."""
 
     def __init__(self, items: Items, signatures: Signatures) -> None:
@@ -234,7 +234,7 @@ async def serve(folder: str, port: int, signatures: Signatures) -> None:
     database = Rdict(folder, options)
     loop = asyncio.get_running_loop()
     items = Items(database, GroupCommit(database, loop))
-    server = await loop.create_server(lambda: Door(items, signatures), "127.0.0.1", port)
+    server = await loop.create_server(lambda: Endpoint(items, signatures), "127.0.0.1", port)
     await server.serve_forever()
 
 

@@ -29,7 +29,7 @@ import uvloop
 from rocksdict import Options, Rdict, WriteBatch
 
 from servers import free_port
-from yardstick import SWITCH_SECONDS, Door, Items, Signatures
+from yardstick import SWITCH_SECONDS, Endpoint, Items, Signatures
 
 LENGTH = Struct(">I")
 OPERATION = Struct(">QIH")  # request id, bytes of the value, bytes of the key; both follow
@@ -309,7 +309,7 @@ async def serve_gateway(port: int, ports: list[int], signatures: Signatures) -> 
     loop = asyncio.get_running_loop()
     items = RemoteItems()
     items.leader = await connect(ports[0], items.answered)
-    server = await loop.create_server(lambda: Door(items, signatures), "127.0.0.1", port)
+    server = await loop.create_server(lambda: Endpoint(items, signatures), "127.0.0.1", port)
     await server.serve_forever()
 
 

@@ -23,11 +23,11 @@ WRITE_MUCH_SECONDS = 60.0
 @contextmanager
 def under_load(zones: Zones, folder: Path, seed: int) -> Iterator[Load]:
     """Clients at work; at the end their history is checked, and the replicas are compared."""
-    doors = [
+    endpoints = [
         *(HttpApiClient(lambda: f"127.0.0.1:{zones.port}") for _ in range(HTTP_CLIENTS)),
         *(GrpcApiClient(lambda: f"127.0.0.1:{zones.grpc_port}") for _ in range(GRPC_CLIENTS)),
     ]
-    with judged_load(doors, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
+    with judged_load(endpoints, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
         yield load
     print(f"{assert_copies_agree(zones)} items are the same in all replicas")
 

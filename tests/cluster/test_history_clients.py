@@ -21,22 +21,22 @@ from support.history_clients import (
     Response,
 )
 from support.history_load import request_of
-from support.small_table import TABLE, SmallTable, running_door
+from support.small_table import TABLE, SmallTable, running_endpoint
 
 KEY = ("AKIASTATORTESTS00001", "not-a-secret")
 PUT = request_of(TABLE, "put_if_absent", "a", "value")
-DOORS: dict[str, Callable[[str], ApiClient]] = {
+ENDPOINTS: dict[str, Callable[[str], ApiClient]] = {
     "http": lambda address: HttpApiClient(lambda: address),
     "boto3": lambda address: Boto3ApiClient(f"http://{address}", KEY),
     "grpc": lambda address: GrpcApiClient(lambda: address),
 }
 
 
-@pytest.mark.parametrize("kind", DOORS)
+@pytest.mark.parametrize("kind", ENDPOINTS)
 def test_where_nobody_listens_nothing_was_done(kind: str) -> None:
-    door = DOORS[kind](f"127.0.0.1:{free_port()}")
-    assert door.ask(*PUT).outcome == "not_done"
-    door.close()
+    endpoint = ENDPOINTS[kind](f"127.0.0.1:{free_port()}")
+    assert endpoint.ask(*PUT).outcome == "not_done"
+    endpoint.close()
 
 
 @contextlib.contextmanager
@@ -58,9 +58,9 @@ def listening_and_hanging_up() -> Iterator[str]:
 @pytest.mark.parametrize("kind", ["http", "boto3"])
 def test_what_was_sent_and_not_answered_is_unknown(kind: str) -> None:
     with listening_and_hanging_up() as address:
-        door = DOORS[kind](address)
-        assert door.ask(*PUT).outcome == "unknown"
-        door.close()
+        endpoint = ENDPOINTS[kind](address)
+        assert endpoint.ask(*PUT).outcome == "unknown"
+        endpoint.close()
 
 
 def heard_by_grpc(table: SmallTable) -> Response:
@@ -68,14 +68,14 @@ def heard_by_grpc(table: SmallTable) -> Response:
 
     async def run() -> Response:
         async with contextlib.AsyncExitStack() as server:
-            _, address = await server.enter_async_context(running_door(table))
-            door = GrpcApiClient(lambda: address)
-            asking = asyncio.create_task(asyncio.to_thread(door.ask, *PUT))
+            _, address = await server.enter_async_context(running_endpoint(table))
+            endpoint = GrpcApiClient(lambda: address)
+            asking = asyncio.create_task(asyncio.to_thread(endpoint.ask, *PUT))
             while not table.asked:  # noqa: ASYNC110  # A list tells nobody.
                 await asyncio.sleep(0.01)
             await server.aclose()
             heard = await asking
-            await asyncio.to_thread(door.close)
+            await asyncio.to_thread(endpoint.close)
             return heard
 
     return asyncio.run(run())

@@ -30,7 +30,7 @@ NOTES = {"TableName": "Notes"}
 pytestmark = pytest.mark.timeout(300)
 
 
-class Door:
+class Endpoint:
     """The HTTP port of a server, also after a restart. Unless told, it signs for no Region."""
 
     def __init__(self, server):
@@ -76,16 +76,16 @@ def link(eu, us):
     assert f":{US}:" in wait_for_replicas(us, US, "Notes", [EU])["TableArn"]
 
 
-def write(door, name, wanted, count=3000):
+def write(endpoint, name, wanted, count=3000):
     """Puts keys and deletes every third. Returns the last key, which a kill leaves in doubt."""
     for number in range(count):
         key = f"{name}-{number}"
         try:
-            door.put(key, name)
+            endpoint.put(key, name)
             if number % 3:
                 wanted[key] = name
             else:
-                door.delete(key)
+                endpoint.delete(key)
         except (OSError, HTTPException):
             break
     return key
@@ -98,7 +98,7 @@ def test_one_process_and_three_zones_end_equal_whichever_is_killed(start_stator,
     }
     zones = Zones(tmp_path / US, f"--region={US}", flag, tls[US])
     request.addfinalizer(zones.end)
-    eu, us = Door(start_stator(f"--region={EU}", flag, tls[EU])), Door(zones.start())
+    eu, us = Endpoint(start_stator(f"--region={EU}", flag, tls[EU])), Endpoint(zones.start())
     eu.create()
     write(eu, "before", wanted, 20)
     link(eu, us)
@@ -144,12 +144,12 @@ def test_pods_serve_without_certificates_and_link_with_right_ones(start_stator, 
     pods.options = f"--own-region={US}", f"--region-tls={secret}"
     nodes = [pods.start_node(zone) for zone in ZONES]
     pods.start_supervisor(flag)
-    us = Door(pods.start_gateway("", flag, f"--region-port={port}"))
+    us = Endpoint(pods.start_gateway("", flag, f"--region-port={port}"))
     tls = f"--region-tls={region_folder(tmp_path / EU, EU, ours)}"
-    eu = Door(start_stator(f"--region={EU}", flag, tls))
+    eu = Endpoint(start_stator(f"--region={EU}", flag, tls))
 
-    def wait_for_refusal(door, region, words):
-        said = lambda: door.call("ListTables", {}, **signed_for(region)).message
+    def wait_for_refusal(endpoint, region, words):
+        said = lambda: endpoint.call("ListTables", {}, **signed_for(region)).message
         wait_for(lambda: words in said() or None, words)
 
     assert us.surely("ListTables", {}) == {"TableNames": []}
@@ -173,9 +173,9 @@ def test_pods_serve_without_certificates_and_link_with_right_ones(start_stator, 
     )
     wait_for(lambda: {"Notes"} in map(pending, nodes) or None, "the figures of a link")
     assert f'"{EU}"' in pods.supervisor.figures()
-    for door in (eu, us):  # Each is asked for the metrics of both Regions.
+    for endpoint in (eu, us):  # Each is asked for the metrics of both Regions.
         for region, other in ((EU, US), (US, EU)):
-            wait_for_figures_of_link(door.server.url, region, other)
+            wait_for_figures_of_link(endpoint.server.url, region, other)
 
 
 def wait_for_figures_of_link(url, region, other):
@@ -195,7 +195,7 @@ def wait_for_figures_of_link(url, region, other):
 def pair(start_stator, tmp_path):
     """Two single processes with a global table, and the port at which the second hears."""
     flag = regions_flag(EU, **{US: (port := free_port())})
-    eu, us = (Door(start_stator(f"--region={at}", flag, data=tmp_path / at)) for at in (EU, US))
+    eu, us = (Endpoint(start_stator(f"--region={at}", flag, data=tmp_path / at)) for at in (EU, US))
     assert f":{EU}:" in eu.create()["TableArn"]
     assert eu.surely("ListTables", {}, **signed_for(US)) == {"TableNames": []}
     link(eu, us)
@@ -228,21 +228,21 @@ def test_a_region_outlasts_bad_peers_and_wrong_starts(pair, start_stator, tmp_pa
         start_stator("--region=other", regions_flag("other"), data=tmp_path / US)
     alone = start_stator(data=tmp_path / US)
     assert "without Regions its changes wait here" in alone.written
-    Door(alone).put("alone")
+    Endpoint(alone).put("alone")
     alone.stop()
     us.server.start()
 
-    for door in (eu, us):
-        door.wait_for_items(dict.fromkeys(("BadAnswer", "no HELLO", "grpc", "alone"), ""))
+    for endpoint in (eu, us):
+        endpoint.wait_for_items(dict.fromkeys(("BadAnswer", "no HELLO", "grpc", "alone"), ""))
 
 
 def test_the_client_of_the_page_leaves_a_frozen_region_and_a_killed_one(pair, monkeypatch):
     eu, us, _ = pair
     monkeypatch.setattr(boto3, "DEFAULT_SESSION", boto3.Session("any", "any"))
     page, text = {}, blocks(ROOT / "docs/global-tables/replicate.md")[-1].text
-    for port, door in ((8000, eu), (8010, us)):
+    for port, endpoint in ((8000, eu), (8010, us)):
         assert f":{port}" in text
-        text = text.replace(f":{port}", f":{door.server.port}")
+        text = text.replace(f":{port}", f":{endpoint.server.port}")
     exec(text, page)
     arn = lambda: page["call"]("describe_table", **NOTES)["Table"]["TableArn"]
 

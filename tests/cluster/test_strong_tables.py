@@ -35,9 +35,9 @@ def test_the_history_is_linearizable_while_each_region_is_killed_in_turn(start_s
         for at in REGIONS
     ]
     make_strong_table(servers[0])
-    doors = [Boto3ApiClient(each.url, ("any", "any")) for each in servers]
+    endpoints = [Boto3ApiClient(each.url, ("any", "any")) for each in servers]
 
-    with judged_load(doors, tmp_path, 1, table="Notes", pause_seconds=0.02) as load:
+    with judged_load(endpoints, tmp_path, 1, table="Notes", pause_seconds=0.02) as load:
         load.wait_for_success(60, count=20)
         for server in servers:
             server.kill()

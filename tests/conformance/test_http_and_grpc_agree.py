@@ -20,10 +20,10 @@ from stator_node.client import Client
 from support import blackbox
 
 Members = dict[str, Any]
-NAME = "doors"
+NAME = "endpoints"
 
 
-class Doors:
+class Endpoints:
     """One process, over HTTP and over gRPC."""
 
     def __init__(self, server: blackbox.Stator) -> None:
@@ -75,9 +75,9 @@ def further(error: Members) -> Members:
 
 
 @pytest.fixture(scope="module")
-def doors(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Doors]:
-    server = blackbox.Stator(tmp_path_factory.mktemp("doors")).start()
-    opened = Doors(server)
+def endpoints(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Endpoints]:
+    server = blackbox.Stator(tmp_path_factory.mktemp("endpoints")).start()
+    opened = Endpoints(server)
     opened.http(
         "create_table",
         TableName=NAME,
@@ -200,34 +200,36 @@ BY_PK: Members = {
         pytest.param("describe_time_to_live", {}, id="time to live"),
     ],
 )
-def test_reads_are_answered_alike(doors, method, members):
-    through_http = doors.http(method, TableName=NAME, **members)
+def test_reads_are_answered_alike(endpoints, method, members):
+    through_http = endpoints.http(method, TableName=NAME, **members)
 
     assert "error" not in through_http
-    assert doors.grpc(method, TableName=NAME, **members) == through_http
+    assert endpoints.grpc(method, TableName=NAME, **members) == through_http
 
 
 @pytest.mark.parametrize("method", ["describe_limits", "list_tables"])
-def test_account_wide_reads_are_answered_alike(doors, method):
-    assert doors.grpc(method) == doors.http(method)
+def test_account_wide_reads_are_answered_alike(endpoints, method):
+    assert endpoints.grpc(method) == endpoints.http(method)
 
 
-def test_each_server_tells_its_own_address(doors):
+def test_each_server_tells_its_own_address(endpoints):
     for answer, address in (
-        (doors.http("describe_endpoints"), doors.http_address),
-        (doors.grpc("describe_endpoints"), doors.grpc_address),
+        (endpoints.http("describe_endpoints"), endpoints.http_address),
+        (endpoints.grpc("describe_endpoints"), endpoints.grpc_address),
     ):
         assert answer == {"Endpoints": [{"Address": address, "CachePeriodInMinutes": 1_440}]}
 
 
-def test_batches_are_answered_alike(doors):
+def test_batches_are_answered_alike(endpoints):
     wanted = {NAME: {"Keys": [KEY, MISSING], "ProjectionExpression": "s, sk"}}
     members = {"RequestItems": wanted, "ReturnConsumedCapacity": "TOTAL"}
 
-    assert doors.grpc("batch_get_item", **members) == doors.http("batch_get_item", **members)
+    assert endpoints.grpc("batch_get_item", **members) == endpoints.http(
+        "batch_get_item", **members
+    )
 
 
-def written(doors: Doors, ask: Callable[..., Members]) -> list[Members]:
+def written(endpoints: Endpoints, ask: Callable[..., Members]) -> list[Members]:
     """The answers to a series of writes that ends as it began."""
     key = {"pk": {"S": "written"}, "sk": {"N": "1"}}
     old = {"ReturnValues": "ALL_OLD", "ReturnConsumedCapacity": "INDEXES"}
@@ -273,10 +275,10 @@ def written(doors: Doors, ask: Callable[..., Members]) -> list[Members]:
     ]
 
 
-def test_writes_are_answered_alike(doors):
-    through_http = written(doors, doors.http)
+def test_writes_are_answered_alike(endpoints):
+    through_http = written(endpoints, endpoints.http)
 
-    assert written(doors, doors.grpc) == through_http
+    assert written(endpoints, endpoints.grpc) == through_http
     failed = through_http[4]
     assert failed["error"] == "ConditionalCheckFailedException"
     assert failed["Item"]["a"] == {"NS": ["1", "2", "3"]}
@@ -327,12 +329,12 @@ def test_writes_are_answered_alike(doors):
         ),
     ],
 )
-def test_mistakes_are_refused_alike(doors, method, members):
+def test_mistakes_are_refused_alike(endpoints, method, members):
     members = {"TableName": NAME} | members
-    through_http = doors.http(method, **members)
+    through_http = endpoints.http(method, **members)
 
     assert "error" in through_http
-    assert doors.grpc(method, **members) == through_http
+    assert endpoints.grpc(method, **members) == through_http
 
 
 @pytest.mark.parametrize(
@@ -347,27 +349,27 @@ def test_mistakes_are_refused_alike(doors, method, members):
     ],
     ids=["a key twice", "no table", "no writes", "limit", "no tags", "no table's ARN"],
 )
-def test_mistakes_of_other_operations_are_refused_alike(doors, method, members):
-    through_http = doors.http(method, **members)
+def test_mistakes_of_other_operations_are_refused_alike(endpoints, method, members):
+    through_http = endpoints.http(method, **members)
 
     assert "error" in through_http
-    assert doors.grpc(method, **members) == through_http
+    assert endpoints.grpc(method, **members) == through_http
 
 
-def test_tags_written_by_one_server_are_read_by_the_other(doors):
-    arn = doors.http("describe_table", TableName=NAME)["Table"]["TableArn"]
+def test_tags_written_by_one_server_are_read_by_the_other(endpoints):
+    arn = endpoints.http("describe_table", TableName=NAME)["Table"]["TableArn"]
     tags = [{"Key": "a", "Value": ""}, {"Key": "b", "Value": "c"}]
 
-    assert doors.grpc("tag_resource", ResourceArn=arn, Tags=tags) == {}
-    assert doors.http("list_tags_of_resource", ResourceArn=arn) == {"Tags": tags}
-    assert doors.http("untag_resource", ResourceArn=arn, TagKeys=["a"]) == {}
-    assert doors.grpc("list_tags_of_resource", ResourceArn=arn) == {"Tags": tags[1:]}
+    assert endpoints.grpc("tag_resource", ResourceArn=arn, Tags=tags) == {}
+    assert endpoints.http("list_tags_of_resource", ResourceArn=arn) == {"Tags": tags}
+    assert endpoints.http("untag_resource", ResourceArn=arn, TagKeys=["a"]) == {}
+    assert endpoints.grpc("list_tags_of_resource", ResourceArn=arn) == {"Tags": tags[1:]}
 
 
-def test_streams(doors: Doors) -> None:
-    name = "doors-stream"
+def test_streams(endpoints: Endpoints) -> None:
+    name = "endpoints-stream"
     stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
-    doors.http(
+    endpoints.http(
         "create_table",
         TableName=name,
         KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
@@ -375,14 +377,14 @@ def test_streams(doors: Doors) -> None:
         BillingMode="PAY_PER_REQUEST",
         StreamSpecification=stream,
     )
-    blackbox.wait_until_active(doors.client, name)
-    doors.http("put_item", TableName=name, Item=item(3))
-    doors.http("put_item", TableName=name, Item=item(3) | {"more": {"NS": ["1", "2", "3"]}})
-    doors.http("delete_item", TableName=name, Key={"pk": item(3)["pk"]})
+    blackbox.wait_until_active(endpoints.client, name)
+    endpoints.http("put_item", TableName=name, Item=item(3))
+    endpoints.http("put_item", TableName=name, Item=item(3) | {"more": {"NS": ["1", "2", "3"]}})
+    endpoints.http("delete_item", TableName=name, Key={"pk": item(3)["pk"]})
 
     def same(method: str, **members: Any) -> Members:
-        answer = doors.http(method, **members)
-        assert doors.grpc(method, **members) == answer
+        answer = endpoints.http(method, **members)
+        assert endpoints.grpc(method, **members) == answer
         return answer
 
     (listed,) = same("list_streams", TableName=name, Limit=5)["Streams"]
@@ -390,10 +392,11 @@ def test_streams(doors: Doors) -> None:
     described = same("describe_stream", StreamArn=arn)["StreamDescription"]
     (shard,) = described["Shards"]
     wanted = {"StreamArn": arn, "ShardId": shard["ShardId"]}
-    given = doors.grpc("get_shard_iterator", ShardIteratorType="TRIM_HORIZON", **wanted)
+    given = endpoints.grpc("get_shard_iterator", ShardIteratorType="TRIM_HORIZON", **wanted)
     position = given["ShardIterator"]
     by_http, by_grpc = (
-        call("get_records", ShardIterator=position, Limit=9) for call in (doors.http, doors.grpc)
+        call("get_records", ShardIterator=position, Limit=9)
+        for call in (endpoints.http, endpoints.grpc)
     )
     assert by_http["Records"] == by_grpc["Records"]
     assert [each["eventName"] for each in by_http["Records"]] == ["INSERT", "MODIFY", "REMOVE"]
@@ -401,7 +404,7 @@ def test_streams(doors: Doors) -> None:
     same("get_records", ShardIterator="x")
     same("describe_stream", StreamArn="fake-stream" * 4)
     same("get_shard_iterator", ShardIteratorType="AT_SEQUENCE_NUMBER", **wanted)
-    doors.http("delete_table", TableName=name)
+    endpoints.http("delete_table", TableName=name)
 
 
 OLD_ITEM = {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
@@ -437,10 +440,10 @@ def transacted(ask: Callable[..., Members], token: str) -> list[Members]:
     ]
 
 
-def test_transactions_are_answered_alike(doors):
-    answers = transacted(doors.grpc, "by gRPC")
+def test_transactions_are_answered_alike(endpoints):
+    answers = transacted(endpoints.grpc, "by gRPC")
 
-    assert answers == transacted(doors.http, "by HTTP")
+    assert answers == transacted(endpoints.http, "by HTTP")
     assert errors_of(answers) == [
         "TransactionCanceled",
         "IdempotentParameterMismatch",
@@ -451,15 +454,15 @@ def test_transactions_are_answered_alike(doors):
     assert answers[3]["CancellationReasons"][0]["Item"] == put["Item"]
 
 
-def test_a_token_of_one_server_holds_at_the_other(doors):
+def test_a_token_of_one_server_holds_at_the_other(endpoints):
     key = {"pk": {"S": "token"}, "sk": {"N": "1"}}
     put = {"TableName": NAME, "Item": item(3) | key}
     members = {"TransactItems": [{"Put": put}], "ClientRequestToken": "both"}
 
-    assert doors.http("transact_write_items", **members) == {}
-    doors.http("delete_item", TableName=NAME, Key=key)
-    assert doors.grpc("transact_write_items", **members) == {}
-    assert doors.http("get_item", TableName=NAME, Key=key) == {}
+    assert endpoints.http("transact_write_items", **members) == {}
+    endpoints.http("delete_item", TableName=NAME, Key=key)
+    assert endpoints.grpc("transact_write_items", **members) == {}
+    assert endpoints.http("get_item", TableName=NAME, Key=key) == {}
 
 
 def stated(ask: Callable[..., Members]) -> list[Members]:
@@ -485,10 +488,10 @@ def stated(ask: Callable[..., Members]) -> list[Members]:
     ]
 
 
-def test_statements_are_answered_alike(doors):
-    answers = stated(doors.grpc)
+def test_statements_are_answered_alike(endpoints):
+    answers = stated(endpoints.grpc)
 
-    assert answers == stated(doors.http)
+    assert answers == stated(endpoints.http)
     assert errors_of(answers) == [
         "DuplicateItem",
         "TransactionCanceled",
@@ -499,9 +502,9 @@ def test_statements_are_answered_alike(doors):
     assert (failed["Code"], [failed["Item"]]) == ("ConditionalCheckFailed", answers[-1]["Items"])
 
 
-def test_the_client_reads_every_page_of_a_statement(doors):
+def test_the_client_reads_every_page_of_a_statement(endpoints):
     select = f"SELECT sk FROM {NAME} WHERE pk = 'p'"
-    pages = doors.run(doors.statement_pages(Statement=select, Limit=2))
+    pages = endpoints.run(endpoints.statement_pages(Statement=select, Limit=2))
 
     assert ["".join(each["sk"]["N"] for each in page["Items"]) for page in pages] == [
         "01",

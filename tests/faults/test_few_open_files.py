@@ -65,7 +65,7 @@ def test_idle_connections_at_both_servers_leave_room_for_new_logs(server):
 
 
 def test_so_do_connections_that_never_begin_their_handshake(tmp_path):
-    certificate, key = Authority(tmp_path, "authority").sign("door")
+    certificate, key = Authority(tmp_path, "authority").sign("endpoint")
     options = "--https-certificate", str(certificate), "--https-key", str(key)
     with limited_server(tmp_path, *options) as server, ExitStack() as idle:
         crowd(server, idle)

@@ -55,11 +55,11 @@ class Gateway:
 
         A table has one load of each seed in its life: a history begins with nothing.
         """
-        doors = self.doors()
-        with judged_load(doors, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
+        endpoints = self.endpoints()
+        with judged_load(endpoints, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
             yield load
 
-    def doors(self) -> list[ApiClient]:
+    def endpoints(self) -> list[ApiClient]:
         return [
             *(Boto3ApiClient(f"http://{self.http}", self.key) for _ in range(BOTO3_CLIENTS)),
             *(GrpcApiClient(lambda: self.grpc, self.key) for _ in range(GRPC_CLIENTS)),

@@ -115,21 +115,21 @@ class Clients:
             thread.join()
 
     def _run(self, number: int) -> None:
-        door = Boto3ApiClient(f"http://{self.gateway.http}", self.gateway.key)
+        endpoint = Boto3ApiClient(f"http://{self.gateway.http}", self.gateway.key)
         key, written = {"pk": {"S": f"client-{number}"}}, 0
         for count in itertools.count(1):
             if self._ending.is_set():
                 break
             item = key | {"n": {"N": str(count)}}
-            if self._answered(door.ask("PutItem", {"TableName": TABLE, "Item": item})):
+            if self._answered(endpoint.ask("PutItem", {"TableName": TABLE, "Item": item})):
                 written = count
             if not written:
                 continue
             body = {"TableName": TABLE, "Key": key, "ConsistentRead": True}
-            found = door.ask("GetItem", body)
+            found = endpoint.ask("GetItem", body)
             if self._answered(found):
                 self.stale += int(found.body["Item"]["n"]["N"]) < written
-        door.close()
+        endpoint.close()
 
     def _answered(self, heard: Response) -> bool:
         if heard.outcome != "ok":

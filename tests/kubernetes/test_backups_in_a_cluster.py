@@ -112,7 +112,7 @@ def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypat
         (table,) = lost.kubectl.items("tables", lost.own)
         patch = '--patch={"spec": {"pointInTimeRecovery": {}}}'
         lost.kubectl("patch", "table", table["metadata"]["name"], "--type=merge", patch, lost.own)
-        load = Load(gateway.doors(), tmp_path, 1, table=TABLE, pause_seconds=PAUSE_SECONDS)
+        load = Load(gateway.endpoints(), tmp_path, 1, table=TABLE, pause_seconds=PAUSE_SECONDS)
         load.start()
         request.addfinalizer(load.abandon)
         load.wait_for_success(60, MORE)

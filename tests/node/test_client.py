@@ -21,7 +21,7 @@ from stator_node.api.grpc.server import GrpcLimits
 from stator_node.client import Client, NotInContract, RetryPolicy
 from stator_node.pending import Pending
 from support.blackbox import free_port
-from support.small_table import TABLE, SmallTable, running_door
+from support.small_table import TABLE, SmallTable, running_endpoint
 
 Scenario = Callable[[Client], Awaitable[None]]
 ITEM = {"pk": {"S": "a"}, "data": {"B": b"\x00\xff"}, "sizes": {"NS": ["1", "2"]}, "m": {"M": {}}}
@@ -46,7 +46,7 @@ def serve(
     pauses = Pauses()
 
     async def run() -> None:
-        async with running_door(table, access_keys, limits, deduplicate_retries=True) as (
+        async with running_endpoint(table, access_keys, limits, deduplicate_retries=True) as (
             _,
             address,
         ):
@@ -215,8 +215,8 @@ def test_a_call_out_of_time_is_a_timeout_error() -> None:
 
 def test_nobody_there_is_service_unavailable() -> None:
     async def run() -> None:
-        async with running_door(SmallTable()) as (door, address):
-            await door.stop(0)
+        async with running_endpoint(SmallTable()) as (endpoint, address):
+            await endpoint.stop(0)
             pauses = Pauses()
             async with Client(address, tls=False, pause=pauses, chance=lambda: 0.0) as client:
                 with pytest.raises(errors.ServiceUnavailable):
@@ -438,7 +438,7 @@ def test_a_server_that_was_away_is_found_again_soon() -> None:
             with pytest.raises(errors.ServiceUnavailable):
                 await put(client, "a")
             await asyncio.sleep(0.05)
-        async with running_door(SmallTable(), port=port):
+        async with running_endpoint(SmallTable(), port=port):
             while not await is_put(client):
                 assert time.monotonic() - back < found_seconds
 

@@ -30,15 +30,15 @@ async def get(port: int, *paths: str) -> list[int]:
     return [(await ask(port, f"GET {path} HTTP/1.1"))[0] for path in paths]
 
 
-def with_door(body: Callable[[Health, int], Awaitable[None]]) -> None:
+def with_endpoint(body: Callable[[Health, int], Awaitable[None]]) -> None:
     async def run() -> None:
         health = Health()
-        door = HealthServer(health)
-        await door.start(0)
+        endpoint = HealthServer(health)
+        await endpoint.start(0)
         try:
-            await body(health, door.port)
+            await body(health, endpoint.port)
         finally:
-            await door.stop()
+            await endpoint.stop()
 
     asyncio.run(run())
 
@@ -64,7 +64,7 @@ def test_a_fenced_pod_has_started_and_serves_again_when_the_fence_is_down() -> N
         health.serves(nothing_to_hand_over)
         assert await ask(port, "GET /ready HTTP/1.1") == (200, "serving")
 
-    with_door(body)
+    with_endpoint(body)
 
 
 def test_starting_serving_and_draining_are_told_apart() -> None:
@@ -76,7 +76,7 @@ def test_starting_serving_and_draining_are_told_apart() -> None:
         assert await get(port, *PATHS) == [200, 200, 503]
         assert await ask(port, "GET /ready HTTP/1.1") == (503, "draining")
 
-    with_door(body)
+    with_endpoint(body)
 
 
 def test_a_pod_that_catches_up_has_started_and_is_not_ready_yet() -> None:
@@ -88,7 +88,7 @@ def test_a_pod_that_catches_up_has_started_and_is_not_ready_yet() -> None:
         assert await get(port, *PATHS) == [200, 200, 200]
         assert await ask(port, "GET /ready HTTP/1.1") == (200, "serving")
 
-    with_door(body)
+    with_endpoint(body)
 
 
 @pytest.mark.parametrize("is_drained", [True, False])
@@ -110,7 +110,7 @@ def test_a_pod_that_drains_or_ends_while_it_catches_up_becomes_no_ready_one(
         health.has_caught_up()
         assert await ask(port, "GET /ready HTTP/1.1") == (503, "draining")
 
-    with_door(body)
+    with_endpoint(body)
 
 
 def test_a_pod_that_ends_is_not_ready() -> None:
@@ -119,7 +119,7 @@ def test_a_pod_that_ends_is_not_ready() -> None:
         health.ends()
         assert await get(port, *PATHS) == [200, 200, 503]
 
-    with_door(body)
+    with_endpoint(body)
 
 
 def test_draining_is_answered_when_it_is_done_and_is_done_once() -> None:
@@ -140,7 +140,7 @@ def test_draining_is_answered_when_it_is_done_and_is_done_once() -> None:
         assert await first == await second == (200, "drained")
         assert len(begun) == 1
 
-    with_door(body)
+    with_endpoint(body)
 
 
 def test_what_was_begun_is_ended_though_nobody_waits() -> None:
@@ -159,7 +159,7 @@ def test_what_was_begun_is_ended_though_nobody_waits() -> None:
         async with asyncio.timeout(5):
             await gone.wait()
 
-    with_door(body)
+    with_endpoint(body)
 
 
 def test_a_pod_that_never_served_has_nothing_to_hand_over() -> None:
@@ -167,7 +167,7 @@ def test_a_pod_that_never_served_has_nothing_to_hand_over() -> None:
         assert await ask(port, "POST /drain HTTP/1.1") == (200, "drained")
         assert health.phase is Phase.STARTING
 
-    with_door(body)
+    with_endpoint(body)
 
 
 @pytest.mark.parametrize(
@@ -204,7 +204,7 @@ def test_what_is_not_asked_well_changes_nothing(head: str, status: int) -> None:
             assert status == 0  # What was not read is thrown back.
         assert health.phase is Phase.SERVING
 
-    with_door(body)
+    with_endpoint(body)
 
 
 def test_a_drained_pod_leads_nothing_and_goes_on_to_follow() -> None:
@@ -238,4 +238,4 @@ def test_metrics_are_told_once_there_are_any() -> None:
         health.ends()
         assert await get(port, "/metrics") == [200]
 
-    with_door(body)
+    with_endpoint(body)

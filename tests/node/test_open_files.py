@@ -50,9 +50,9 @@ def test_a_silent_newcomer_is_hung_up_on_silently(secure, caplog):
         frames = FrameServer(Hello("cluster", "n1", "node", "z1"), unasked, tls=tls())
         await http.start("127.0.0.1", 0, tls=tls())
         await frames.start("127.0.0.1", 0)
-        for door in (http, frames):
+        for endpoint in (http, frames):
             with nearly_used_up():
-                reader, writer = await asyncio.open_connection("127.0.0.1", door.port)
+                reader, writer = await asyncio.open_connection("127.0.0.1", endpoint.port)
                 with closing(writer):
                     assert await asyncio.wait_for(reader.read(), 20) == b""
         await http.stop(0)

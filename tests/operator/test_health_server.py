@@ -18,9 +18,9 @@ def test_it_is_alive_while_its_watches_are_and_ready_when_it_is_told_so() -> Non
         nonlocal now
         metrics = Metrics()
         freshness = WatchFreshness(("StoragePool",), lambda: now, metrics)
-        door = HealthServer(freshness, metrics)
-        await door.start(0)
-        session = aiohttp.ClientSession(f"http://127.0.0.1:{door.port}")
+        endpoint = HealthServer(freshness, metrics)
+        await endpoint.start(0)
+        session = aiohttp.ClientSession(f"http://127.0.0.1:{endpoint.port}")
 
         async def get(path: str) -> tuple[int, str]:
             async with session.get(path) as answer:
@@ -28,7 +28,7 @@ def test_it_is_alive_while_its_watches_are_and_ready_when_it_is_told_so() -> Non
 
         assert (await get("/alive"))[0] == 200
         assert (await get("/ready"))[0] == 503
-        door.is_ready = True
+        endpoint.is_ready = True
         assert (await get("/ready"))[0] == 200
         assert (await get("/other"))[0] == 404
 
@@ -44,6 +44,6 @@ def test_it_is_alive_while_its_watches_are_and_ready_when_it_is_told_so() -> Non
         assert 'stator_operator_watch_is_behind{kind="StoragePool"} 1' in text
         assert "stator_operator_lease_held 0" in text
         await session.close()
-        await door.stop()
+        await endpoint.stop()
 
     asyncio.run(asked())

@@ -1,6 +1,6 @@
 """What stopped data folders hold, read with RocksDB alone: no code of Stator is its own witness.
 
-`kinds` names each record by the layouts of ARCHITECTURE.md, "What is on the disk", and says whether
+`kinds` names each record by the layouts of docs/reference/formats.md, and says whether
 it lies in a table file or only in the write-ahead log.
 """
 

@@ -42,9 +42,9 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
         traced = f"--otlp-endpoint={collector.url}", "--trace-sample-ratio=1"
         new = pool.pods.start_gateway("", "--deduplicate-retries", *traced)
         gateways = old, _ = pool.server, new
-        doors = [HttpApiClient(lambda each=each: f"127.0.0.1:{each.port}") for each in gateways]
+        endpoints = [HttpApiClient(lambda each=each: f"127.0.0.1:{each.port}") for each in gateways]
 
-        with judged_load(doors, tmp_path, 1, table=TABLE, pause_seconds=0.05) as load:
+        with judged_load(endpoints, tmp_path, 1, table=TABLE, pause_seconds=0.05) as load:
             pool.server = new
             story.make_tables(pool, "1")
             assert_both_serve(pool, gateways, "1", 40)

@@ -1,4 +1,4 @@
-"""An account in memory, asked as IAM's door asks it. Every answer is held against IAM's model."""
+"""An account in memory, asked as a client asks. Every answer is held against IAM's model."""
 
 from __future__ import annotations
 

@@ -42,10 +42,10 @@ Body = dict[str, Any]
 class Client(threading.Thread):
     """One client. It ends when the load stops."""
 
-    def __init__(self, load: Load, number: int, door: ApiClient, seed: int) -> None:
+    def __init__(self, load: Load, number: int, endpoint: ApiClient, seed: int) -> None:
         super().__init__(name=f"client-{number}", daemon=True)
         self._load = load
-        self._door = door
+        self._endpoint = endpoint
         self._chance = random.Random(seed * 1_000 + number)
         self._values = 0
         self.failure: BaseException | None = None
@@ -58,7 +58,7 @@ class Client(threading.Thread):
         except BaseException as error:  # noqa: BLE001  # It is raised again where the load ends.
             self.failure = error
         finally:
-            self._door.close()
+            self._endpoint.close()
 
     def one(self) -> None:
         """One operation, whichever comes."""
@@ -99,7 +99,7 @@ class Client(threading.Thread):
         return f"{self.name}/{self._values}"
 
     def _outcome(self, operation: str, key: str, argument: Any) -> tuple[str, Any, str]:
-        heard = self._door.ask(*request_of(self._load.table, operation, key, argument))
+        heard = self._endpoint.ask(*request_of(self._load.table, operation, key, argument))
         if heard.outcome == "refused":
             return "ok", False, ""
         if heard.outcome == "ok":
@@ -167,7 +167,7 @@ class Load:
 
     def __init__(
         self,
-        doors: Sequence[ApiClient],
+        endpoints: Sequence[ApiClient],
         folder: Path,
         seed: int,
         *,
@@ -188,8 +188,8 @@ class Load:
         # Keys of this load alone: a history begins with nothing.
         self.registers = tuple(f"{seed}-{key}" for key in REGISTERS)
         self.counters = tuple(f"{seed}-{key}" for key in COUNTERS)
-        self._doors = doors
-        self._clients = [Client(self, *each, seed) for each in enumerate(doors)]
+        self._endpoints = endpoints
+        self._clients = [Client(self, *each, seed) for each in enumerate(endpoints)]
         self.began = time.monotonic()
 
     def start(self) -> None:
@@ -236,10 +236,10 @@ class Load:
     def read_all(self) -> None:
         """Read every key once more into the history, when all is well again: each by one client."""
         keys = (*self.registers, *self.counters)
-        for number, key in enumerate(keys, len(self._doors)):
-            door = self._doors[number % len(self._doors)]
-            self._read(key, Client(self, number, door, seed=0))
-            door.close()
+        for number, key in enumerate(keys, len(self._endpoints)):
+            endpoint = self._endpoints[number % len(self._endpoints)]
+            self._read(key, Client(self, number, endpoint, seed=0))
+            endpoint.close()
         self._sink.close()
 
     def _read(self, key: str, reader: Client) -> None:
@@ -265,10 +265,10 @@ class Load:
 
 @contextmanager
 def judged_load(
-    doors: Sequence[ApiClient], folder: Path, seed: int, *, table: str, pause_seconds: float
+    endpoints: Sequence[ApiClient], folder: Path, seed: int, *, table: str, pause_seconds: float
 ) -> Iterator[Load]:
     """Clients at work, one for each API; at the end their history is checked."""
-    load = Load(doors, folder, seed, table=table, pause_seconds=pause_seconds)
+    load = Load(endpoints, folder, seed, table=table, pause_seconds=pause_seconds)
     load.start()
     try:
         load.wait_for_success()

@@ -1,6 +1,6 @@
-"""The HTTP door on loopback, an executor that does as the test says, and a client of raw bytes.
+"""The HTTP endpoint on loopback, an executor that does as the test says, and a client of raw bytes.
 
-Used by the tests of `stator_node.api`. Time stands still unless the test moves it: the door's
+Used by the tests of `stator_node.api`. Time stands still unless the test moves it: the endpoint's
 sweep is called by the test, never by a timer.
 """
 
@@ -122,7 +122,7 @@ class RawClient:
         return await self.reply()
 
     async def ended(self) -> bool:
-        """Whether the door closes the connection, without a further byte."""
+        """Whether the endpoint closes the connection, without a further byte."""
         async with asyncio.timeout(ANSWER_SECONDS):
             try:
                 return await self.reader.read() == b""
@@ -137,21 +137,21 @@ class RawClient:
 
 @dataclass
 class Served:
-    """A door that is listening, and what surrounds it."""
+    """An endpoint that is listening, and what surrounds it."""
 
-    door: HttpServer
+    endpoint: HttpServer
     clock: ManualClock
     clients: list[RawClient] = field(default_factory=list)
 
     async def connect(self) -> RawClient:
-        client = RawClient(*await asyncio.open_connection("127.0.0.1", self.door.port))
+        client = RawClient(*await asyncio.open_connection("127.0.0.1", self.endpoint.port))
         self.clients.append(client)
         return client
 
     def after(self, seconds: float) -> None:
-        """Let time pass, and the door notice."""
+        """Let time pass, and the endpoint notice."""
         self.clock.advance(seconds)
-        self.door.sweep()
+        self.endpoint.sweep()
 
 
 @contextlib.asynccontextmanager
@@ -163,21 +163,21 @@ async def serving(
 ) -> AsyncIterator[Served]:
     clock = ManualClock()
     keys = access_keys or AccessKeys.any_key()
-    door = HttpServer(
+    endpoint = HttpServer(
         executor,
         SignatureVerifier(keys, clock),
         clock,
         region=REGION,
         limits=limits or HttpLimits(sweep_seconds=NEVER),
     )
-    await door.start("127.0.0.1", 0)
-    served = Served(door, clock)
+    await endpoint.start("127.0.0.1", 0)
+    served = Served(endpoint, clock)
     try:
         yield served
     finally:
         for client in served.clients:
             await client.close()
-        await door.stop(grace_seconds=0.0)
+        await endpoint.stop(grace_seconds=0.0)
 
 
 async def until(condition: Callable[[], bool]) -> None:
@@ -308,7 +308,7 @@ class Collected:
 
 
 def received(wire: bytes) -> tuple[bytes, bytes, dict[bytes, bytes], bytes | bytearray]:
-    """Method, url, headers and body of a request, as the door's parser reads it."""
+    """Method, url, headers and body of a request, as the endpoint's parser reads it."""
     sink = Collected()
     RequestParser(sink, HttpLimits()).feed(wire)
     assert len(sink.requests) == 1

@@ -92,7 +92,7 @@ def later(value: bytes | DynamoDBError, after: Callable[[], Awaitable[None]]) ->
 
 
 @contextlib.asynccontextmanager
-async def running_door(
+async def running_endpoint(
     table: SmallTable,
     access_keys: AccessKeys | None = None,
     limits: GrpcLimits | None = None,
@@ -100,7 +100,7 @@ async def running_door(
     **options: Any,
 ) -> AsyncIterator[tuple[GrpcServer, str]]:
     """A server on this port of this machine, or on a free one, and its address."""
-    door = GrpcServer(
+    endpoint = GrpcServer(
         table,
         access_keys or AccessKeys.any_key(),
         SystemClock(),
@@ -109,8 +109,8 @@ async def running_door(
         limits=limits,
         **options,
     )
-    port = await door.start("127.0.0.1", port)
+    port = await endpoint.start("127.0.0.1", port)
     try:
-        yield door, f"127.0.0.1:{port}"
+        yield endpoint, f"127.0.0.1:{port}"
     finally:
-        await door.stop(0)
+        await endpoint.stop(0)

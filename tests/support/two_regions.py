@@ -80,7 +80,7 @@ class Client:
         return self._made[service]
 
 
-class Door:
+class Endpoint:
     """A server with the user ann. `admin` and `ann` have a client for each Region to sign for."""
 
     def __init__(self, server, stack):
@@ -102,20 +102,20 @@ class Door:
 
 
 @contextmanager
-def door(folder, *options):
+def endpoint(folder, *options):
     folder.mkdir(exist_ok=True)
     with ExitStack() as stack:
         server = blackbox.Stator(folder, f"--port={blackbox.free_port()}", *options).start()
         stack.callback(server.kill)
-        yield Door(server, stack)
+        yield Endpoint(server, stack)
 
 
 @contextmanager
 def two_regions(folder, *options_there):
     flag = regions_flag(HERE, THERE)
     with (
-        door(folder / HERE, f"--region={HERE}", flag) as here,
-        door(folder / THERE, f"--region={THERE}", flag, *options_there) as there,
+        endpoint(folder / HERE, f"--region={HERE}", flag) as here,
+        endpoint(folder / THERE, f"--region={THERE}", flag, *options_there) as there,
     ):
         yield here, there
 

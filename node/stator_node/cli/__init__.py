@@ -1,4 +1,1 @@
-"""What `stator …` starts: the command line, and the wiring of each kind of process.
-
-In: arguments, from `__main__.py`. Out: a process that serves, and its exit code.
-"""
+"""The command line: parses arguments and prints. `processes/` has the servers that it starts."""

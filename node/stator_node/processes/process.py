@@ -76,13 +76,13 @@ async def open_health(
 ) -> tuple[Health, HealthServer]:
     """The health port, where one is wanted. Raises CannotStart."""
     health = Health(Metrics(telemetry))
-    door = HealthServer(health)
+    server = HealthServer(health)
     if port is not None:
         try:
-            await door.start(port)
+            await server.start(port)
         except OSError as error:
             raise CannotStart(f"cannot listen on health port {port}: {error}") from error
-    return health, door
+    return health, server
 
 
 async def nothing_to_hand_over() -> None:

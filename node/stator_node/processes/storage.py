@@ -70,7 +70,7 @@ def storage_role(
 
 
 async def _serve(settings: NodeSettings) -> int:
-    health, door = await process.open_health(settings.health_port, settings.telemetry)
+    health, health_server = await process.open_health(settings.health_port, settings.telemetry)
     stopped, fence = asyncio.Event(), Fence(settings.fence_file)
     process.stop_on_signals(stopped)
     if settings.with_parent:
@@ -82,7 +82,7 @@ async def _serve(settings: NodeSettings) -> int:
             await _first(fence.goes_down(), stopped.wait())
         return 0 if stopped.is_set() else await _serve_folder(settings, health, stopped, fence)
     finally:
-        await door.stop()
+        await health_server.stop()
 
 
 async def _serve_folder(

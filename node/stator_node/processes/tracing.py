@@ -29,7 +29,7 @@ class Tracing:
     def __init__(self, settings: TelemetrySettings) -> None:
         self._export: SpanExport | None = None
         self._tracer: Tracer | None = None
-        self.sample: Sample | None = None  # for the doors
+        self.sample: Sample | None = None  # for the servers
         if settings.traces is not None:
             self._begin(settings, settings.traces)
 
@@ -49,7 +49,7 @@ class Tracing:
             handler.setFormatter(WithTraceIds())
 
     def before(self, executor: Executor) -> Executor:
-        """What the doors ask in its place."""
+        """What the servers ask in its place."""
         if self._tracer is None:
             return executor
         from stator_node.telemetry.traced_executor import TracedExecutor

@@ -29,22 +29,24 @@ def test_both_servers_pass_an_id_of_bounded_length_where_they_are_told_to(flags)
     table = SmallTable()
     sent = [{ID: "a"}, {}, {ID: ""}, {ID: "b" * 128}, {ID: "c" * 129}]
 
-    def ask(doors):
-        with contextlib.closing(blackbox.Connection(f"http://127.0.0.1:{doors.http.port}")) as http:
+    def ask(endpoints):
+        with contextlib.closing(
+            blackbox.Connection(f"http://127.0.0.1:{endpoints.http.port}")
+        ) as http:
             for headers in sent:
                 http.call("UpdateItem", {}, **headers)
-        with grpc.insecure_channel(f"127.0.0.1:{doors.grpc_port}") as channel:
+        with grpc.insecure_channel(f"127.0.0.1:{endpoints.grpc_port}") as channel:
             for headers in sent:
                 update = channel.unary_unary(OPERATIONS["UpdateItem"].method)
                 update(b"", metadata=tuple(headers.items()))
 
     async def run():
         settings = commands.parse(["local", "--port=0", "--grpc-port=0", *flags])
-        doors = await ClientServers.open(settings, table, AccessKeys.any_key(), SystemClock())
+        endpoints = await ClientServers.open(settings, table, AccessKeys.any_key(), SystemClock())
         try:
-            await asyncio.to_thread(ask, doors)
+            await asyncio.to_thread(ask, endpoints)
         finally:
-            await doors.close()
+            await endpoints.close()
 
     asyncio.run(run())
     passed = ["a", "", "", "b" * 128, ""] if flags else [""] * 5

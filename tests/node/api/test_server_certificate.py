@@ -34,7 +34,7 @@ class Folder:
         self.lay(0)
 
     def lay(self, number: int) -> None:
-        certificate, key = self.authorities[number].sign("door")
+        certificate, key = self.authorities[number].sign("endpoint")
         # As a kubelet does it: both at once, to whoever looks afterwards.
         for source, target in ((certificate, self.files.certificate), (key, self.files.key)):
             target.unlink(missing_ok=True)
@@ -64,20 +64,22 @@ def settings(files: CertificateFiles) -> LocalSettings:
     return replace(parsed, port=0, grpc_port=0, https=files)
 
 
-def with_doors(files: CertificateFiles, body: Callable[[ClientServers], Awaitable[None]]) -> None:
+def with_endpoints(
+    files: CertificateFiles, body: Callable[[ClientServers], Awaitable[None]]
+) -> None:
     async def run() -> None:
         keys = AccessKeys.any_key()
-        doors = await ClientServers.open(settings(files), SmallTable(), keys, SystemClock())
+        endpoints = await ClientServers.open(settings(files), SmallTable(), keys, SystemClock())
         try:
-            await body(doors)
+            await body(endpoints)
         finally:
-            await doors.close()
+            await endpoints.close()
 
     asyncio.run(run())
 
 
-async def ask_http(doors: ClientServers, tls: ssl.SSLContext | None) -> bytes:
-    reader, writer = await asyncio.open_connection("127.0.0.1", doors.http.port, ssl=tls)
+async def ask_http(endpoints: ClientServers, tls: ssl.SSLContext | None) -> bytes:
+    reader, writer = await asyncio.open_connection("127.0.0.1", endpoints.http.port, ssl=tls)
     writer.write(HEALTHY)
     try:
         return await reader.readline()
@@ -85,71 +87,71 @@ async def ask_http(doors: ClientServers, tls: ssl.SSLContext | None) -> bytes:
         writer.close()
 
 
-async def ask_grpc(doors: ClientServers, root: bytes) -> None:
+async def ask_grpc(endpoints: ClientServers, root: bytes) -> None:
     """A health check. Raises grpc.aio.AioRpcError where the server is not trusted."""
     credentials = grpc.ssl_channel_credentials(root)
-    async with grpc.aio.secure_channel(f"127.0.0.1:{doors.grpc_port}", credentials) as channel:
+    async with grpc.aio.secure_channel(f"127.0.0.1:{endpoints.grpc_port}", credentials) as channel:
         await channel.unary_unary("/grpc.health.v1.Health/Check")(b"", timeout=10)
 
 
 def test_both_servers_speak_tls_to_who_trusts_them(folder: Folder) -> None:
-    async def body(doors: ClientServers) -> None:
-        assert b"200" in await ask_http(doors, folder.trusting(0))
-        await ask_grpc(doors, folder.root(0))
+    async def body(endpoints: ClientServers) -> None:
+        assert b"200" in await ask_http(endpoints, folder.trusting(0))
+        await ask_grpc(endpoints, folder.root(0))
 
-    with_doors(folder.files, body)
+    with_endpoints(folder.files, body)
 
 
 def test_nobody_is_answered_plainly(folder: Folder) -> None:
-    async def body(doors: ClientServers) -> None:
+    async def body(endpoints: ClientServers) -> None:
         try:
-            said = await ask_http(doors, None)
+            said = await ask_http(endpoints, None)
         except ConnectionError:
             said = b""
         assert b"HTTP/1.1 200" not in said
 
-    with_doors(folder.files, body)
+    with_endpoints(folder.files, body)
 
 
 def test_another_certificate_is_shown_without_a_restart(folder: Folder) -> None:
-    async def body(doors: ClientServers) -> None:
-        assert doors.certificate is not None
+    async def body(endpoints: ClientServers) -> None:
+        assert endpoints.certificate is not None
         reader, writer = await asyncio.open_connection(
-            "127.0.0.1", doors.http.port, ssl=folder.trusting(0)
+            "127.0.0.1", endpoints.http.port, ssl=folder.trusting(0)
         )
         folder.lay(1)
-        doors.certificate.look()
+        endpoints.certificate.look()
 
-        assert b"200" in await ask_http(doors, folder.trusting(1))
-        await ask_grpc(doors, folder.root(1))
+        assert b"200" in await ask_http(endpoints, folder.trusting(1))
+        await ask_grpc(endpoints, folder.root(1))
         with pytest.raises(ssl.SSLCertVerificationError):
-            await ask_http(doors, folder.trusting(0))
+            await ask_http(endpoints, folder.trusting(0))
         with pytest.raises(grpc.aio.AioRpcError):
-            await ask_grpc(doors, folder.root(0))
+            await ask_grpc(endpoints, folder.root(0))
         # What was open goes on.
         writer.write(HEALTHY)
         assert b"200" in await reader.readline()
         writer.close()
 
-    with_doors(folder.files, body)
+    with_endpoints(folder.files, body)
 
 
 def test_files_that_do_not_fit_change_nothing(
     folder: Folder, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async def body(doors: ClientServers) -> None:
-        assert doors.certificate is not None
+    async def body(endpoints: ClientServers) -> None:
+        assert endpoints.certificate is not None
         _, other = folder.authorities[1].sign("stranger")
         folder.files.key.write_bytes(other.read_bytes())
-        doors.certificate.look()
-        assert b"200" in await ask_http(doors, folder.trusting(0))
-        await ask_grpc(doors, folder.root(0))
+        endpoints.certificate.look()
+        assert b"200" in await ask_http(endpoints, folder.trusting(0))
+        await ask_grpc(endpoints, folder.root(0))
 
         folder.files.key.unlink()
-        doors.certificate.look()
-        assert b"200" in await ask_http(doors, folder.trusting(0))
+        endpoints.certificate.look()
+        assert b"200" in await ask_http(endpoints, folder.trusting(0))
 
-    with_doors(folder.files, body)
+    with_endpoints(folder.files, body)
     assert "TLS certificate unchanged" in caplog.text
     assert "PRIVATE" not in caplog.text
 
@@ -160,7 +162,7 @@ def test_what_cannot_be_shown_is_refused_at_the_start(folder: Folder) -> None:
         ServerCertificate(missing)
 
     with pytest.raises(CannotStart, match="No such file"):
-        with_doors(missing, lambda doors: asyncio.sleep(0))
+        with_endpoints(missing, lambda endpoints: asyncio.sleep(0))
 
 
 def test_one_file_alone_is_no_certificate(capsys: pytest.CaptureFixture[str]) -> None:
@@ -171,10 +173,10 @@ def test_one_file_alone_is_no_certificate(capsys: pytest.CaptureFixture[str]) ->
 
 
 def test_the_ready_line_says_https(folder: Folder, capsys: pytest.CaptureFixture[str]) -> None:
-    async def body(doors: ClientServers) -> None:
-        doors.say_ready("data in a folder")
+    async def body(endpoints: ClientServers) -> None:
+        endpoints.say_ready("data in a folder")
 
-    with_doors(folder.files, body)
+    with_endpoints(folder.files, body)
 
     said = capsys.readouterr().out
     assert "Stator is ready: https://127.0.0.1:" in said

@@ -61,12 +61,12 @@ def authorized(request: Request, old: bytes, new: bytes) -> Request:
 
 def test_what_botocore_signs_is_accepted_on_both_paths() -> None:
     """The first request of a kind is verified in order, the second by what was prepared then."""
-    door = verifier()
+    endpoint = verifier()
     first, second = (request_of(sign(body)) for body in (b'{"a":1}', b'{"b":2}'))
 
-    assert door.verify(*first) == CALLER
-    assert door.verify(*second) == CALLER
-    assert door.verify(*second) is door.verify(*second)
+    assert endpoint.verify(*first) == CALLER
+    assert endpoint.verify(*second) == CALLER
+    assert endpoint.verify(*second) is endpoint.verify(*second)
 
 
 HEADER_NAMES = st.sampled_from(["X-Amz-Meta", "x-custom", "Accept", "X-%41", "Cookie", "via"])
@@ -86,21 +86,21 @@ def test_botocore_signatures_of_odd_requests_are_accepted(
 ) -> None:
     """Repeated headers, blanks within values, percent signs, tokens; in headers and presigned."""
     keys = AccessKeys({ACCESS_KEY: AccessKey(ACCESS_KEY, SECRET, token)})
-    door = SignatureVerifier(keys, ManualClock())
+    endpoint = SignatureVerifier(keys, ManualClock())
     credentials = Credentials(ACCESS_KEY, SECRET, token)
     request = request_of(sign(body, extra=extra, credentials=credentials, presigned=presigned))
 
     for _ in range(repeats):
-        assert door.verify(*request) == CALLER
+        assert endpoint.verify(*request) == CALLER
 
 
 @given(data=st.data(), body=st.binary(min_size=1, max_size=60), warm=st.booleans())
 def test_a_single_changed_byte_is_refused(data: st.DataObject, body: bytes, warm: bool) -> None:
     """In the body, the signature, the credential, or the value of any signed header."""
-    door = verifier()
+    endpoint = verifier()
     signed = request_of(sign(body))
     if warm:
-        door.verify(*signed)
+        endpoint.verify(*signed)
     method, url, headers, body = signed
     authorization = headers[b"authorization"]
     part = data.draw(
@@ -121,14 +121,14 @@ def test_a_single_changed_byte_is_refused(data: st.DataObject, body: bytes, warm
             return  # Blanks at the ends are no part of a value.
 
     with pytest.raises(DynamoDBError):
-        door.verify(*request)
+        endpoint.verify(*request)
 
 
 @given(data=st.data(), presigned=st.booleans())
 def test_no_change_to_the_claim_is_taken_for_another_caller_or_raises_anything_else(
     data: st.DataObject, presigned: bool
 ) -> None:
-    door = verifier()
+    endpoint = verifier()
     method, url, headers, body = request_of(sign(presigned=presigned))
     value = url if presigned else headers[b"authorization"]
     position = data.draw(st.integers(0, len(value) - 1))
@@ -139,7 +139,7 @@ def test_no_change_to_the_claim_is_taken_for_another_caller_or_raises_anything_e
         request = changed((method, url, headers, body), b"authorization", altered)
 
     with contextlib.suppress(DynamoDBError):
-        assert door.verify(*request) == CALLER
+        assert endpoint.verify(*request) == CALLER
 
 
 def test_a_signature_of_another_secret_is_refused_with_dynamodbs_words() -> None:
@@ -174,14 +174,14 @@ def test_the_host_must_be_signed() -> None:
 def test_fifteen_minutes_are_tolerated_on_both_sides_and_not_a_second_more(early: bool) -> None:
     clock = ManualClock(1_800_000_000.0)
     moment = clock.now()
-    door = verifier(clock=clock)
+    endpoint = verifier(clock=clock)
     request = request_of(sign())
     clock.set_now(moment - 900 if early else moment + 900)
-    assert door.verify(*request) == CALLER
+    assert endpoint.verify(*request) == CALLER
 
     clock.set_now(moment - 901 if early else moment + 901)
 
-    assert refusal(door, request) == (
+    assert refusal(endpoint, request) == (
         "InvalidSignatureException",
         "Signature not yet current: 20270115T080000Z is still later than 20270115T075959Z "
         "(20270115T074459Z + 15 min.)"
@@ -193,16 +193,16 @@ def test_fifteen_minutes_are_tolerated_on_both_sides_and_not_a_second_more(early
 
 def test_a_presigned_request_can_shorten_its_life_but_not_lengthen_it() -> None:
     clock = ManualClock()
-    door = verifier(clock=clock)
+    endpoint = verifier(clock=clock)
     short = sign(presigned=True, query="?X-Amz-Expires=60")
     long = sign(presigned=True)
     assert b"X-Amz-Expires=3600" in long.url
     clock.advance(61)
 
-    assert refusal(door, request_of(short))[0] == "InvalidSignatureException"
-    assert door.verify(*request_of(long)) == CALLER
+    assert refusal(endpoint, request_of(short))[0] == "InvalidSignatureException"
+    assert endpoint.verify(*request_of(long)) == CALLER
     clock.advance(900)
-    assert refusal(door, request_of(long))[0] == "InvalidSignatureException"
+    assert refusal(endpoint, request_of(long))[0] == "InvalidSignatureException"
 
 
 def test_every_wrong_element_of_the_scope_is_named_in_order() -> None:
@@ -235,7 +235,7 @@ def test_a_server_of_one_region_takes_no_other() -> None:
 
 def test_errors_come_in_dynamodbs_order() -> None:
     """Date, host, algorithm, credential, scope, key, signature: each repair shows the next."""
-    door = verifier()
+    endpoint = verifier()
     good = request_of(sign())
     steps = [
         (b"Signature=", b"Signature=0", MISMATCH),
@@ -248,38 +248,38 @@ def test_errors_come_in_dynamodbs_order() -> None:
     request = good
     for old, new, message in steps:
         request = authorized(request, old, new)
-        assert str(refusal(door, request)[1]).startswith(message)
+        assert str(refusal(endpoint, request)[1]).startswith(message)
     request = changed(request, b"x-amz-date", b"20260115T080000Z")
-    assert str(refusal(door, request)[1]).startswith("Signature expired")
+    assert str(refusal(endpoint, request)[1]).startswith("Signature expired")
     request = changed(request, b"x-amz-date", b"now")
-    assert str(refusal(door, request)[1]).startswith("Date must be in ISO-8601")
+    assert str(refusal(endpoint, request)[1]).startswith("Date must be in ISO-8601")
 
 
 def test_a_token_must_be_the_keys_own_and_only_temporary_keys_have_one() -> None:
     temporary = AccessKeys({ACCESS_KEY: AccessKey(ACCESS_KEY, SECRET, "token")})
-    door = SignatureVerifier(temporary, ManualClock())
+    endpoint = SignatureVerifier(temporary, ManualClock())
     own, other, none = (
         request_of(sign(credentials=Credentials(ACCESS_KEY, SECRET, token)))
         for token in ("token", "other", None)
     )
 
     for _ in range(2):
-        assert door.verify(*own) == CALLER
-        assert refusal(door, other) == ("UnrecognizedClientException", WRONG_TOKEN)
-        assert refusal(door, none) == ("UnrecognizedClientException", WRONG_TOKEN)
+        assert endpoint.verify(*own) == CALLER
+        assert refusal(endpoint, other) == ("UnrecognizedClientException", WRONG_TOKEN)
+        assert refusal(endpoint, none) == ("UnrecognizedClientException", WRONG_TOKEN)
     assert refusal(verifier(), own) == ("UnrecognizedClientException", WRONG_TOKEN)
 
 
 def test_a_temporary_key_ends_when_it_says_so_also_on_the_fast_path() -> None:
     clock = ManualClock()
     expiring = AccessKey(ACCESS_KEY, SECRET, "token", clock.now() + 10)
-    door = SignatureVerifier(AccessKeys({ACCESS_KEY: expiring}), clock)
+    endpoint = SignatureVerifier(AccessKeys({ACCESS_KEY: expiring}), clock)
     request = request_of(sign(credentials=Credentials(ACCESS_KEY, SECRET, "token")))
-    assert door.verify(*request) == door.verify(*request) == CALLER
+    assert endpoint.verify(*request) == endpoint.verify(*request) == CALLER
 
     clock.advance(10)
 
-    assert refusal(door, request) == (
+    assert refusal(endpoint, request) == (
         "ExpiredTokenException",
         "The security token included in the request is expired",
     )
@@ -290,16 +290,16 @@ def test_a_key_that_was_taken_away_opens_nothing_a_second_later(tmp_path: Path) 
     path = tmp_path / "keys"
     path.touch(mode=0o600)
     path.write_text(f"{ACCESS_KEY} {SECRET}\n")
-    door = SignatureVerifier(AccessKeys.from_file(path), clock)
+    endpoint = SignatureVerifier(AccessKeys.from_file(path), clock)
     request = request_of(sign())
-    assert door.verify(*request) == door.verify(*request) == CALLER
+    assert endpoint.verify(*request) == endpoint.verify(*request) == CALLER
 
     path.write_text("AKIAOTHER other\n")
     os.utime(path, ns=(0, 0))
-    assert door.verify(*request) == CALLER
+    assert endpoint.verify(*request) == CALLER
     clock.advance(1.0)
 
-    assert refusal(door, request) == ("UnrecognizedClientException", UNKNOWN)
+    assert refusal(endpoint, request) == ("UnrecognizedClientException", UNKNOWN)
 
 
 def test_a_date_header_may_stand_for_x_amz_date() -> None:
@@ -310,34 +310,34 @@ def test_a_date_header_may_stand_for_x_amz_date() -> None:
 
 
 def test_where_any_key_is_taken_only_the_form_counts() -> None:
-    door = SignatureVerifier(AccessKeys.any_key(), ManualClock(), account="444455556666")
+    endpoint = SignatureVerifier(AccessKeys.any_key(), ManualClock(), account="444455556666")
     request = request_of(
         sign(credentials=Credentials("anybody", "x"), timestamp="20200101T000000Z")
     )
     expected = Caller("anybody", "444455556666", REGION)
 
-    assert door.verify(*request) == door.verify(*request) == expected
-    assert refusal(door, authorized(request, b"/aws4_request", b""))[0] == (
+    assert endpoint.verify(*request) == endpoint.verify(*request) == expected
+    assert refusal(endpoint, authorized(request, b"/aws4_request", b""))[0] == (
         "IncompleteSignatureException"
     )
-    assert refusal(door, authorized(request, b"AWS4-HMAC-SHA256", b"AWS4-X"))[1] == (
+    assert refusal(endpoint, authorized(request, b"AWS4-HMAC-SHA256", b"AWS4-X"))[1] == (
         "Unsupported AWS 'algorithm': 'AWS4-X'"
     )
-    assert refusal(door, (*request[:2], {}, b""))[0] == "MissingAuthenticationTokenException"
+    assert refusal(endpoint, (*request[:2], {}, b""))[0] == "MissingAuthenticationTokenException"
     method, url, headers, body = request
     dateless = {name: value for name, value in headers.items() if name != b"x-amz-date"}
-    assert refusal(door, (method, url, dateless, body))[0] == "IncompleteSignatureException"
+    assert refusal(endpoint, (method, url, dateless, body))[0] == "IncompleteSignatureException"
 
 
 def test_no_cache_grows_without_bound(monkeypatch: pytest.MonkeyPatch) -> None:
     """Prefixes, dates and signing keys are chosen by clients."""
     for name in ("PREPARED_MAX", "DATES_MAX", "SIGNING_KEYS_MAX"):
         monkeypatch.setattr(sigv4, name, 3)
-    door = verifier()
+    endpoint = verifier()
     for number in range(10):
-        door.verify(*request_of(sign(region=f"region-{number}")))
-        door.verify(*request_of(sign(timestamp=f"20270115T08000{number}Z")))
+        endpoint.verify(*request_of(sign(region=f"region-{number}")))
+        endpoint.verify(*request_of(sign(timestamp=f"20270115T08000{number}Z")))
 
-    sizes: Any = [len(door._prepared), len(door._signing_keys)]
-    sizes += [len(prepared.dates) for prepared in door._prepared.values()]
+    sizes: Any = [len(endpoint._prepared), len(endpoint._signing_keys)]
+    sizes += [len(prepared.dates) for prepared in endpoint._prepared.values()]
     assert max(sizes) <= 3

@@ -20,13 +20,15 @@ from support.small_table import SmallTable
 from support.traces import CLIENT_SPAN, SpanCollector, traceparent
 
 
-def with_doors(table, ask, *flags):
+def with_endpoints(table, ask, *flags):
     """`ask` gets a function for each server that takes headers."""
 
-    def connect(doors):
+    def connect(endpoints):
         with (
-            contextlib.closing(blackbox.Connection(f"http://127.0.0.1:{doors.http.port}")) as http,
-            grpc.insecure_channel(f"127.0.0.1:{doors.grpc_port}") as channel,
+            contextlib.closing(
+                blackbox.Connection(f"http://127.0.0.1:{endpoints.http.port}")
+            ) as http,
+            grpc.insecure_channel(f"127.0.0.1:{endpoints.grpc_port}") as channel,
         ):
             update = channel.unary_unary(OPERATIONS["UpdateItem"].method)
             by_http = lambda **headers: http.call("UpdateItem", {}, **headers)
@@ -34,11 +36,11 @@ def with_doors(table, ask, *flags):
 
     async def run():
         settings = commands.parse(["local", "--port=0", "--grpc-port=0", *flags])
-        doors = await ClientServers.open(settings, table, AccessKeys.any_key(), SystemClock())
+        endpoints = await ClientServers.open(settings, table, AccessKeys.any_key(), SystemClock())
         try:
-            await asyncio.to_thread(connect, doors)
+            await asyncio.to_thread(connect, endpoints)
         finally:
-            await doors.close()
+            await endpoints.close()
 
     formatters = {each: each.formatter for each in logging.getLogger().handlers}
     asyncio.run(run())
@@ -54,14 +56,14 @@ def endpoint():
 
 @pytest.mark.parametrize("is_on", [False, True])
 def test_both_servers_take_a_traceparent_where_there_is_a_collector(is_on, endpoint):
-    def ask(*doors):
-        for door in doors:
+    def ask(*endpoints):
+        for endpoint in endpoints:
             for sent in (traceparent(9), traceparent(9, "00"), "nonsense"):
-                door(traceparent=sent)
-            door()
+                endpoint(traceparent=sent)
+            endpoint()
 
     table = SmallTable()
-    with_doors(table, ask, "--trace-sample-ratio=1", *[endpoint] * is_on)
+    with_endpoints(table, ask, "--trace-sample-ratio=1", *[endpoint] * is_on)
     passed = [(9, CLIENT_SPAN), None, (0, 0), (0, 0)] if is_on else [None] * 4
     assert [caller.trace for _, _, caller in table.asked] == passed * 2
 
@@ -77,7 +79,7 @@ def test_the_line_of_a_500_has_the_request_id_and_the_trace_id(endpoint, caplog)
         request_ids.extend(by_http(traceparent=each).headers["x-amzn-requestid"] for each in sent)
 
     table, request_ids = SmallTable(), []
-    with_doors(table, ask, endpoint)
+    with_endpoints(table, ask, endpoint)
     lines = [line.partition(" span_id=")[0] for line in caplog.text.splitlines() if "ERROR" in line]
     assert [line.partition(": ")[2] for line in lines] == [
         f"UpdateItem failed trace_id={1:032x}",

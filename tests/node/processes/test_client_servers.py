@@ -1,4 +1,4 @@
-"""Both doors open or none, and a reason that a person can act upon."""
+"""Both endpoints open or none, and a reason that a person can act upon."""
 
 from __future__ import annotations
 
@@ -46,23 +46,23 @@ def taken() -> Iterator[int]:
         yield holder.getsockname()[1]
 
 
-def test_both_doors_open_on_ports_of_their_own_and_close(
+def test_both_endpoints_open_on_ports_of_their_own_and_close(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     async def run() -> None:
-        doors = await opened(settings())
-        assert is_taken(doors.http.port)
-        assert is_taken(doors.grpc_port)
-        assert doors.http.port != doors.grpc_port
-        doors.say_ready("data in a folder")
-        await doors.close()
-        assert not is_taken(doors.http.port)
-        assert not is_taken(doors.grpc_port)
+        endpoints = await opened(settings())
+        assert is_taken(endpoints.http.port)
+        assert is_taken(endpoints.grpc_port)
+        assert endpoints.http.port != endpoints.grpc_port
+        endpoints.say_ready("data in a folder")
+        await endpoints.close()
+        assert not is_taken(endpoints.http.port)
+        assert not is_taken(endpoints.grpc_port)
         ready = capsys.readouterr().out
-        assert ready.startswith(f"Stator is ready: http://127.0.0.1:{doors.http.port} (gRPC ")
-        assert f"gRPC 127.0.0.1:{doors.grpc_port}), data in a folder, any access key" in ready
-        replace(doors, settings=replace(settings(), host="::1")).say_ready("data in a folder")
-        assert f"http://[::1]:{doors.http.port} (gRPC [::1]:" in capsys.readouterr().out
+        assert ready.startswith(f"Stator is ready: http://127.0.0.1:{endpoints.http.port} (gRPC ")
+        assert f"gRPC 127.0.0.1:{endpoints.grpc_port}), data in a folder, any access key" in ready
+        replace(endpoints, settings=replace(settings(), host="::1")).say_ready("data in a folder")
+        assert f"http://[::1]:{endpoints.http.port} (gRPC [::1]:" in capsys.readouterr().out
 
     asyncio.run(run())
 
@@ -75,7 +75,7 @@ def test_a_taken_port_says_which_option_chooses_another(taken: int) -> None:
     asyncio.run(run())
 
 
-def test_where_the_second_door_cannot_open_the_first_is_closed_again(taken: int) -> None:
+def test_where_the_second_endpoint_cannot_open_the_first_is_closed_again(taken: int) -> None:
     async def run() -> None:
         with socket.socket() as probe:
             probe.bind(("127.0.0.1", 0))
@@ -87,13 +87,13 @@ def test_where_the_second_door_cannot_open_the_first_is_closed_again(taken: int)
     asyncio.run(run())
 
 
-def test_what_runs_when_the_doors_close_is_answered() -> None:
+def test_what_runs_when_the_endpoints_close_is_answered() -> None:
     async def run() -> None:
         table = SmallTable()
         answer: Pending[bytes] = Pending()
         table.later.append(answer)
-        doors = await ClientServers.open(settings(), table, AccessKeys.any_key(), SystemClock())
-        reader, writer = await asyncio.open_connection("127.0.0.1", doors.http.port)
+        endpoints = await ClientServers.open(settings(), table, AccessKeys.any_key(), SystemClock())
+        reader, writer = await asyncio.open_connection("127.0.0.1", endpoints.http.port)
         body = b'{"TableName":"Music","Key":{"pk":{"S":"a"}}}'
         writer.write(
             b"POST / HTTP/1.1\r\nHost: localhost\r\nX-Amz-Target: DynamoDB_20120810.GetItem\r\n"
@@ -102,9 +102,9 @@ def test_what_runs_when_the_doors_close_is_answered() -> None:
             b"Authorization: " + AUTHORIZATION.encode() + b"\r\n"
             b"Content-Length: %d\r\n\r\n" % len(body) + body
         )
-        while not table.asked:  # noqa: ASYNC110  # It is asked from within the door.
+        while not table.asked:  # noqa: ASYNC110  # It is asked from within the endpoint.
             await asyncio.sleep(0.01)
-        closing = asyncio.ensure_future(doors.close())
+        closing = asyncio.ensure_future(endpoints.close())
         await asyncio.sleep(0.05)
         answer.resolve(b'{"Item":{}}')
         head = await reader.readline()
@@ -118,15 +118,15 @@ def test_what_runs_when_the_doors_close_is_answered() -> None:
 @pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0", "::", "[::]", "localhost"])
 def test_http_and_grpc_serve_both_families(host, caplog):
     async def run():
-        doors = await opened(
+        endpoints = await opened(
             commands.parse(["local", f"--host={host}", "--port=0", "--grpc-port=0"])
         )
         try:
             for address in hosts_of("localhost"):
-                for port in (doors.http.port, doors.grpc_port):
+                for port in (endpoints.http.port, endpoints.grpc_port):
                     socket.create_connection((address, port), 5).close()
         finally:
-            await doors.close()
+            await endpoints.close()
 
     asyncio.run(run())
     assert "not served" not in caplog.text

@@ -59,14 +59,14 @@ def asked(
         return {"well": True}
 
     async def run() -> Members:
-        door = OperatorServer(answering, tls=for_listening(laid(folder, secret)))
-        await door.start("127.0.0.1", 0)
+        endpoint = OperatorServer(answering, tls=for_listening(laid(folder, secret)))
+        await endpoint.start("127.0.0.1", 0)
         client = SupervisorClient()
         try:
-            return await ask(client, door.port)
+            return await ask(client, endpoint.port)
         finally:
             await client.close()
-            await door.stop()
+            await endpoint.stop()
 
     return asyncio.run(run())
 

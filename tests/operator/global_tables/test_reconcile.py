@@ -28,7 +28,7 @@ class Regions:
     def __init__(self):
         self.is_cut = False
         self.kept = []
-        self._doors = {}
+        self._endpoints = {}
 
     async def add(self, name, stack, has_table):
         cluster = await stack.enter_async_context(SmallCluster())
@@ -37,7 +37,7 @@ class Regions:
             replicate(pod.node, partial(self._carry, name))
         data, ask = ClusterReplication(cluster.partition_calls), partial(self._ask, name)
         tables = GlobalTables(name, {}, cluster.catalog, cluster.tables, data, ask, cluster.clock)
-        self._doors[name] = tables.receive, data.arrivals.take
+        self._endpoints[name] = tables.receive, data.arrivals.take
         kept = Kept(server, cluster, want_replicas=tables.want)
         tables.change_by(kept.supervisor.asks.operations())
         stack.push_async_callback(kept.close)
@@ -53,7 +53,7 @@ class Regions:
     def _reach(self, region):
         if self.is_cut:
             raise RegionUnreachable(f"{region} does not answer")
-        return self._doors[region]
+        return self._endpoints[region]
 
     async def _ask(self, own, region, _endpoint, members):
         answer = await self._reach(region)[0](own, orjson.loads(orjson.dumps(members)))

@@ -57,10 +57,10 @@ class Swap:
 class ReplicaRules:
     """The rules of one planning."""
 
-    def __init__(self, view: ClusterView, ledger: Ledger, wishes: DesiredMoves) -> None:
+    def __init__(self, view: ClusterView, ledger: Ledger, desired: DesiredMoves) -> None:
         self.view = view
         self.ledger = ledger
-        self.wishes = wishes
+        self.desired = desired
         nodes = view.nodes.values()
         full = view.configuration.full_fraction
         self._are_draining = any(node.state is NodeState.DRAINING for node in nodes)
@@ -235,7 +235,7 @@ class ReplicaRules:
             case Purpose.SPACE:
                 return self._are_full
             case Purpose.MERGE:
-                return bool(self.wishes)
+                return bool(self.desired)
             case Purpose.BALANCE:
                 count = self.ledger.replica_count
                 counts = [count[node_id] for node_id in self.view.nodes]
@@ -329,11 +329,11 @@ class ReplicaRules:
                 alive = self._in_state(voters, NodeState.ALIVE)
                 return [each for each in alive if used_fraction(view.nodes[each.node_id]) > full]
             case Purpose.MERGE:
-                wished = self.wishes.get(partition.partition_id, frozenset())
-                return [each for each in voters if wished and each.node_id not in wished]
+                moves = self.desired.get(partition.partition_id, frozenset())
+                return [each for each in voters if moves and each.node_id not in moves]
             case Purpose.BALANCE:
-                is_wished = partition.partition_id in self.wishes
-                return [] if is_wished else self._in_state(voters, NodeState.ALIVE)
+                is_desired = partition.partition_id in self.desired
+                return [] if is_desired else self._in_state(voters, NodeState.ALIVE)
 
     def _in_state(self, voters: Iterable[Replica], state: NodeState) -> list[Replica]:
         return [each for each in voters if self.view.state_of(each.node_id) is state]
@@ -364,7 +364,7 @@ class ReplicaRules:
         learner: Replica | None,
     ) -> bool:
         if purpose is Purpose.MERGE:
-            return node.node_id in self.wishes.get(partition.partition_id, frozenset())
+            return node.node_id in self.desired.get(partition.partition_id, frozenset())
         if purpose is not Purpose.BALANCE or victim is None:
             return True
         # The ledger counts a move under way as done; here it is weighed as if it had not begun.

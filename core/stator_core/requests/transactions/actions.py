@@ -1,6 +1,6 @@
 """What a transaction is made of, once it is checked, and what comes of it.
 
-Made by the requests of this room and by PartiQL; run by `stator_node.engine.transactions`.
+Made by the requests of this package and by PartiQL; run by `stator_node.engine.transactions`.
 """
 
 from __future__ import annotations

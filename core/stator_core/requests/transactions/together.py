@@ -1,6 +1,6 @@
 """Checks across a transaction's actions: the payload's size, each item once, all keys.
 
-Called by both calls of this room and by PartiQL's ExecuteTransaction, before any item is read.
+Called by both calls of this package and by PartiQL's ExecuteTransaction, before any item is read.
 """
 
 from __future__ import annotations

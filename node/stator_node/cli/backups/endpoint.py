@@ -1,4 +1,4 @@
-"""Asks a gateway's HTTP door as any client does, signed with the key of the environment.
+"""Asks a gateway's HTTP server as any client does, signed with the key of the environment.
 
 Used by `actions.py`, for Stator's own operations, which no SDK knows.
 """

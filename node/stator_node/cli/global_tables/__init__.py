@@ -1,1 +1,1 @@
-"""The flags that make a process part of a Region, their wiring, and `stator regions`."""
+"""The flags that make a process part of a Region, and `stator regions`."""

@@ -207,28 +207,28 @@ class Hedges:
         self._looking = False
         self._saved = HEDGES_SAVED_MAX
 
-    def watch(self, errand: PartitionCall, now: float) -> None:
+    def watch(self, call: PartitionCall, now: float) -> None:
         """Have it ask a second replica unless it is forgotten soon."""
         if self._saved < HEDGES_SAVED_MAX:
             self._saved = min(HEDGES_SAVED_MAX, self._saved + HEDGES_PER_READ)
-        self._due[errand] = now + HEDGE_SECONDS
+        self._due[call] = now + HEDGE_SECONDS
         if not self._looking:
             self._looking = True
             self._loop.call_later(HEDGE_LOOK_SECONDS, self._look)
 
-    def forget(self, errand: PartitionCall) -> None:
-        self._due.pop(errand, None)
+    def forget(self, call: PartitionCall) -> None:
+        self._due.pop(call, None)
 
     def _look(self) -> None:
         """One timer for all: most reads are answered long before it looks at them."""
         now = self._clock.monotonic()
         while self._due:
-            errand, at = next(iter(self._due.items()))
+            call, at = next(iter(self._due.items()))
             if at > now:
                 self._loop.call_later(HEDGE_LOOK_SECONDS, self._look)
                 return
-            del self._due[errand]
-            if self._saved >= 1 and errand.hedge(now):
+            del self._due[call]
+            if self._saved >= 1 and call.hedge(now):
                 self._saved -= 1
         self._looking = False
 
@@ -274,9 +274,9 @@ class PartitionCalls:
         """
         now = self.clock.monotonic()
         deadline = now + seconds
-        errand = self.make(self, identifier, places, operation, body, eventual, is_write, deadline)
-        errand.attempt(now)
-        return errand
+        call = self.make(self, identifier, places, operation, body, eventual, is_write, deadline)
+        call.attempt(now)
+        return call
 
 
 def _holds_all(partition: PartitionDescriptor, places: Sequence[int]) -> bool:

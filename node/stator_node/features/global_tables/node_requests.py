@@ -70,7 +70,7 @@ class ReplicationRequests:
         self.samples = self._senders.samples
         self._taking = BatchApplier(host.clock)
         self._cluster = ClusterReplication(partition_calls)
-        self._seats = HostedMembers(carrier, self._cluster.arrivals.deliver, host.clock)
+        self._members = HostedMembers(carrier, self._cluster.arrivals.deliver, host.clock)
 
     def register(self, items: PartitionRequests, requests: NodeRequests) -> asyncio.Task[None]:
         """The senders end when the task is cancelled."""
@@ -83,12 +83,12 @@ class ReplicationRequests:
         host.on_feed_changed = partial(self._wake, host.on_feed_changed)
         life = host.loop.create_task(tombstone_sweep.run(self._led))
         life.add_done_callback(lambda _: self._senders.tasks.cancel())
-        life.add_done_callback(lambda _: self._seats.tasks.cancel())
+        life.add_done_callback(lambda _: self._members.tasks.cancel())
         return life
 
     def families(self) -> Iterator[Family]:
         yield from self._senders.families()
-        yield from self._seats.families()
+        yield from self._members.families()
         yield self._taking.family()
 
     def _of(self, hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
@@ -104,13 +104,13 @@ class ReplicationRequests:
         def source(_: object = None) -> HostedSource:
             return HostedSource(self._host, hosted)
 
-        seats, region_logs = self._seats, self._cluster.region_logs
+        members, region_logs = self._members, self._cluster.region_logs
         replica.strong_items = StrongItems(
-            replica, source, region_logs, seats.tasks, self._host.clock
+            replica, source, region_logs, members.tasks, self._host.clock
         )
         return {
             OperationCode.REPLICATE: replicate,
-            OperationCode.JOURNAL: lambda body: seats.tasks.start(seats.answer(source(), body)),
+            OperationCode.JOURNAL: lambda body: members.tasks.start(members.answer(source(), body)),
         }
 
     def _wake(self, others: Callable[[HostedPartition], None], hosted: HostedPartition) -> None:
@@ -119,7 +119,7 @@ class ReplicationRequests:
             source = HostedSource(self._host, hosted)
             if source.is_led():
                 self._senders.wake(source)
-                self._seats.wake(source)
+                self._members.wake(source)
 
     def _led(self) -> Iterator[HostedSource]:
         sources = (HostedSource(self._host, each) for each in self._host.partitions.values())

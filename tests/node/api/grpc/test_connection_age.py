@@ -7,7 +7,7 @@ import grpc.aio
 from stator_node.api.grpc.contract import OPERATIONS
 from stator_node.api.grpc.server import GrpcLimits
 from stator_node.pending import Pending
-from support.small_table import SmallTable, running_door
+from support.small_table import SmallTable, running_endpoint
 
 
 def test_an_old_connection_is_replaced_and_its_call_is_still_answered():
@@ -17,7 +17,7 @@ def test_an_old_connection_is_replaced_and_its_call_is_still_answered():
     async def scenario():
         async with (
             asyncio.timeout(30),
-            running_door(table, None, GrpcLimits(age_seconds_max=0.3)) as (_, address),
+            running_endpoint(table, None, GrpcLimits(age_seconds_max=0.3)) as (_, address),
             grpc.aio.insecure_channel(address) as channel,
         ):
             call = channel.unary_unary(OPERATIONS["TagResource"].method)

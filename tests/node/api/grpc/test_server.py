@@ -26,7 +26,7 @@ from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
 from support.certificates import Authority
-from support.small_table import TABLE, SmallTable, running_door
+from support.small_table import TABLE, SmallTable, running_endpoint
 
 SERVICE = "stator.v1.DynamoDB"
 Health = health_pb2.HealthCheckResponse
@@ -43,10 +43,10 @@ def serve(
 
     async def run() -> None:
         async with (
-            running_door(table, access_keys, limits) as (door, address),
+            running_endpoint(table, access_keys, limits) as (endpoint, address),
             grpc.aio.insecure_channel(address) as channel,
         ):
-            await scenario(door, channel)
+            await scenario(endpoint, channel)
 
     asyncio.run(run())
 
@@ -152,10 +152,10 @@ def test_an_answer_that_comes_later_is_waited_for() -> None:
     pending: Pending[bytes] = Pending()
     table.later.append(pending)
 
-    async def scenario(door: GrpcServer, channel: grpc.aio.Channel) -> None:
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
         waiting = call(channel, "DescribeLimits")
         await until(lambda: table.asked)
-        assert door.requests_under_way == 1
+        assert endpoint.requests_under_way == 1
         pending.resolve(b'{"TableMaxReadCapacityUnits": 40000}')
         assert (await waiting).table_max_read_capacity_units == 40_000
 
@@ -275,11 +275,11 @@ def test_with_access_keys_only_signed_calls_are_believed() -> None:
     table = SmallTable()
     key = AccessKey("AKID", "secret")
     clock = ManualClock()
-    door = GrpcServer(table, AccessKeys({"AKID": key}), clock, account="1", region="eu-north-1")
+    endpoint = GrpcServer(table, AccessKeys({"AKID": key}), clock, account="1", region="eu-north-1")
     operation = OPERATIONS["DescribeLimits"]
 
     async def answer(metadata: dict[str, Any]) -> bytes:
-        return await door.answer(operation, b"", metadata, None)
+        return await endpoint.answer(operation, b"", metadata, None)
 
     signed = dict(grpc_signature.sign(key, operation.method, b"", clock.now()))
     asyncio.run(answer(signed))
@@ -317,17 +317,17 @@ def test_a_changed_file_of_access_keys_is_taken_over(tmp_path: Path) -> None:
     path.write_text("AKIAOTHER other\n")
     clock = ManualClock()
     table = SmallTable()
-    door = GrpcServer(table, AccessKeys.from_file(path), clock, account="1", region="r")
+    endpoint = GrpcServer(table, AccessKeys.from_file(path), clock, account="1", region="r")
     operation = OPERATIONS["DescribeLimits"]
     signed = dict(
         grpc_signature.sign(AccessKey("AKID", "secret"), operation.method, b"", clock.now())
     )
     with pytest.raises(errors.UnrecognizedClientException):
-        asyncio.run(door.answer(operation, b"", signed, None))
+        asyncio.run(endpoint.answer(operation, b"", signed, None))
 
     path.write_text("AKID secret\n")
     clock.advance(2)
-    asyncio.run(door.answer(operation, b"", signed, None))
+    asyncio.run(endpoint.answer(operation, b"", signed, None))
     assert len(table.asked) == 1
 
 
@@ -336,9 +336,9 @@ def test_a_changed_file_of_access_keys_is_taken_over(tmp_path: Path) -> None:
 
 def test_a_request_whose_deadline_passed_is_not_begun() -> None:
     table = SmallTable()
-    door = GrpcServer(table, AccessKeys.any_key(), ManualClock(), account="1", region="r")
+    endpoint = GrpcServer(table, AccessKeys.any_key(), ManualClock(), account="1", region="r")
     with pytest.raises(DeadlinePassed):
-        asyncio.run(door.answer(OPERATIONS["DescribeLimits"], b"", {}, 0.0))
+        asyncio.run(endpoint.answer(OPERATIONS["DescribeLimits"], b"", {}, 0.0))
     assert table.asked == []
 
 
@@ -346,10 +346,10 @@ def test_a_wait_ends_at_the_callers_deadline() -> None:
     table = SmallTable()
     table.later.append(Pending())
 
-    async def scenario(door: GrpcServer, channel: grpc.aio.Channel) -> None:
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
         error = await refusal(call(channel, "DescribeLimits", timeout=0.05))
         assert error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
-        await until(lambda: door.requests_under_way == 0)
+        await until(lambda: endpoint.requests_under_way == 0)
 
     serve(table, scenario)
 
@@ -441,12 +441,12 @@ def test_every_limit_is_told_to_grpc() -> None:
 
 
 def test_health_says_serving_and_after_drain_not_serving() -> None:
-    async def scenario(door: GrpcServer, channel: grpc.aio.Channel) -> None:
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
         stub = health_pb2_grpc.HealthStub(channel)
         for service in ("", SERVICE):
             asked = health_pb2.HealthCheckRequest(service=service)
             assert (await stub.Check(asked)).status == Health.SERVING
-        await door.drain()
+        await endpoint.drain()
         for service in ("", SERVICE):
             asked = health_pb2.HealthCheckRequest(service=service)
             assert (await stub.Check(asked)).status == Health.NOT_SERVING
@@ -489,10 +489,10 @@ def test_stop_lets_a_request_under_way_finish() -> None:
     pending: Pending[bytes] = Pending()
     table.later.append(pending)
 
-    async def scenario(door: GrpcServer, channel: grpc.aio.Channel) -> None:
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
         waiting = call(channel, "DescribeLimits")
         await until(lambda: table.asked)
-        stopping = asyncio.ensure_future(door.stop(30))
+        stopping = asyncio.ensure_future(endpoint.stop(30))
         await asyncio.sleep(0)
         pending.resolve(b'{"TableMaxReadCapacityUnits": 1}')
         assert (await waiting).table_max_read_capacity_units == 1
@@ -502,10 +502,10 @@ def test_stop_lets_a_request_under_way_finish() -> None:
 
 
 def test_stop_does_not_wait_for_those_who_watch_the_health() -> None:
-    async def scenario(door: GrpcServer, channel: grpc.aio.Channel) -> None:
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
         watching = health_pb2_grpc.HealthStub(channel).Watch(health_pb2.HealthCheckRequest())
         assert (await watching.read()).status == Health.SERVING
-        await asyncio.wait_for(door.stop(30), 5)
+        await asyncio.wait_for(endpoint.stop(30), 5)
 
     serve(SmallTable(), scenario)
 
@@ -515,10 +515,10 @@ def test_a_stopping_server_begins_nothing_new() -> None:
     pending: Pending[bytes] = Pending()
     table.later.append(pending)
 
-    async def scenario(door: GrpcServer, channel: grpc.aio.Channel) -> None:
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
         waiting = call(channel, "DescribeLimits")
         await until(lambda: table.asked)
-        stopping = asyncio.ensure_future(door.stop(30))
+        stopping = asyncio.ensure_future(endpoint.stop(30))
         await asyncio.sleep(0)
         error = await refusal(call(channel, "DescribeLimits"))
         assert error.code() is grpc.StatusCode.UNAVAILABLE
@@ -534,10 +534,10 @@ def test_stop_breaks_off_what_outlasts_the_grace() -> None:
     table = SmallTable()
     table.later.append(Pending())
 
-    async def scenario(door: GrpcServer, channel: grpc.aio.Channel) -> None:
+    async def scenario(endpoint: GrpcServer, channel: grpc.aio.Channel) -> None:
         waiting = call(channel, "DescribeLimits")
         await until(lambda: table.asked)
-        await asyncio.wait_for(door.stop(0.05), 5)
+        await asyncio.wait_for(endpoint.stop(0.05), 5)
         await refusal(waiting)
 
     serve(table, scenario)
@@ -545,11 +545,11 @@ def test_stop_breaks_off_what_outlasts_the_grace() -> None:
 
 def test_with_credentials_the_server_speaks_tls(tmp_path: Path) -> None:
     authority = Authority(tmp_path, "authority")
-    certificate, key = authority.sign("door", dns="localhost")
+    certificate, key = authority.sign("endpoint", dns="localhost")
     pair = (key.read_bytes(), certificate.read_bytes())
 
     async def run() -> None:
-        door = GrpcServer(
+        endpoint = GrpcServer(
             SmallTable(),
             AccessKeys.any_key(),
             ManualClock(),
@@ -557,14 +557,14 @@ def test_with_credentials_the_server_speaks_tls(tmp_path: Path) -> None:
             region="r",
             credentials=grpc.ssl_server_credentials([pair]),
         )
-        port = await door.start("localhost", 0)
+        port = await endpoint.start("localhost", 0)
         trusting = grpc.ssl_channel_credentials(authority.certificate.read_bytes())
         async with grpc.aio.secure_channel(f"localhost:{port}", trusting) as channel:
             await call(channel, "DescribeLimits")
         async with grpc.aio.insecure_channel(f"localhost:{port}") as channel:
             error = await refusal(call(channel, "DescribeLimits"))
             assert error.code() is grpc.StatusCode.UNAVAILABLE
-        await door.stop(0)
+        await endpoint.stop(0)
 
     asyncio.run(run())
 
@@ -573,7 +573,7 @@ def test_a_port_that_is_taken_is_an_error_at_start() -> None:
     """Two servers on one port would each get half of the requests."""
 
     async def run() -> None:
-        async with running_door(SmallTable()) as (_, address):
+        async with running_endpoint(SmallTable()) as (_, address):
             second = GrpcServer(
                 SmallTable(), AccessKeys.any_key(), ManualClock(), account="1", region="r"
             )

@@ -14,7 +14,7 @@ from stator_node.api.grpc.contract import OPERATIONS, NotInContract
 from stator_node.api.grpc.convert import JSON, PYTHON
 from stator_node.api.grpc.server import GrpcLimits
 from stator_node.api.grpc.values import TooManyValues
-from support.small_table import TABLE, SmallTable, running_door
+from support.small_table import TABLE, SmallTable, running_endpoint
 
 VALUES_MAX = 100
 
@@ -36,7 +36,7 @@ def test_a_request_of_too_many_values_is_refused_and_the_next_one_is_not() -> No
     async def run() -> None:
         limits = GrpcLimits(values_max=VALUES_MAX)
         async with (
-            running_door(table, None, limits) as (_, address),
+            running_endpoint(table, None, limits) as (_, address),
             grpc.aio.insecure_channel(address) as channel,
         ):
             put = channel.unary_unary(

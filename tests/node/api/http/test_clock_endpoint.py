@@ -11,7 +11,7 @@ from stator_node.movable_clock import MovableClock
 
 
 @pytest.fixture
-def door() -> ClockEndpoint:
+def endpoint() -> ClockEndpoint:
     return ClockEndpoint(MovableClock(ManualClock(1000.0)))
 
 
@@ -20,13 +20,13 @@ def test_there_is_no_endpoint_for_a_clock_that_is_not_moved() -> None:
     assert list(extra_endpoints(MovableClock(ManualClock()))) == [PATH]
 
 
-def test_it_tells_the_time_and_moves_it(door: ClockEndpoint) -> None:
-    assert orjson.loads(door.answer(b"GET", b"").body) == {"now": 1000.0, "ahead_seconds": 0.0}
-    moved = door.answer(b"POST", b'{"advance_seconds": 2.5}')
+def test_it_tells_the_time_and_moves_it(endpoint: ClockEndpoint) -> None:
+    assert orjson.loads(endpoint.answer(b"GET", b"").body) == {"now": 1000.0, "ahead_seconds": 0.0}
+    moved = endpoint.answer(b"POST", b'{"advance_seconds": 2.5}')
     assert moved.status == 200
     assert orjson.loads(moved.body) == {"now": 1002.5, "ahead_seconds": 2.5}
-    assert door.answer(b"GET", b"").body == moved.body
-    assert not door.answer(b"HEAD", b"").send_body
+    assert endpoint.answer(b"GET", b"").body == moved.body
+    assert not endpoint.answer(b"HEAD", b"").send_body
 
 
 @pytest.mark.parametrize(
@@ -43,13 +43,13 @@ def test_it_tells_the_time_and_moves_it(door: ClockEndpoint) -> None:
         b'{"advance_seconds": 1, "to": 5}',
     ],
 )
-def test_what_it_does_not_understand_moves_nothing(door: ClockEndpoint, body: bytes) -> None:
-    refused = door.answer(b"POST", body)
+def test_what_it_does_not_understand_moves_nothing(endpoint: ClockEndpoint, body: bytes) -> None:
+    refused = endpoint.answer(b"POST", body)
 
     assert refused.status == 400
     assert orjson.loads(refused.body)["message"]
-    assert b'"ahead_seconds":0.0' in door.answer(b"GET", b"").body
+    assert b'"ahead_seconds":0.0' in endpoint.answer(b"GET", b"").body
 
 
-def test_other_methods_are_refused(door: ClockEndpoint) -> None:
-    assert door.answer(b"DELETE", b"").status == 405
+def test_other_methods_are_refused(endpoint: ClockEndpoint) -> None:
+    assert endpoint.answer(b"DELETE", b"").status == 405

@@ -63,7 +63,7 @@ def test_a_request_may_come_in_any_pieces(piece_bytes: int) -> None:
                 await asyncio.sleep(0)
 
             assert (await client.reply()).status == 200
-            assert served.door.held_bytes == 0
+            assert served.endpoint.held_bytes == 0
 
     run(scenario())
 
@@ -113,7 +113,7 @@ def test_pipelined_requests_are_executed_one_by_one_and_answered_in_order() -> N
             bodies = [(await client.reply()).body for _ in range(22)]
             numbers = [b'{"n":%d}' % number for number in range(20)]
             assert bodies == [b"first", *numbers[:10], b"second", *numbers[10:]]
-            assert served.door.held_bytes == 0
+            assert served.endpoint.held_bytes == 0
 
     run(scenario())
 
@@ -133,14 +133,14 @@ def test_a_full_queue_stops_the_reading_until_there_is_room() -> None:
             for _ in range(200):
                 await asyncio.sleep(0)
             read_at_once = 256 * 1024
-            assert served.door.held_bytes < read_at_once + 10 * PARSE_SLICE_BYTES
+            assert served.endpoint.held_bytes < read_at_once + 10 * PARSE_SLICE_BYTES
             assert len(executor.calls) == 1
 
             held.pending[0].resolve(b"{}")
             for _ in range(count + 1):
                 assert (await client.reply()).status == 200
             assert len(executor.calls) == count + 1
-            assert served.door.held_bytes == 0
+            assert served.endpoint.held_bytes == 0
 
     run(scenario())
 
@@ -222,12 +222,12 @@ def test_a_client_that_left_leaves_nothing_behind() -> None:
         async with serving(ScriptedExecutor(Query=held)) as served:
             client = await served.connect()
             await client.send(request("Query"), request() * 3, request()[:-1])
-            await until(lambda: len(held.pending) == 1 and served.door.held_bytes > 0)
+            await until(lambda: len(held.pending) == 1 and served.endpoint.held_bytes > 0)
             await client.close()
             held.pending[0].resolve(b"{}")
-            await until(lambda: served.door.connections == 0)
+            await until(lambda: served.endpoint.connections == 0)
 
-            assert served.door.held_bytes == 0
+            assert served.endpoint.held_bytes == 0
 
     run(scenario())
 
@@ -312,7 +312,7 @@ def test_a_client_that_sends_too_much_reads_why_and_only_then_is_cut_off() -> No
             assert reply.headers["connection"] == "close"
             assert await client.ended()
             served.after(6.0)
-            await until(lambda: served.door.connections == 0)
+            await until(lambda: served.endpoint.connections == 0)
 
     run(scenario())
 
@@ -324,7 +324,7 @@ def test_a_refused_client_that_goes_on_sending_is_cut_off() -> None:
             assert (await client.ask(b"nonsense\r\n\r\n")).status == 400
             with pytest.raises(ConnectionError):
                 await client.send(b"x" * 100_000_000)
-            await until(lambda: served.door.connections == 0)
+            await until(lambda: served.endpoint.connections == 0)
 
     run(scenario())
 
@@ -366,9 +366,9 @@ def test_a_client_that_is_too_slow_is_let_go(
             assert (await client.ask(request())).status == 200
             if beginning:
                 await client.send(beginning)
-                await until(lambda: served.door.held_bytes == len(beginning))
+                await until(lambda: served.endpoint.held_bytes == len(beginning))
             served.after(seconds)
-            assert served.door.connections == 1
+            assert served.endpoint.connections == 1
             served.after(1.0)
             if status is not None:
                 assert (await client.head())[0] == status
@@ -384,7 +384,7 @@ def test_drops_now_and_then_do_not_prolong_the_time_for_a_request() -> None:
             head = request()[:20]
             for second in range(11):
                 await client.send(head[second : second + 1])
-                await until(lambda second=second: served.door.held_bytes == second + 1)
+                await until(lambda second=second: served.endpoint.held_bytes == second + 1)
                 served.after(1.0)
 
             assert (await client.head())[0] == 408
@@ -427,10 +427,10 @@ def test_a_client_that_does_not_read_is_not_read_from_and_then_dropped() -> None
             assert placed < 100
 
             served.after(30.0)
-            assert served.door.connections == 1
+            assert served.endpoint.connections == 1
             served.after(1.0)
-            await until(lambda: served.door.connections == 0)
-            assert served.door.held_bytes == 0
+            await until(lambda: served.endpoint.connections == 0)
+            assert served.endpoint.held_bytes == 0
 
     run(scenario())
 
@@ -460,15 +460,15 @@ def test_uploads_together_may_hold_only_so_much_and_the_largest_gives_way() -> N
             first, large, last = [await served.connect() for _ in range(3)]
             head = request(body=b"", content_length="400000")
             await first.send(head, b" " * 300_000)
-            await until(lambda: served.door.held_bytes > 300_000)
+            await until(lambda: served.endpoint.held_bytes > 300_000)
             await large.send(request(body=b"", content_length="900000"), b" " * 500_000)
-            await until(lambda: served.door.held_bytes > 800_000)
+            await until(lambda: served.endpoint.held_bytes > 800_000)
             await last.send(head, b" " * 300_000)
 
             assert (await large.reply()).error[:2] == (503, "ServiceUnavailable")
             for client in (first, last):
                 assert (await client.ask(b" " * 99_998 + b"{}")).status == 200
-            assert served.door.held_bytes == 0
+            assert served.endpoint.held_bytes == 0
 
     run(scenario())
 
@@ -482,10 +482,10 @@ def test_waiting_requests_are_bounded_by_their_bytes_too() -> None:
             client = await served.connect()
             body = b'{"a":"' + b"x" * 90_000 + b'"}'
             client.writer.write(request("Query") + request(body=body) * 20)
-            await until(lambda: served.door.held_bytes > 180_000)
+            await until(lambda: served.endpoint.held_bytes > 180_000)
             for _ in range(200):
                 await asyncio.sleep(0)
-            assert served.door.held_bytes < 200_000 + 256_000
+            assert served.endpoint.held_bytes < 200_000 + 256_000
 
             held.pending[0].resolve(b"{}")
             for _ in range(21):

@@ -60,12 +60,12 @@ def test_a_good_request_is_its_operation_its_json_and_its_caller(url: bytes) -> 
 def test_a_further_endpoint_answers_its_path_without_a_signature_and_no_other() -> None:
     asked: list[tuple[bytes, bytes | bytearray]] = []
 
-    def door(method: bytes, body: bytes | bytearray) -> Answer:
+    def endpoint(method: bytes, body: bytes | bytearray) -> Answer:
         asked.append((method, body))
         return Answer(200)
 
-    doors = {b"/_stator/clock": door}
-    read = RequestReader({"PutItem"}, knows_nobody, "eu-west-2", LIMITS, doors).read
+    endpoints = {b"/_stator/clock": endpoint}
+    read = RequestReader({"PutItem"}, knows_nobody, "eu-west-2", LIMITS, endpoints).read
     for method in (b"GET", b"POST"):
         with pytest.raises(NotAnOperation) as answered:
             read(method, b"/_stator/clock?x=1", {}, b"body")

@@ -118,10 +118,10 @@ def test_connections_over_the_bound_are_closed_and_room_is_given_again() -> None
             assert (await second.ask(request())).status == 200
             third = await served.connect()
             assert await third.ended()
-            assert served.door.connections == 2
+            assert served.endpoint.connections == 2
 
             await first.close()
-            await until(lambda: served.door.connections == 1)
+            await until(lambda: served.endpoint.connections == 1)
             assert (await (await served.connect()).ask(request())).status == 200
 
     run(scenario())
@@ -137,7 +137,7 @@ def test_stopping_lets_running_requests_finish_and_takes_no_more() -> None:
             await busy.send(request("Query"), request("PutItem"))
             await until(lambda: len(held.pending) == 1)
 
-            stopping = asyncio.ensure_future(served.door.stop(grace_seconds=30.0))
+            stopping = asyncio.ensure_future(served.endpoint.stop(grace_seconds=30.0))
             assert await idle.ended()
             held.pending[0].resolve(b'{"Count":0}')
             assert (await busy.reply()).body == b'{"Count":0}'
@@ -157,15 +157,15 @@ def test_stopping_does_not_wait_longer_than_the_grace() -> None:
             client = await served.connect()
             await client.send(request("Query"))
             await until(lambda: len(held.pending) == 1)
-            await served.door.stop(grace_seconds=0.0)
+            await served.endpoint.stop(grace_seconds=0.0)
 
             assert await client.ended()
-            await until(lambda: served.door.connections == 0)
+            await until(lambda: served.endpoint.connections == 0)
 
     run(scenario())
 
 
-class LiveDoor:
+class LiveEndpoint:
     """A server on a thread of its own, for clients that block."""
 
     def __init__(self, executor: ScriptedExecutor) -> None:
@@ -189,31 +189,31 @@ class LiveDoor:
         self._loop = asyncio.get_running_loop()
         self._stop = asyncio.Event()
         clock = SystemClock()
-        door = HttpServer(self._executor, SignatureVerifier(keys(), clock), clock)
-        await door.start("127.0.0.1", 0)
-        self.port = door.port
+        endpoint = HttpServer(self._executor, SignatureVerifier(keys(), clock), clock)
+        await endpoint.start("127.0.0.1", 0)
+        self.port = endpoint.port
         self._ready.set()
         await self._stop.wait()
-        await door.stop(grace_seconds=1.0)
+        await endpoint.stop(grace_seconds=1.0)
 
 
 @pytest.fixture
-def live() -> Iterator[LiveDoor]:
+def live() -> Iterator[LiveEndpoint]:
     def missing(body: dict[str, object]) -> bytes:
         raise ResourceNotFoundException("Requested resource not found")
 
     big = b'{"Items":[{"a":{"S":"' + b"x" * 900_000 + b'"}}],"Count":1,"ScannedCount":1}'
-    door = LiveDoor(
+    endpoint = LiveEndpoint(
         ScriptedExecutor(
             GetItem=lambda body: b'{"Item":{"a":{"S":"b"}}}', Query=missing, Scan=lambda body: big
         )
     )
-    door.start()
-    yield door
-    door.stop()
+    endpoint.start()
+    yield endpoint
+    endpoint.stop()
 
 
-def test_boto3_puts_gets_scans_and_is_refused(live: LiveDoor) -> None:
+def test_boto3_puts_gets_scans_and_is_refused(live: LiveEndpoint) -> None:
     """With real signatures, retries on a wrong CRC, and a body that asks for leave first."""
     client = boto3.client(
         "dynamodb",

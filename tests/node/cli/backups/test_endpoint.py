@@ -1,4 +1,4 @@
-"""The commands' requests pass a door that verifies signatures, over TLS."""
+"""The commands' requests pass an endpoint that verifies signatures, over TLS."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from support.certificates import Authority
 
 def test_requests_are_signed_and_each_refusal_says_its_cause(start_stator, tmp_path):
     authority = Authority(tmp_path, "ours")
-    certificate, key = authority.sign("door")
+    certificate, key = authority.sign("endpoint")
     (tmp_path / "keys").write_text(f"{ACCESS_KEY} {SECRET}\n")
     (tmp_path / "keys").chmod(0o600)
     server = start_stator(

@@ -205,7 +205,7 @@ class SealedPods:
         self.cluster = cluster
         self.below = {pod.node_id: pod.store for pod in cluster.pods}
         self.sealings = {pod.node_id: Encryption(pod.node_id) for pod in cluster.pods}
-        self.stewards: dict[str, KeyManager] = {}
+        self.managers: dict[str, KeyManager] = {}
         for pod in cluster.pods:
             self._seal(pod)
 
@@ -213,7 +213,7 @@ class SealedPods:
         sealing, below = self.sealings[pod.node_id], self.below[pod.node_id]
         pod.store = sealing(below)
         pod.store.lose_power = below.lose_power
-        pod.keys = self.stewards[pod.node_id] = KeyManager(pod.store, sealing.keys, is_whole=True)
+        pod.keys = self.managers[pod.node_id] = KeyManager(pod.store, sealing.keys, is_whole=True)
 
     async def restart(self, *pods) -> None:
         for pod in pods:
@@ -225,7 +225,7 @@ class SealedPods:
     async def move_key(self, *pods, is_away: bool) -> None:
         for pod in pods:
             self.sealings[pod.node_id].keys.away = {"own"} if is_away else set()
-            await self.stewards[pod.node_id].round()
+            await self.managers[pod.node_id].round()
 
 
 def test_replicas_wait_for_their_key_and_are_not_rebuilt(caplog) -> None:

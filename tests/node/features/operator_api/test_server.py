@@ -30,27 +30,30 @@ async def echo(request: OperatorRequest) -> Members:
     return {"path": list(request.path), "members": request.members}
 
 
-def with_door(
+def with_endpoint(
     answering: Callable[[OperatorRequest], Awaitable[Members]],
     body: Callable[[OperatorServer], Awaitable[None]],
 ) -> None:
     async def run() -> None:
-        door = OperatorServer(answering)
-        await door.start("127.0.0.1", 0)
+        endpoint = OperatorServer(answering)
+        await endpoint.start("127.0.0.1", 0)
         try:
-            await body(door)
+            await body(endpoint)
         finally:
-            await door.stop()
+            await endpoint.stop()
 
     asyncio.run(run())
 
 
 def test_a_request_is_answered_with_json() -> None:
-    async def body(door: OperatorServer) -> None:
+    async def body(endpoint: OperatorServer) -> None:
         asked = b'PUT /v1/tables/a HTTP/1.1\r\nContent-Length: 7\r\n\r\n{"b":1}'
-        assert await send(door.port, asked) == (200, {"path": ["tables", "a"], "members": {"b": 1}})
+        assert await send(endpoint.port, asked) == (
+            200,
+            {"path": ["tables", "a"], "members": {"b": 1}},
+        )
 
-    with_door(echo, body)
+    with_endpoint(echo, body)
 
 
 def test_refusals_and_failures_are_told_apart() -> None:
@@ -59,25 +62,25 @@ def test_refusals_and_failures_are_told_apart() -> None:
             raise Refused(HTTPStatus.CONFLICT, "NameInUse", "say")
         raise RuntimeError("a bug")
 
-    async def body(door: OperatorServer) -> None:
-        refused = await send(door.port, b"GET /v1/refused HTTP/1.1\r\n\r\n")
+    async def body(endpoint: OperatorServer) -> None:
+        refused = await send(endpoint.port, b"GET /v1/refused HTTP/1.1\r\n\r\n")
         assert refused == (409, {"reason": "NameInUse", "message": "say"})
-        failed = await send(door.port, b"GET /v1/other HTTP/1.1\r\n\r\n")
+        failed = await send(endpoint.port, b"GET /v1/other HTTP/1.1\r\n\r\n")
         assert failed == (500, {"reason": "Failed", "message": "the supervisor's log says why"})
-        unread = await send(door.port, b"nonsense\r\n\r\n")
+        unread = await send(endpoint.port, b"nonsense\r\n\r\n")
         assert unread[0] == 400
 
-    with_door(answering, body)
+    with_endpoint(answering, body)
 
 
 def test_a_head_without_end_is_refused() -> None:
-    async def body(door: OperatorServer) -> None:
+    async def body(endpoint: OperatorServer) -> None:
         long = b"GET /v1/pool HTTP/1.1\r\nA: " + b"x" * (3 * HEAD_BYTES_MAX)
-        status, members = await send(door.port, long)
+        status, members = await send(endpoint.port, long)
         assert status == 400
         assert "at most 8192 bytes" in str(members)
 
-    with_door(echo, body)
+    with_endpoint(echo, body)
 
 
 def test_who_hangs_up_is_not_waited_for() -> None:
@@ -91,14 +94,14 @@ def test_who_hangs_up_is_not_waited_for() -> None:
             ended.set()
         return {}
 
-    async def body(door: OperatorServer) -> None:
-        _, writer = await asyncio.open_connection("127.0.0.1", door.port)
+    async def body(endpoint: OperatorServer) -> None:
+        _, writer = await asyncio.open_connection("127.0.0.1", endpoint.port)
         writer.write(b"GET /v1/asks?wait=30 HTTP/1.1\r\n\r\n")
         await asked.wait()
         writer.close()
         await ended.wait()
 
-    with_door(waits, body)
+    with_endpoint(waits, body)
 
 
 def test_a_server_that_closes_gives_up_what_waits() -> None:
@@ -108,23 +111,24 @@ def test_a_server_that_closes_gives_up_what_waits() -> None:
         asked.set()
         return await asyncio.get_running_loop().create_future()
 
-    async def body(door: OperatorServer) -> None:
-        reader, writer = await asyncio.open_connection("127.0.0.1", door.port)
+    async def body(endpoint: OperatorServer) -> None:
+        reader, writer = await asyncio.open_connection("127.0.0.1", endpoint.port)
         writer.write(b"GET /v1/asks?wait=30 HTTP/1.1\r\n\r\n")
         await asked.wait()
-        await door.stop()
+        await endpoint.stop()
         assert await reader.read() == b""
         writer.close()
 
-    with_door(waits, body)
+    with_endpoint(waits, body)
 
 
 def test_more_connections_than_there_may_be_are_told_to_come_again() -> None:
-    async def body(door: OperatorServer) -> None:
+    async def body(endpoint: OperatorServer) -> None:
         silent = [
-            await asyncio.open_connection("127.0.0.1", door.port) for _ in range(CONNECTIONS_MAX)
+            await asyncio.open_connection("127.0.0.1", endpoint.port)
+            for _ in range(CONNECTIONS_MAX)
         ]
-        status, members = await send(door.port, b"GET /v1/pool HTTP/1.1\r\n\r\n")
+        status, members = await send(endpoint.port, b"GET /v1/pool HTTP/1.1\r\n\r\n")
         assert (status, members) == (
             503,
             {"reason": "Busy", "message": "too many requests at one time: ask again later"},
@@ -132,7 +136,7 @@ def test_more_connections_than_there_may_be_are_told_to_come_again() -> None:
         for _, writer in silent:
             writer.close()
 
-    with_door(echo, body)
+    with_endpoint(echo, body)
 
 
 def test_who_has_a_certificate_for_another_pool_is_told_no(
@@ -143,17 +147,17 @@ def test_who_has_a_certificate_for_another_pool_is_told_no(
     stranger = laid(tmp_path, "stranger", own, dns="db.other.svc")
 
     async def run() -> None:
-        door = OperatorServer(echo, tls=for_listening(files))
-        await door.start("127.0.0.1", 0)
+        endpoint = OperatorServer(echo, tls=for_listening(files))
+        await endpoint.start("127.0.0.1", 0)
         try:
             asked = b"GET /v1/pool HTTP/1.1\r\n\r\n"
-            status, _ = await send(door.port, asked, for_connecting(files))
+            status, _ = await send(endpoint.port, asked, for_connecting(files))
             assert status == 200
             for _ in range(2):
-                status, body = await send(door.port, asked, for_connecting(stranger))
+                status, body = await send(endpoint.port, asked, for_connecting(stranger))
                 assert (status, "db.other.svc" in str(body)) == (403, True)
         finally:
-            await door.stop()
+            await endpoint.stop()
 
     asyncio.run(run())
     assert len([line for line in caplog.messages if "db.other.svc" in line]) == 1
@@ -165,23 +169,23 @@ def test_only_who_has_a_certificate_of_the_authority_is_heard(tmp_path: Path) ->
     operator = laid(tmp_path, "operator", own)
 
     async def run() -> None:
-        door = OperatorServer(echo, tls=for_listening(files))
-        await door.start("127.0.0.1", 0)
+        endpoint = OperatorServer(echo, tls=for_listening(files))
+        await endpoint.start("127.0.0.1", 0)
         try:
             asked = b"GET /v1/pool HTTP/1.1\r\n\r\n"
-            status, _ = await send(door.port, asked, for_connecting(operator))
+            status, _ = await send(endpoint.port, asked, for_connecting(operator))
             assert status == 200
             with pytest.raises((OSError, IndexError)):
-                await send(door.port, asked, for_connecting(stranger))
+                await send(endpoint.port, asked, for_connecting(stranger))
             with pytest.raises((OSError, IndexError)):
-                await send(door.port, asked)
+                await send(endpoint.port, asked)
 
             renewed = for_listening(stranger)
             assert renewed is not None
-            await door.renew(renewed)
-            status, _ = await send(door.port, asked, for_connecting(stranger))
+            await endpoint.renew(renewed)
+            status, _ = await send(endpoint.port, asked, for_connecting(stranger))
             assert status == 200
         finally:
-            await door.stop()
+            await endpoint.stop()
 
     asyncio.run(run())

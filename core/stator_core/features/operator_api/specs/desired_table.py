@@ -126,7 +126,7 @@ def _without_scaling(part: Any, body: Members, scaling: specs.ScalingSpecs) -> A
     found = specs.scaling_specs_of(*names, part.pop(specs.MEMBER))
     scaling.update(found)
     if body.get("BillingMode") == "PROVISIONED" and len(found) == len(DIRECTIONS):
-        least = {key.units_member: wish["MinCapacity"] for key, wish in found.items()}
+        least = {key.units_member: target["MinCapacity"] for key, target in found.items()}
         part.setdefault("ProvisionedThroughput", least)
     return part
 

@@ -47,7 +47,7 @@ class _Verdict:
 
 
 class Bearers:
-    """A `gateway.grpc.door.Bearers`."""
+    """The `Bearers` of `api/grpc/server.py`."""
 
     def __init__(self, directory: AccountCache, clock: Clock) -> None:
         self._directory = directory

@@ -308,7 +308,7 @@ class ArchiveManager:
                 self._open(table)  # The record was lost before the store had the timeline.
         timelines = (each.archive_line for each in self._catalog.tables.values())
         works = [self._work(timeline) for timeline in timelines if timeline is not None]
-        requests = {each.name: each.wish() for each in works}
+        requests = {each.name: each.checkpoint() for each in works}
         reports = await self._partitions.progress(self._record.owner, requests)
         self._reported_problem = next((each.trouble for each in reports if each.trouble), None)
         by_timeline = defaultdict(list)
@@ -317,7 +317,8 @@ class ArchiveManager:
         for work in works:
             self._look_after(work, by_timeline[work.name])
         self._passes_on = not self._passes_on and any(
-            len(by_timeline[each.name]) > 1 and each.wish() != requests[each.name] for each in works
+            len(by_timeline[each.name]) > 1 and each.checkpoint() != requests[each.name]
+            for each in works
         )
         if self._reported_problem is None and (
             self._passes_on or any(w.is_awaited() for w in works)

@@ -44,12 +44,12 @@ class Archivers:
         self.tasks.start(archiver.run()).listen(ended)
         return archiver
 
-    def progress(self, wishes: dict[str, CheckpointRequest]) -> list[Progress]:
+    def progress(self, requests: dict[str, CheckpointRequest]) -> list[Progress]:
         led, reports = self._led(), []
         waiting = [each.waiting_bytes for each in led]
         too_large = max(waiting) if any(waiting) and sum(waiting) > self._free_bytes() else None
         for each in led:
-            request = wishes.get(each.feed.line, CheckpointRequest())
+            request = requests.get(each.feed.line, CheckpointRequest())
             with suppress(StorageFailed):  # The archiver meets it too, and says so.
                 reports.append(each.progress(request, is_too_large=each.waiting_bytes == too_large))
         return reports

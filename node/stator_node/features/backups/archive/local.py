@@ -67,11 +67,11 @@ class LocalPartitions:
             raise NotRestorable(f"{table.name} is damaged, see `stator verify`: {error}") from None
         return written, stamp
 
-    async def progress(self, owner: str, wishes: dict[str, CheckpointRequest]) -> list[Progress]:
+    async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
         for table in self.catalog.tables.values():
             if table.archive_line is not None and self.archivers.of(table.identifier) is None:
                 self.archivers.start(LocalFeed(self, table, table.archive_line))
-        return self.archivers.progress(wishes)
+        return self.archivers.progress(requests)
 
     def stop(self) -> None:
         self.archivers.tasks.cancel()

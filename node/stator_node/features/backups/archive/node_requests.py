@@ -142,13 +142,13 @@ class ArchiveRequests:
         return archivers.problems.present.get(SLICING)
 
     def _progress(self, request: Request) -> None:
-        owner, wishes = orjson.loads(request.body)
+        owner, requests = orjson.loads(request.body)
         if owner != self._owner:
             with suppress(StorageFailed):  # It is told again.
                 self._host.store.write([("meta", OWNER_KEY, owner.encode())], sync=True)
                 self._owner = owner
         told = self.archivers.progress(
-            {line: CheckpointRequest(*each) for line, each in wishes.items()}
+            {line: CheckpointRequest(*each) for line, each in requests.items()}
         )
         request.answer(Status.RESULT, orjson.dumps(told, default=list))
 

@@ -66,7 +66,7 @@ class Partitions(Protocol):
         Raises DynamoDBError, StoreFailed, and NotRestorable where the only copy is damaged.
         """
 
-    async def progress(self, owner: str, wishes: dict[str, CheckpointRequest]) -> list[Progress]:
+    async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
         """Of those that answer."""
 
     def stop(self) -> None:

@@ -81,12 +81,15 @@ class RemotePartitions:
                     failure.reason = reason
         raise failure
 
-    async def progress(self, owner: str, wishes: dict[str, CheckpointRequest]) -> list[Progress]:
-        code, body = OperationCode.ARCHIVE_PROGRESS, orjson.dumps([owner, wishes], default=list)
+    async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
+        code, body = (
+            OperationCode.ARCHIVE_PROGRESS,
+            orjson.dumps([owner, requests], default=list),
+        )
         asked = [
             self._ask(node.node_id, 0, code, body, ANSWER_SECONDS)
             for node in self._view.fresh()
-            if wishes or node.report.get(ARCHIVE, owner) != owner
+            if requests or node.report.get(ARCHIVE, owner) != owner
         ]
         return [
             Progress(*each) for reports in await asyncio.gather(*asked) for each in reports or ()

@@ -95,7 +95,7 @@ class TimelineMaintenance:
         table = self._shared.catalog.tables.get(self.kept.table.name)
         return table if table is not None and table.archive_line == self.name else None
 
-    def wish(self) -> CheckpointRequest:
+    def checkpoint(self) -> CheckpointRequest:
         retained = [
             each.moment.stamp for each in self._shared.retained_points.waiting_on(self.name)
         ]
@@ -103,7 +103,7 @@ class TimelineMaintenance:
 
     def is_awaited(self) -> bool:
         """Whether somebody waits for the next report of its partitions."""
-        return self._watermark < self.wish().at_once and self.lag_seconds < 2 * RETRY_SECONDS
+        return self._watermark < self.checkpoint().at_once and self.lag_seconds < 2 * RETRY_SECONDS
 
     def receive(self, reports: list[Progress]) -> None:
         """What its partitions say; some may be missing. Raises StorageFailed."""

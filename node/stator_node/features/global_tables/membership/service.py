@@ -143,7 +143,7 @@ class GlobalTables:
         context = self._context
         regions = {it.region for _, agreement in context.replicas() for it in agreement.others()}
         regions.update(region for _, region in self._specs.open())
-        regions.update(*map(self._strong.missing, self._strong.wishes))
+        regions.update(*map(self._strong.missing, self._strong.specs))
         for region in context.contacts.keys() - regions:
             del context.contacts[region]
         for region in sorted(regions - context.contacts.keys()):

@@ -176,7 +176,7 @@ class StatorOperations:
             if table.replication
             or table.parted in PARTINGS
             or self._specs.regions(name)
-            or name in self._strong.wishes
+            or name in self._strong.specs
             or table.table_id in self._context.failures
         ]
 
@@ -225,7 +225,7 @@ class StatorOperations:
         if contact.skew is not None:
             shown["SkewSeconds"] = round(contact.skew, 3)
         if member is None:
-            specs = self._strong if table.name in self._strong.wishes else self._specs
+            specs = self._strong if table.name in self._strong.specs else self._specs
             return shown | _shown(contact.trouble or specs.trouble(table.name, region))
         if table.strong and (agreement := Agreement.of(table)) and not link.is_paused_there:
             region_log = context.links[agreement.own].region_log

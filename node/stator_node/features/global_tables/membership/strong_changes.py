@@ -56,7 +56,7 @@ class StrongTableSpec:
 
 class StrongChanges:
     def __init__(self, context: RegionsContext, tasks: Tasks) -> None:
-        self.wishes: dict[str, StrongTableSpec] = {}
+        self.specs: dict[str, StrongTableSpec] = {}
         self._context = context
         self._tasks = tasks
 
@@ -89,7 +89,7 @@ class StrongChanges:
 
     def receive(self, name: str) -> Members:
         self._context.replicating.region_logs.check_able()
-        table, spec = self._context.tables.get(name), self.wishes.get(name)
+        table, spec = self._context.tables.get(name), self.specs.get(name)
         problem = table and self._own_problem(table)
         stand = {
             "look": table and joining.summary_of(table)._asdict(),
@@ -102,25 +102,25 @@ class StrongChanges:
     def put(self, name: str, regions: list[str], witness: str | None) -> None:
         """Without `regions` there is no spec."""
         terms = {"regions": sorted(regions), "witness": witness}
-        before = self.wishes[name].terms if name in self.wishes else None
+        before = self.specs[name].terms if name in self.specs else None
         if before == (terms if regions else None):
             return
         if regions:
-            self.wishes[name] = StrongTableSpec(terms)
+            self.specs[name] = StrongTableSpec(terms)
         else:
-            del self.wishes[name]
+            del self.specs[name]
         if table := self._context.tables.get(name):
             self._context.failures.pop(table.table_id, None)
         self._context.wake()
 
     def missing(self, name: str) -> list[str]:
         """The other Regions of a spec that is still open."""
-        if name not in self.wishes or Agreement.of(self._context.tables.get(name)):
+        if name not in self.specs or Agreement.of(self._context.tables.get(name)):
             return []
-        return [each for each in self.wishes[name].terms["regions"] if each != self._context.region]
+        return [each for each in self.specs[name].terms["regions"] if each != self._context.region]
 
     def trouble(self, name: str, region: str) -> Problem | None:
-        spec, table = self.wishes.get(name), self._context.tables.get(name)
+        spec, table = self.specs.get(name), self._context.tables.get(name)
         if spec is None or self.missing(name):
             return spec.problems.get(region) if spec else None
         group = table.strong if table else None
@@ -130,7 +130,7 @@ class StrongChanges:
         return Problem("AnotherGlobalTable", message)
 
     def look(self) -> None:
-        for name, spec in self.wishes.items():
+        for name, spec in self.specs.items():
             if not spec.is_busy and self.missing(name):
                 spec.is_busy = True
                 self._tasks.start(self._pursue(name, spec))
@@ -152,7 +152,7 @@ class StrongChanges:
             except DynamoDBError as error:
                 reason = error.reason if isinstance(error, RegionUnreachable) else "Refused"
                 spec.problems[region] = Problem(reason, str(error))
-        if self.wishes.get(name) is not spec or not self.missing(name):
+        if self.specs.get(name) is not spec or not self.missing(name):
             return
         table = context.tables.get(name)
         spec.problems[context.region] = self._own_problem(table) if table else None
@@ -169,7 +169,7 @@ class StrongChanges:
 
     def _own_problem(self, table: Table) -> Problem | None:
         """A table with items is not checked again, since it takes no writes meanwhile."""
-        context, spec = self._context, self.wishes.get(table.name)
+        context, spec = self._context, self.specs.get(table.name)
         if spec and spec.terms["witness"] == context.region and not table.is_witness:
             message = f"The witness {context.region} must have no table of this name. Delete it"
             return Problem("TablesDiffer", message)

@@ -51,12 +51,12 @@ class LocalReplication:
         self._senders = Senders(carrier, clock)
         self.samples = self._senders.samples
         self._taking = BatchApplier(clock)
-        self._seats = seats = HostedMembers(carrier, self._deliver, clock)
+        self._members = members = HostedMembers(carrier, self._deliver, clock)
         replica.strong_items = StrongItems(
             replica,
             lambda table: self._source(table.identifier),
             self.region_logs,
-            seats.tasks,
+            members.tasks,
             clock,
         )
 
@@ -71,10 +71,10 @@ class LocalReplication:
         finally:
             self._commit.on_written = streams.on_described = None
             self._senders.tasks.cancel()
-            self._seats.tasks.cancel()
+            self._members.tasks.cancel()
 
     def families(self) -> Iterable[Family]:
-        return *self._senders.families(), *self._seats.families(), self._taking.family()
+        return *self._senders.families(), *self._members.families(), self._taking.family()
 
     def check_able(self) -> None:
         """There is no other process."""
@@ -87,7 +87,7 @@ class LocalReplication:
 
     async def _send(self, table: Table, place: int, body: bytes, once: bool) -> bytes:
         try:
-            return await self._seats.answer(self._source(table.identifier), body)
+            return await self._members.answer(self._source(table.identifier), body)
         except NotLeading:
             raise ServiceUnavailable("The table's journal does not run here now.") from None
 
@@ -102,7 +102,7 @@ class LocalReplication:
         if identifier in self._streams.feeds:
             source = self._source(identifier)
             self._senders.wake(source)
-            self._seats.wake(source)
+            self._members.wake(source)
 
     def _source(self, identifier: int) -> LocalSource:
         return LocalSource(self._streams, self._commit, identifier)

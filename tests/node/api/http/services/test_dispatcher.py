@@ -38,7 +38,7 @@ def called(executor, call, protocol="json", service="cloudwatch", secret=SECRET)
     async def scenario():
         async with serving(executor, access_keys=KEYS) as served:
             served.clock.set_now(time.time())
-            url = f"http://127.0.0.1:{served.door.port}"
+            url = f"http://127.0.0.1:{served.endpoint.port}"
             client = client_of(service, url, protocol, key=ACCESS_KEY, secret=secret)
             with contextlib.closing(client):
                 results.append(await asyncio.to_thread(call, client))

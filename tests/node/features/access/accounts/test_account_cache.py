@@ -42,7 +42,7 @@ def grpc(keys, clock):
 
 
 @pytest.fixture(params=[http, grpc])
-def door(request):
+def endpoint(request):
     def make(directory, clock, administrators=ADMINISTRATORS):
         keys = AccessKeys(administrators)
         keys.join(directory)
@@ -61,10 +61,10 @@ def door(request):
     ],
 )
 @pytest.mark.parametrize("administrators", [ADMINISTRATORS, None], ids=["closed", "open"])
-def test_a_change_holds_for_the_next_request(door, administrators, change, error):
+def test_a_change_holds_for_the_next_request(endpoint, administrators, change, error):
     iam = Iam()
     iam.book.declare(ann())
-    principal = door(iam.directory, iam.clock, administrators)
+    principal = endpoint(iam.directory, iam.clock, administrators)
     assert principal("ANN").arn == f"{ARN}user/ann"
 
     iam.book.declare(ann(**change))
@@ -74,10 +74,10 @@ def test_a_change_holds_for_the_next_request(door, administrators, change, error
     assert principal("ADMIN") is None
 
 
-def test_a_key_ends_while_it_is_used(door):
+def test_a_key_ends_while_it_is_used(endpoint):
     iam = Iam()
     iam.book.declare(ann(ends=NOW + 60))
-    principal = door(iam.directory, iam.clock)
+    principal = endpoint(iam.directory, iam.clock)
     assert principal("ANN") is principal("ANN")
 
     iam.clock.advance(60)
@@ -86,9 +86,9 @@ def test_a_key_ends_while_it_is_used(door):
         principal("ANN")
 
 
-def test_an_open_server_takes_any_key_until_it_is_the_accounts(door):
+def test_an_open_server_takes_any_key_until_it_is_the_accounts(endpoint):
     iam = Iam()
-    principal = door(iam.directory, iam.clock, None)
+    principal = endpoint(iam.directory, iam.clock, None)
     assert principal("ANN", "wrong") is None
 
     iam.book.declare(ann())
@@ -97,21 +97,21 @@ def test_an_open_server_takes_any_key_until_it_is_the_accounts(door):
         principal("ANN", "wrong")
 
 
-def test_an_administrators_key_cannot_be_declared_away(door):
+def test_an_administrators_key_cannot_be_declared_away(endpoint):
     iam = Iam()
     iam.book.declare({"users": {"a": {}}, "keys": {"ADMIN": {"user": "a", "secret": "mine"}}})
-    principal = door(iam.directory, iam.clock)
+    principal = endpoint(iam.directory, iam.clock)
 
     assert principal("ADMIN") is None
     with refused("InvalidSignatureException"):
         principal("ADMIN", "mine")
 
 
-def test_without_recent_word_only_administrators_are_served(door):
+def test_without_recent_word_only_administrators_are_served(endpoint):
     iam = Iam()
     iam.book.declare(ann())
     directory = AccountCache(iam.clock, patience_seconds=60)
-    principal = door(directory, iam.clock)
+    principal = endpoint(directory, iam.clock)
     with refused("ServiceUnavailable", "not yet heard"):
         principal("ANN")
     assert principal("ADMIN") is None

@@ -11,7 +11,7 @@ import pytest
 from support.access_policies import deny, document
 from support.blackbox import wait_for
 from support.every_request import OPERATIONS, request_for, values_for
-from support.two_regions import ANN, HERE, THERE, arn_of, door, is_denied, two_regions
+from support.two_regions import ANN, HERE, THERE, arn_of, endpoint, is_denied, two_regions
 
 pytestmark = pytest.mark.long
 
@@ -89,7 +89,7 @@ def forms(region, form):
     return NAME if form == "name" else arn_of(region, NAME)
 
 
-@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the door", "forwarded"])
+@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the endpoint", "forwarded"])
 def test_a_deny_of_everything_stops_every_operation(regions, region):
     here, _ = regions
     here.grant(deny())
@@ -97,7 +97,7 @@ def test_a_deny_of_everything_stops_every_operation(regions, region):
     assert served(here.ann[region], JUDGED, NAME, here.known[region]) == {}
 
 
-@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the door", "forwarded"])
+@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the endpoint", "forwarded"])
 def test_every_operation_has_its_resource(regions, region):
     here, _ = regions
     here.grant(deny(resource="arn:aws:*:*:*:?*"))
@@ -106,7 +106,7 @@ def test_every_operation_has_its_resource(regions, region):
 
 
 @pytest.mark.parametrize("form", ["name", "ARN"])
-@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the door", "forwarded"])
+@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the endpoint", "forwarded"])
 def test_a_deny_of_a_table_stops_every_operation_on_it(regions, region, form):
     here, _ = regions
     here.grant(deny(resource=[arn_of(region, NAME), arn_of(region, f"{NAME}/*")]))
@@ -117,7 +117,7 @@ def test_a_deny_of_a_table_stops_every_operation_on_it(regions, region, form):
 
 
 @pytest.mark.parametrize("form", ["name", "ARN"])
-@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the door", "forwarded"])
+@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the endpoint", "forwarded"])
 def test_the_policy_of_a_table_stops_every_operation_on_it(regions, region, form):
     here, there = regions
     owner = (here if region == HERE else there).admin[region]
@@ -140,7 +140,7 @@ def test_a_deny_of_a_region_stops_every_operation_that_is_forwarded_to_it(region
     assert served(here.ann[THERE], regional, NAME, here.known[THERE]) == {}
 
 
-@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the door", "forwarded"])
+@pytest.mark.parametrize("region", [HERE, THERE], ids=["at the endpoint", "forwarded"])
 def test_what_tells_of_every_table_is_stopped_by_a_deny_of_one(regions, region):
     here, _ = regions
     here.grant(deny(resource=arn_of(region, NAME)))
@@ -156,7 +156,9 @@ def named_by_arn(known):
     return [each for each in (*with_arns, "GetRecords") if each not in RESTORES]
 
 
-@pytest.mark.parametrize("region, other", [(HERE, THERE), (THERE, HERE)], ids=["door", "forwarded"])
+@pytest.mark.parametrize(
+    "region, other", [(HERE, THERE), (THERE, HERE)], ids=["endpoint", "forwarded"]
+)
 def test_no_operation_takes_another_regions_arn_for_the_table_here(regions, region, other):
     here, _ = regions
     known, admin = here.known[other], here.admin[region]
@@ -193,7 +195,7 @@ def test_a_restore_from_another_region_is_stopped_by_a_deny_of_its_source(region
 
 
 def test_with_strict_no_arn_reaches_the_table_of_another_region(tmp_path):
-    with door(tmp_path, "--strict", "--table-delay-seconds=0") as strict:
+    with endpoint(tmp_path, "--strict", "--table-delay-seconds=0") as strict:
         strict.admin[THERE].create(NAME)
         arn, admin = arn_of(HERE, NAME), strict.admin[HERE]
         own = [each for each in UNDER_ITS_POLICY if each.startswith("Stator")]
@@ -209,7 +211,7 @@ def test_with_strict_no_arn_reaches_the_table_of_another_region(tmp_path):
 @pytest.fixture(scope="module")
 def one(tmp_path_factory):
     """All Regions are one. Its own is THERE, and the table is gone."""
-    with door(tmp_path_factory.mktemp("one")) as server:
+    with endpoint(tmp_path_factory.mktemp("one")) as server:
         server.known = furnish(server.admin[THERE])
         server.admin[THERE].surely("DeleteTable", TableName=NAME)
         wait_for(

@@ -24,10 +24,10 @@ def regions(tmp_path_factory):
         yield both
 
 
-def protect(door, region, name, action="*", principal=ANN):
+def protect(endpoint, region, name, action="*", principal=ANN):
     arn = arn_of(region, name)
     policy = document(deny(action, arn, Principal={"AWS": principal}))
-    door.admin[region].surely("PutResourcePolicy", ResourceArn=arn, Policy=policy)
+    endpoint.admin[region].surely("PutResourcePolicy", ResourceArn=arn, Policy=policy)
 
 
 def replicated(here):

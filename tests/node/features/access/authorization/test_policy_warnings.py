@@ -7,7 +7,7 @@ import pytest
 from support.access_policies import allow, deny, document
 from support.blackbox import ACCESS_KEY, SECRET, wait_for
 from support.table_bodies import create_body
-from support.two_regions import ANN, THERE, arn_of, door
+from support.two_regions import ANN, THERE, arn_of, endpoint
 
 pytestmark = pytest.mark.long
 
@@ -20,7 +20,7 @@ def server(tmp_path_factory):
     declared = {"policies": {"old": json.loads(document(allow(), TYPO))}}
     (folder / "access.json").write_text(json.dumps(declared))
     (folder / "keys").write_text(f"{ACCESS_KEY} {SECRET}")
-    with door(folder, "--access=access.json", "--access-keys=keys") as running:
+    with endpoint(folder, "--access=access.json", "--access-keys=keys") as running:
         yield running
 
 

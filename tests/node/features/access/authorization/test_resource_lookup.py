@@ -4,7 +4,7 @@ import pytest
 
 from support.access_policies import allow, deny
 from support.table_bodies import create_body
-from support.two_regions import HERE, THERE, arn_of, door, is_denied
+from support.two_regions import HERE, THERE, arn_of, endpoint, is_denied
 
 pytestmark = pytest.mark.long
 
@@ -40,7 +40,7 @@ def register(client, units, **more):
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     """The writes of its table have a target with the tag `locked`, and so has an alarm."""
-    with door(tmp_path_factory.mktemp("stator")) as running:
+    with endpoint(tmp_path_factory.mktemp("stator")) as running:
         admin = running.admin[THERE]
         admin.create("Music", BillingMode="PROVISIONED", ProvisionedThroughput=UNITS)
         running.arn = register(admin, "Write", Tags={"locked": "yes"})["ScalableTargetARN"]

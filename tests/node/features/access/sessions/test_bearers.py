@@ -14,14 +14,14 @@ from stator_core.errors import (
 from stator_node.features.access.sessions.bearers import Bearers
 from stator_node.interfaces import Caller, Origin
 from support.session_gateway import Gateway
-from support.small_table import SmallTable, running_door
+from support.small_table import SmallTable, running_endpoint
 from support.web_identity import ISSUER, NUMBER, Issuer, role, role_arn, trusting_token
 
 OURS = Issuer()
 WEB = role(trusting_token())
 
 
-class Door(Gateway):
+class Endpoint(Gateway):
     def __init__(self, **roles):
         super().__init__(roles=roles, providers={ISSUER: OURS.provider()})
         self.bearers = Bearers(self.directory, self.clock)
@@ -33,39 +33,39 @@ class Door(Gateway):
 
 
 def test_the_only_role_that_trusts_it_is_taken_and_the_verdict_is_kept():
-    door = Door(web=WEB, other=role(trusting_token("another")), keys=role())
+    endpoint = Endpoint(web=WEB, other=role(trusting_token("another")), keys=role())
 
-    caller = door.call()
+    caller = endpoint.call()
 
     assert caller.principal.arn == f"arn:aws:sts::{NUMBER}:assumed-role/web/shop.web"
-    assert all(door.call() is caller for _ in range(1_000))
+    assert all(endpoint.call() is caller for _ in range(1_000))
 
 
 def test_one_of_several_must_be_named():
-    door = Door(one=WEB, two=WEB, other=role(trusting_token("another")))
+    endpoint = Endpoint(one=WEB, two=WEB, other=role(trusting_token("another")))
 
-    assert door.call("one").principal.role_arn == role_arn("one")
-    assert door.call(role_arn("two")).principal.role_arn == role_arn("two")
+    assert endpoint.call("one").principal.role_arn == role_arn("one")
+    assert endpoint.call(role_arn("two")).principal.role_arn == role_arn("two")
     for named, said in (("", "x-stator-role"), ("other", "Not authorized"), ("no", "Not auth")):
         with pytest.raises(AccessDeniedException, match=said):
-            door.call(named)
+            endpoint.call(named)
 
 
 def test_a_verdict_is_for_one_address():
-    door = Door(web=role(trusting_token(IpAddress={"aws:SourceIp": "10.0.0.1/32"})))
-    door.call()
+    endpoint = Endpoint(web=role(trusting_token(IpAddress={"aws:SourceIp": "10.0.0.1/32"})))
+    endpoint.call()
 
     with pytest.raises(AccessDeniedException, match="no role trusts"):
-        door.call(address="10.0.0.2")
+        endpoint.call(address="10.0.0.2")
 
 
 def test_it_needs_tls_and_a_short_life():
-    door = Door(web=WEB)
+    endpoint = Endpoint(web=WEB)
 
     with pytest.raises(UnrecognizedClientException, match="only over TLS"):
-        door.call(is_secure=False)
+        endpoint.call(is_secure=False)
     with pytest.raises(UnrecognizedClientException, match="86400 s at most"):
-        door.call(token=OURS.token(door.clock.now(), exp=door.clock.now() + 86_401))
+        endpoint.call(token=OURS.token(endpoint.clock.now(), exp=endpoint.clock.now() + 86_401))
 
 
 @pytest.mark.parametrize(
@@ -73,54 +73,54 @@ def test_it_needs_tls_and_a_short_life():
     [({}, OURS, AccessDeniedException), ({"web": WEB}, Issuer(), UnrecognizedClientException)],
 )
 def test_a_verdict_goes_when_the_account_changes(roles, issuer, error):
-    door = Door(web=WEB)
-    door.call()
+    endpoint = Endpoint(web=WEB)
+    endpoint.call()
 
-    door.declare(roles=roles, providers={ISSUER: issuer.provider()})
+    endpoint.declare(roles=roles, providers={ISSUER: issuer.provider()})
 
     with pytest.raises(error):
-        door.call()
+        endpoint.call()
 
 
 def test_it_ends_with_the_token_wherever_the_clock_goes_next():
-    door = Door(web=WEB)
-    began = door.clock.now()
-    door.call()
+    endpoint = Endpoint(web=WEB)
+    began = endpoint.clock.now()
+    endpoint.call()
 
     for now, address in ((began + 600, "10.0.0.1"), (began, "10.0.0.1"), (began, "10.0.0.2")):
-        door.clock.set_now(now)
+        endpoint.clock.set_now(now)
         with pytest.raises(ExpiredTokenException):
-            door.call(address=address)
+            endpoint.call(address=address)
 
 
 def test_a_flood_of_bad_tokens_is_cut_short_and_holds_up_no_good_one():
-    door, errors = Door(web=WEB), []
-    door.call()
+    endpoint, errors = Endpoint(web=WEB), []
+    endpoint.call()
 
     for _ in range(300):
         with pytest.raises((UnrecognizedClientException, ThrottlingException)) as refused:
-            door.call(token="bad")
+            endpoint.call(token="bad")
         errors.append(refused.type)
-    door.declare(roles={"web": WEB}, providers={ISSUER: OURS.provider()})
+    endpoint.declare(roles={"web": WEB}, providers={ISSUER: OURS.provider()})
 
     assert errors[200:] == [ThrottlingException] * 100
-    assert door.call().principal.role_arn == role_arn("web")
+    assert endpoint.call().principal.role_arn == role_arn("web")
 
 
 @pytest.mark.parametrize("has_keys,has_providers", [(True, False), (False, True), (False, False)])
 def test_a_server_without_tls_says_why_unless_it_is_open_to_all(has_keys, has_providers):
-    door = Door(web=WEB)
+    endpoint = Endpoint(web=WEB)
     if not has_providers:
-        door.declare()
-    keys = door.access_keys if has_keys else None
+        endpoint.declare()
+    keys = endpoint.access_keys if has_keys else None
 
     async def status():
         async with (
-            running_door(SmallTable(), keys, bearers=door.bearers) as (_, address),
+            running_endpoint(SmallTable(), keys, bearers=endpoint.bearers) as (_, address),
             grpc.aio.insecure_channel(address) as channel,
         ):
             method = channel.unary_unary("/stator.v1.DynamoDB/ListTables")
-            call = method(b"", metadata=[("authorization", f"Bearer {door.token}")])
+            call = method(b"", metadata=[("authorization", f"Bearer {endpoint.token}")])
             return await call.code(), await call.details()
 
     code, text = asyncio.run(status())

@@ -45,11 +45,11 @@ class Doom:
             await doing
 
 
-def door_to(archive):
+def endpoint_to(archive):
     """The same objects, past the hooks of `archive`."""
-    door = MemoryBucket()
-    door.objects = archive.objects
-    return door
+    endpoint = MemoryBucket()
+    endpoint.objects = archive.objects
+    return endpoint
 
 
 async def back_up_and_judge(it, doom):
@@ -67,7 +67,7 @@ async def back_up_and_judge(it, doom):
 def test_one_process_restores_exactly_and_leaves_nothing():
     async def story(place):
         it = await music(days=0)
-        it.reader = Reader(door_to(it.archive))
+        it.reader = Reader(endpoint_to(it.archive))
         doom = Doom(place, it.archive, lambda: restart(it))
         await back_up_and_judge(it, doom)
         await doom.through(
@@ -89,7 +89,7 @@ def test_a_leader_leaves_no_gap():
     async def story(place):
         cluster = SmallCluster()
         for pod in cluster.pods:
-            pod.archive = door_to(pod.archive)
+            pod.archive = endpoint_to(pod.archive)
         async with cluster:
             await cluster.create_table()
             it, leader = ArchivedTable(cluster), cluster.leader()

@@ -43,8 +43,8 @@ def items_of(client, name):
     return sorted(found, key=lambda each: each["pk"]["S"])
 
 
-def backup_of(door):
-    made = door.admin[THERE].surely("CreateBackup", TableName="orders", BackupName="one")
+def backup_of(endpoint):
+    made = endpoint.admin[THERE].surely("CreateBackup", TableName="orders", BackupName="one")
     return made["BackupDetails"]["BackupArn"]
 
 

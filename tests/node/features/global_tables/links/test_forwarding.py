@@ -25,12 +25,12 @@ class Telling:
         return orjson.dumps({"place": self.place, operation: body, "caller": caller}, default=list)
 
 
-def door_of_eu(border, known_to_us=("eu",)):
+def endpoint_of_eu(border, known_to_us=("eu",)):
     border.handle = Forwarding(Telling("us"), "us", "2", dict.fromkeys(known_to_us), None).serve
-    door = Forwarding(Telling("eu"), "eu", "1", {"us": border.endpoint}, border.calls)
+    endpoint = Forwarding(Telling("eu"), "eu", "1", {"us": border.endpoint}, border.calls)
 
     async def put(region, **body):
-        answer = door.execute("PutItem", body, Caller("key", "1", region, "door:1", "call"))
+        answer = endpoint.execute("PutItem", body, Caller("key", "1", region, "endpoint:1", "call"))
         return orjson.loads(await wait(as_pending(answer)))
 
     return put
@@ -42,8 +42,10 @@ def door_of_eu(border, known_to_us=("eu",)):
 def test_the_signature_chooses_the_region_and_other_names_stay_here(signed, place, account):
     async def story():
         async with open_link() as link:
-            answer = await door_of_eu(link)(signed, a=1)
-            assert Caller(**answer.pop("caller")) == Caller("key", account, place, "door:1", "call")
+            answer = await endpoint_of_eu(link)(signed, a=1)
+            assert Caller(**answer.pop("caller")) == Caller(
+                "key", account, place, "endpoint:1", "call"
+            )
             assert answer == {"place": place, "PutItem": {"a": 1}}
 
     run(story())
@@ -51,13 +53,15 @@ def test_the_signature_chooses_the_region_and_other_names_stay_here(signed, plac
 
 def test_iam_is_answered_where_it_was_asked_and_never_for_another_region():
     async def story():
-        door = Forwarding(Telling("eu"), "eu", "1", {"us": "us:1"}, None, is_strict=True)
+        endpoint = Forwarding(Telling("eu"), "eu", "1", {"us": "us:1"}, None, is_strict=True)
         for signed in ("us", "nowhere"):
-            answer = door.execute("iam:ListUsers", {}, Caller("key", "1", signed))
+            answer = endpoint.execute("iam:ListUsers", {}, Caller("key", "1", signed))
             assert orjson.loads(answer)["place"] == "eu"
         texts = dict.fromkeys(("access_key", "endpoint", "invocation"), "")
         with pytest.raises(errors.ValidationException, match="cannot be read"):
-            await door.serve("us", orjson.dumps({"operation": "iam:ListUsers", "body": {}} | texts))
+            await endpoint.serve(
+                "us", orjson.dumps({"operation": "iam:ListUsers", "body": {}} | texts)
+            )
 
     run(story())
 
@@ -68,7 +72,7 @@ def test_an_error_of_another_service_comes_back_with_its_code_and_status():
 
     async def story():
         async with open_link() as link:
-            put, link.handle = door_of_eu(link), refuse
+            put, link.handle = endpoint_of_eu(link), refuse
             with pytest.raises(ServiceError, match="no alarm") as raised:
                 await put("us")
             assert (raised.value.code, raised.value.status) == ("Code", 404)
@@ -79,7 +83,7 @@ def test_an_error_of_another_service_comes_back_with_its_code_and_status():
 def test_a_write_whose_link_breaks_gets_500_and_is_not_sent_again():
     async def story():
         async with open_link() as link:
-            put, link.handle = door_of_eu(link), link.stall
+            put, link.handle = endpoint_of_eu(link), link.stall
             writing = asyncio.create_task(put("us"))
             await asyncio.sleep(1)
             await link.port.stop()
@@ -98,7 +102,7 @@ def test_a_region_serves_only_the_clients_of_those_that_its_flag_names():
     async def story():
         async with open_link() as link:
             with pytest.raises(errors.AccessDeniedException, match="do not name eu"):
-                await door_of_eu(link, known_to_us=())("us")
+                await endpoint_of_eu(link, known_to_us=())("us")
 
     run(story())
 
@@ -107,7 +111,7 @@ def test_what_cannot_be_written_or_read_is_refused():
     async def story():
         async with open_link() as link:
             with pytest.raises(errors.ValidationException, match="Nesting"):
-                await door_of_eu(link)("us", a=orjson.loads("[" * 300 + "]" * 300))
+                await endpoint_of_eu(link)("us", a=orjson.loads("[" * 300 + "]" * 300))
             with pytest.raises(errors.ValidationException, match="cannot be read"):
                 await link.send(b'{"operation":1}', call=Call.CLIENT)
 
