@@ -12,6 +12,7 @@ import pytest
 from docs.pages import ROOT, table_rows
 from fuzz.world import World, run
 from stator_core import requests
+from stator_core.features import backups, global_tables
 from stator_core.requests.members.shapes import Structure
 from stator_node.processes.features import Features
 from support.blackbox import Connection
@@ -64,7 +65,8 @@ def known_members() -> dict[str, set[str]]:
     """What each operation's shape knows, by operation."""
     modules = [
         importlib.import_module(module.name)
-        for module in pkgutil.walk_packages(requests.__path__, f"{requests.__name__}.")
+        for package in (requests, backups, global_tables)
+        for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}.")
     ]
     shapes = [shape for m in modules for shape in vars(m).values() if isinstance(shape, Structure)]
     return {

@@ -1,6 +1,6 @@
 """Who may sign requests: access keys from a file, from the environment, or any key at all.
 
-Read by `sigv4.py`, wired by `local.py`. The forms of the text are in `access_key_forms.py`. A
+Read by `sigv4.py`. The forms of the text are in `access_key_forms.py`. A
 changed file is taken over while running; one that is empty or cannot be read changes nothing.
 These keys are administrators'. Those of the account (`accounts/account_cache.py`) are found after
 them. Invariant: `generation` grows and watchers are called whenever any key changed, so caches

@@ -1,7 +1,7 @@
 """The gRPC server: DynamoDB's operations as the typed calls of proto/stator/v1/data.proto.
 
 Arrives: a serialized request and its metadata. Leaves: a serialized answer, or a status with
-DynamoDB's error in its details. Wired by `local.py`; asks the same Executor as
+DynamoDB's error in its details. It asks the same Executor as
 `api/http/server.py`. Read next: `signature.py` (who is it), `convert.py` (what is asked),
 `errors.py`.
 

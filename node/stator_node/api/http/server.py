@@ -1,6 +1,6 @@
 """The HTTP server: DynamoDB's JSON protocol on a port.
 
-Wired by `local.py` with an `Executor` and a `SignatureVerifier`. Each client gets an
+It is given an `Executor` and a `SignatureVerifier`. Each client gets an
 `HttpConnection`; one sweep a second keeps all their time limits and the Date header. Invariants:
 never more than `connections_max` connections; `held_bytes` is the sum over the connections.
 """

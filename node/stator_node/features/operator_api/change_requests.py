@@ -4,7 +4,7 @@ In: CreateTable and its kin, as gateways bring them, and what the operator says 
 (`tables.py`). A request is checked as ever, so mistakes are answered at once. What an
 object can say of it becomes a `ChangeRequest`: the table as it was and as it is to be. The operator
 writes that into the object and accepts; then the client's own request is carried out and answered.
-What no object says is done at once. Wired by `supervisor.py`.
+A request that changes no object is done at once.
 
 Invariants: nothing of a request is done before it is accepted; a change request lives for a few
 seconds, and its client is answered before it gives up; a table has one change request at a time; a

@@ -2,8 +2,7 @@
 
 In: what the operator says of each object (`requests.py`), and the tables that there are.
 Out: table operations for `tables/lifecycle.py`, as a client would ask for them
-(`stator_core.features.operator_api.specs.table_steps`), and how far each table has come. Wired by
-`supervisor.py`.
+(`stator_core.features.operator_api.specs.table_steps`), and how far each table has come.
 
 Invariants: a spec is in the control store before anything follows from it, so steps go on where the
 operator, or this process, has gone meanwhile; a table has one object, and only who names the object

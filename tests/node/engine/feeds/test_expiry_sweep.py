@@ -216,7 +216,8 @@ def test_a_damaged_item_is_left_alone_and_named(caplog: pytest.LogCaptureFixture
         await node.expiries.round()
 
         assert names(node) == {"bad"}
-        assert '{"pk":{"S":"bad"}' in caplog.text
+        assert f"table {NAME}, the item under {damaged[:12].hex()}" in caplog.text
+        assert '"bad"' not in caplog.text
         await node.crash()
 
     run(main())

@@ -26,7 +26,7 @@ def test_the_next_supervisor_has_it_without_the_operator():
     answer = put(store, {"declared": {"users": {"ann": {}, "bob": {"groups": ["gone"]}}}})
 
     assert [(each["name"], each["reason"]) for each in answer["problems"]] == [("bob", "Missing")]
-    assert list(book_of(store).account.users) == ["ann", "bob"]
+    assert sorted(book_of(store).account.users) == ["ann", "bob"]
 
 
 @pytest.mark.parametrize("members", [{}, {"declared": []}, {"declared": {"people": {}}}])

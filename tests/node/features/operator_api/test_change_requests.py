@@ -138,16 +138,14 @@ def test_a_request_that_was_only_checked_uses_no_identifier_up() -> None:
     story(tell)
 
 
-def test_what_no_object_says_is_done_at_once() -> None:
+def test_what_changes_no_object_is_done_at_once() -> None:
     async def tell(asked: Asked) -> None:
         await asked.accepted("CreateTable", **create_body())
-        answer = asked.send(
-            "UpdateTable", TableName="Music", TableClass="STANDARD_INFREQUENT_ACCESS"
-        )
+        answer = asked.send("UpdateTable", TableName="Music", DeletionProtectionEnabled=False)
         assert isinstance(answer, bytes)
         await asked.node.rest()
-        assert asked.node.catalog.tables["Music"].table_class == "STANDARD_INFREQUENT_ACCESS"
         assert isinstance(asked.send("DescribeTable", TableName="Music"), bytes)
+        asked.waits("UpdateTable", TableName="Music", TableClass="STANDARD_INFREQUENT_ACCESS")
 
     story(tell)
 
