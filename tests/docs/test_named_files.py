@@ -30,8 +30,8 @@ def test_every_python_file_that_a_page_names_exists():
 
 
 @pytest.mark.parametrize("package", PACKAGES)
-def test_the_architecture_lists_the_rooms_of_a_package(package):
+def test_the_architecture_lists_the_folders_of_a_package(package):
     rows = table_rows((ROOT / "ARCHITECTURE.md").read_text("utf-8"), f"`{package}`")
-    rooms = {f"`{file.parent.name}/`" for file in (ROOT / package).glob("*/__init__.py")}
+    folders = {f"`{file.parent.name}/`" for file in (ROOT / package).glob("*/__init__.py")}
 
-    assert {row[0] for row in rows} == rooms
+    assert {row[0] for row in rows} == folders
