@@ -121,7 +121,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/cli/global_tables/actions.py": "regions/test_own_operations",
     "node/cli/global_tables/arguments.py": "regions/test_own_operations",
     "node/cli/settings.py": "dataclasses alone; test_arguments makes them",
-    "node/cli/topics.py": "test_cli",
+    "node/cli/topics.py": "test_commands",
     "node/cli/usage/arguments.py": "test_actions, test_insights_and_cost",
     "node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
     "node/engine/cluster/counters.py": "supervisor/test_record_check",
@@ -137,7 +137,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/operations/own_region.py": (
         "node/access/test_every_operation, strict/test_regions_apart"
     ),
-    "node/engine/operations/request_counts.py": "test_request_figures",
+    "node/engine/operations/request_counts.py": "test_request_metrics",
     "node/engine/operations/transaction_engine.py": (
         "a Protocol alone; both engines have their tests"
     ),
@@ -166,8 +166,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/usage/delivery.py": "between processes: tests/cluster/test_capacity.py",
     "node/features/access/audit/choices.py": "constants alone; commands/test_audit_flags",
     "node/features/access/audit/stage.py": "wiring; tests/node/features/access/audit",
-    "node/features/access/authorization/definitions.py": "test_guard",
-    "node/features/access/authorization/fast_path.py": "test_guard",
+    "node/features/access/authorization/definitions.py": "test_authorizer",
+    "node/features/access/authorization/fast_path.py": "test_authorizer",
     "node/features/backups/archive/": (
         "judged by what comes back: test_reader, test_keeper, test_remote"
     ),

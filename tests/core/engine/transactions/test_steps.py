@@ -91,7 +91,7 @@ def test_without_a_token_only_an_attempt_with_locks_can_be_late():
 
 
 @pytest.mark.parametrize(
-    "kind, fate, stays",
+    "kind, resolution, stays",
     [(ConditionCheck, 9, True), (DeleteItem, ABORTED, True), (DeleteItem, 9, False)],
 )
 def test_an_item_is_held_until_its_resolution_comes(kind, resolution, stays):
