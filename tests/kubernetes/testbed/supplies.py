@@ -12,7 +12,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from cluster import judge
+from cluster import porcupine_checker
 from testbed.foreign_definitions import definitions_folder
 from testbed.image_store import image_store
 from testbed.programs import PROGRAMS, Missing, program
@@ -22,16 +22,16 @@ AT_ONCE = 4
 
 def fetch_all(*more: Callable[[], object]) -> None:
     """Have every program and definition in the cache. Raises Missing, when all were tried."""
-    steps = [*more, *(partial(program, name) for name in PROGRAMS), definitions_folder, _judge]
+    steps = [*more, *(partial(program, name) for name in PROGRAMS), definitions_folder, _porcupine]
     with ThreadPoolExecutor(AT_ONCE) as threads:
         for step in [threads.submit(step) for step in steps]:
             step.result()
 
 
-def _judge() -> None:
+def _porcupine() -> None:
     try:
-        judge.program()
-    except judge.NoGo as reason:
+        porcupine_checker.program()
+    except porcupine_checker.NoGo as reason:
         raise Missing(str(reason)) from reason
 
 
