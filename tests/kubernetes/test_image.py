@@ -96,5 +96,5 @@ def test_the_image_names_a_user_that_is_not_root_and_holds_nothing_that_builds(
     assert (found.returncode, found.stdout) == (0, "")
     assert "Read-only file system" in inside("touch", "/opt/stator/written").stderr
     # What Python would compile at each start is compiled.
-    compiled = "find /opt/stator -path '*stator_node/commands/__pycache__/local.*.pyc'"
+    compiled = "find /opt/stator -path '*stator_node/processes/__pycache__/local.*.pyc'"
     assert inside("sh", "-c", compiled).stdout != ""

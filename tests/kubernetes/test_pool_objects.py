@@ -72,6 +72,7 @@ def test_controllers_make_pods_that_a_restricted_namespace_lets_in(
     full = full_pool()
     full["spec"]["suspend"] = False
     del full["spec"]["encryption"]["kmsSocketName"]  # a hostPath, which needs `privileged`
+    kubectl("create", "serviceaccount", full["spec"]["serviceAccountName"], f"-n{namespace}")
     wanted = put(kubectl, full, namespace)
     apply_plan(kubectl, wanted)
     count = ZONES * wanted.pods_per_zone + SUPERVISORS + wanted.gateways

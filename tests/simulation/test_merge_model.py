@@ -12,6 +12,7 @@ from simulation.merge_model import Rules, walk
 WALKS = 400
 
 
+@pytest.mark.long
 def test_no_key_is_lost_or_served_twice_and_everything_comes_to_rest() -> None:
     done: dict[str, int] = {}
     for seed in range(WALKS):
