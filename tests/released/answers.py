@@ -8,6 +8,7 @@ its descriptions; items and records are the same to the letter.
 from __future__ import annotations
 
 import contextlib
+import copy
 import time
 
 from support.blackbox import READY_SECONDS, Connection
@@ -16,6 +17,8 @@ OF_STREAMS = ("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords")
 ESTIMATES = ("ItemCount", "TableSizeBytes", "IndexSizeBytes")
 EXACT = ("Item", "Items", "Keys", "OldImage", "NewImage")
 NOT_BEGUN = ("LimitExceededException", "ServiceUnavailable")
+# Where the releases said that a cluster's first shards begin. They refused to read from there.
+STAMP_ZERO = "100000000000000000000"
 
 
 def call(server, operation, **request):
@@ -122,8 +125,21 @@ def cut_to(then, now):
     return now
 
 
+def _correct_starts(then, now):
+    """Where one of two DescribeStream answers begins a shard at STAMP_ZERO, both do."""
+    shards = (each["StreamDescription"]["Shards"] for each in (then, now))
+    for pair in zip(*shards, strict=False):
+        ranges = [shard["SequenceNumberRange"] for shard in pair]
+        if any(each["StartingSequenceNumber"] == STAMP_ZERO for each in ranges):
+            for each in ranges:
+                each["StartingSequenceNumber"] = STAMP_ZERO
+
+
 def assert_answered_alike(server, exchanges):
     assert exchanges
     for operation, request, then in exchanges:
         now = cut_to(then, read(server, operation, **request))
+        if operation == "DescribeStream":
+            then = copy.deepcopy(then)
+            _correct_starts(then, now)
         assert now == then, f"{operation} {request}\nthen: {then}\nnow:  {now}"
