@@ -74,7 +74,7 @@ test-long-seeds: setup ## the simulator (SEEDS=500), properties with all their e
 
 # These mostly wait, so they have more workers.
 test-long-processes: setup ## clusters of processes, kills by the dozen, Java clients, every page's commands
-	$(PYTEST) -n $$(($(WORKERS) + 2)) --dist loadfile --no-loadscope-reorder $(LONG) tests \
+	$(PYTEST) -n $$(($(WORKERS) + 1)) --dist loadfile --no-loadscope-reorder --timeout 400 $(LONG) tests \
 		$(addprefix --ignore=,tests/differential $(SEEDED))
 
 test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones

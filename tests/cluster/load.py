@@ -17,7 +17,7 @@ from support.history_load import Load, judged_load
 HTTP_CLIENTS = 4
 GRPC_CLIENTS = 2
 PAUSE_SECONDS = 0.016
-WRITE_MUCH_SECONDS = 60.0
+WRITE_MUCH_SECONDS = 180.0
 
 
 @contextmanager

@@ -64,7 +64,7 @@ def program() -> Path:
     return built
 
 
-def verdict(history: Path, *, seconds: float = 60.0, transactions: bool = False) -> Verdict:
+def verdict(history: Path, *, seconds: float = 180.0, transactions: bool = False) -> Verdict:
     """Judge a history file, with so long for each key. Raises NoGo, JudgeFailed.
 
     `transactions`: it is of `simulation/serializability.py`, and all keys are checked together.

@@ -22,7 +22,7 @@ from support.history_clients import HttpApiClient
 from support.history_load import judged_load
 from support.traces import SpanCollector
 
-pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
 
 KEY = {"pk": {"S": "together"}}
 PLACES = [{"TableName": name, "Key": KEY} for name in (TABLE, "Mixed1")]
