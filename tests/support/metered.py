@@ -11,9 +11,10 @@ import inspect
 
 import pytest
 
+from stator_core.engine.throttling.sharing import ROUND_SECONDS
 from stator_node.engine.usage.deltas import Sinks, Sources
 from stator_node.engine.usage.meters import Meters
-from stator_node.features.capacity.throttling.sharing import ROUND_SECONDS, Sharing
+from stator_node.features.capacity.throttling.sharing import Sharing
 from support import virtual_hosts
 from support.one_node import Node
 from support.table_bodies import create_body

@@ -30,6 +30,13 @@ class Bucket:
         self.rate, self.top = self.allowance.units * part, self.allowance.saved_max * part
         self.level = min(saved * part, self.top) - self.spent
 
+    def take_whole(self, now: float) -> None:
+        """Have all of the allowance, and of what was saved as far as this part shows it."""
+        level = self.level_at(now)
+        saved = level / self.part if level > 0 else level
+        self.share(1.0, 0.0, now)
+        self.level = min(saved, self.top)
+
     def allow(self, allowance: Allowance, now: float) -> None:
         """From now on. What was saved stays, as far as it fits. Raised units hold at once."""
         level = self.level_at(now)

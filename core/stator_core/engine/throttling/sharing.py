@@ -3,8 +3,10 @@
 The supervisor's `Ledger` has the true balance of each budget in use. In a round every node claims
 what it has spent (`Holdings.claims`), and is given a part of the balance and of the rate, by its
 demand. Invariant: the parts of a budget add up to one, so all nodes together spend no more than one
-process would. Units belong to no leader, so none are gained or lost when a leader moves. While
-nobody shares out, every node goes on with its part.
+process would. Units belong to no leader, so none are gained or lost when a leader moves.
+
+A node that nobody has given shares for two seconds cannot know what the others spend, and takes all
+of every budget. What they spend too much in that time is owed by nobody.
 """
 
 from __future__ import annotations
@@ -18,6 +20,8 @@ from stator_core.engine.throttling.allowance import Allowance
 from stator_core.engine.throttling.bucket import Bucket
 from stator_core.engine.throttling.meter import BucketName
 
+ROUND_SECONDS: Final = 0.25
+UNSUPERVISED_SECONDS: Final = 2.0
 EVEN_PART: Final = 0.1  # goes to all nodes alike: a new leader needs some before it has a demand
 DEMAND_KEPT: Final = 0.5  # from round to round
 # What was spent over a longer time than this cannot be held against one round's units.
@@ -26,12 +30,15 @@ FIRST_SECONDS: Final = 0.1  # of units, for a node that has just started
 
 
 class Claim(NamedTuple):
-    """`saved_at_most` is given instead of `spent` where nobody has asked for long."""
+    """`unpaid` is demand that the balance does not pay for: as a rule, the refused requests.
+
+    Where nobody has asked for long, all demand is unpaid, and `saved_at_most` is given instead.
+    """
 
     units: float
     saved_max: float
     spent: float
-    refused: int
+    unpaid: float
     saved_at_most: float | None = None
 
 
@@ -47,9 +54,10 @@ class Holdings:
         """`nodes` is how many share all budgets, as far as is known. None: nobody shares."""
         self.buckets: dict[BucketName, Bucket] = {}
         self.shares: Mapping[BucketName, Share] = {}
+        self.is_unsupervised = False
         self._nodes = nodes or 1
         self._is_told = nodes is None
-        self._asked_at = self._told_at = now
+        self._asked_at = self._told_at = self._supervised_at = now
 
     def bucket(self, name: BucketName, allowance: Allowance, now: float) -> Bucket:
         """The bucket of a name, which has this allowance from now on."""
@@ -57,36 +65,60 @@ class Holdings:
         if bucket is None:
             untold = FIRST_SECONDS * allowance.units  # It may have spent all before its restart.
             part, saved = self.shares.get(name, (1 / self._nodes, inf if self._is_told else untold))
+            part = 1.0 if self.is_unsupervised else part
             bucket = self.buckets[name] = Bucket(allowance, part, saved, self._told_at)
         elif bucket.allowance != allowance:
             bucket.allow(allowance, now)
         return bucket
 
+    def check_supervision(self, now: float) -> float:
+        """Take all of every budget if nobody shares out. Returns the seconds to the next check."""
+        left = self._supervised_at + UNSUPERVISED_SECONDS - now
+        if left > 0:
+            return max(left, ROUND_SECONDS)
+        for bucket in self.buckets.values():
+            if not self.is_unsupervised:
+                bucket.take_whole(now)
+            # The next supervisor must hear of the latest demand, not of all since the last one.
+            bucket.spent *= DEMAND_KEPT
+            bucket.refused = int(bucket.refused * DEMAND_KEPT)
+        self.is_unsupervised = True
+        return ROUND_SECONDS
+
     def claims(self, now: float, *, is_new_ledger: bool) -> dict[BucketName, Claim]:
         """Of the budgets that were used since the last call, or that a new ledger must know."""
-        is_late = is_new_ledger or now - self._asked_at > CLAIM_SECONDS_MAX
+        is_late = is_new_ledger or self.is_unsupervised or now - self._asked_at > CLAIM_SECONDS_MAX
         self._asked_at, claims = now, {}
         for name, bucket in self.buckets.items():
-            if bucket.spent or bucket.refused or (is_late and name in self.shares):
-                claim = Claim(*bucket.allowance[:2], bucket.spent, bucket.refused)
-                if is_late:
-                    saved = max(0.0, bucket.level_at(now)) / bucket.part if self._is_told else None
-                    claim = claim._replace(spent=0.0, refused=1, saved_at_most=saved)
-                claims[name], bucket.spent, bucket.refused = claim, 0.0, 0
+            is_used = bucket.spent or bucket.refused
+            if is_late and (is_used or name in self.shares or bucket.level_at(now) < bucket.top):
+                saved = max(0.0, bucket.level_at(now)) / bucket.part if self._is_told else None
+                demand = bucket.spent + bucket.refused
+                claims[name] = Claim(*bucket.allowance[:2], 0.0, demand, saved)
+            elif is_used:
+                claims[name] = Claim(*bucket.allowance[:2], bucket.spent, bucket.refused)
+            bucket.spent, bucket.refused = 0.0, 0
+        if not claims and self.rests_among is not None:  # Otherwise only the answer counts.
+            self._supervised_at = now
         return claims
 
     @property
     def rests_among(self) -> int | None:
         """The number of nodes by which it divides every budget. None: it needs to be told."""
-        return self._nodes if self._is_told and not self.shares else None
+        return self._nodes if self._follows_shares and not self.shares else None
 
     def take(self, shares: Mapping[BucketName, Share], nodes: int, now: float) -> None:
         """The answer to the last claims."""
-        is_same = self._is_told and nodes == self._nodes
+        is_same = self._follows_shares and nodes == self._nodes
         for name in (self.shares.keys() | shares.keys()) if is_same else self.buckets:
             if (bucket := self.buckets.get(name)) is not None:
                 bucket.share(*shares.get(name, (1 / nodes, inf)), now)
-        self.shares, self._nodes, self._is_told, self._told_at = shares, nodes, True, now
+        self.shares, self._nodes, self._is_told = shares, nodes, True
+        self._told_at, self._supervised_at, self.is_unsupervised = now, now, False
+
+    @property
+    def _follows_shares(self) -> bool:
+        return self._is_told and not self.is_unsupervised
 
 
 @dataclass(slots=True)
@@ -122,9 +154,11 @@ class Ledger:
                 if claim.units > balance.units:  # As in `Bucket.allow`.
                     balance.saved = max(balance.saved, claim.units)
                 balance.units, balance.saved_max = claim.units, claim.saved_max
-                most = claim.saved_max if claim.saved_at_most is None else claim.saved_at_most
-                balance.saved = min(balance.saved, most) - claim.spent
-                balance.demands[node] = balance.demands.get(node, 0.0) + claim.spent + claim.refused
+                if claim.saved_at_most is not None:  # What was known of this node is too old.
+                    balance.saved = min(balance.saved, claim.saved_at_most)
+                    balance.demands.pop(node, None)
+                balance.saved = min(balance.saved, claim.saved_max) - claim.spent
+                balance.demands[node] = balance.demands.get(node, 0.0) + claim.spent + claim.unpaid
 
     def shares(
         self, spenders: Callable[[int], Collection[str]]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -131,3 +132,4 @@ class Capacity(Feature):
                 OperationCode.SHARE_UNITS: partial(sharing.take, holdings, clock),
             }
         )
+        role.node.background.append(asyncio.create_task(sharing.watch(holdings, clock)))

@@ -57,8 +57,11 @@ class World:
                     self.model.spend(1, self.now)
                     admitted += 1
             self.overdrawn = max(self.overdrawn, -self.model.level_at(self.now))
-            if self.is_supervised and self.ticks % ROUND_TICKS == 0:
-                self.round()
+            if self.ticks % ROUND_TICKS == 0:
+                for holdings in self.nodes.values():
+                    holdings.check_supervision(self.now)
+                if self.is_supervised:
+                    self.round()
         return admitted
 
 
@@ -70,8 +73,11 @@ EVENTS = st.sampled_from(("", "", "", "away", "new supervisor"))
 def test_all_together_never_spend_a_tenth_of_a_second_more_than_was_given(phases) -> None:
     world = World()
     for seconds, demands, event in phases:
-        world.is_supervised = event != "away"
-        if event == "new supervisor":
+        if event == "away":  # For less than two seconds.
+            world.is_supervised = False
+            world.run(min(seconds, 1), *demands)
+            world.is_supervised, seconds = True, 0.25
+        elif event == "new supervisor":
             world.new_supervisor()
         world.run(seconds, *demands)
 
@@ -115,7 +121,93 @@ def test_nor_does_a_node_that_restarts_or_a_new_supervisor() -> None:
     assert world.run(2, 60, 0, 0) <= 2.1 * UNITS
 
 
-def test_without_a_supervisor_a_node_keeps_its_part_and_owes_nothing_afterwards() -> None:
+def exhausted_at_a_then_unsupervised():
+    world = World()
+    world.run(4, 60, 0, 0)
+    world.is_supervised = False
+    return world
+
+
+def test_a_new_leader_with_a_tiny_share_has_the_whole_rate_after_two_seconds() -> None:
+    world = exhausted_at_a_then_unsupervised()
+
+    assert world.run(1.75, 0, 60, 0) < 0.05 * 2 * UNITS
+    world.run(0.25, 0, 60, 0)
+    assert world.run(10, 0, 60, 0) == pytest.approx(10 * UNITS, rel=0.02)
+
+
+def test_so_has_a_node_that_starts_meanwhile_also_of_a_table_that_it_meets_later() -> None:
+    world = exhausted_at_a_then_unsupervised()
+    world.nodes["b"] = Holdings(world.now, len(NODES))
+    world.run(2, 0, 60, 0)
+
+    assert world.run(10, 0, 60, 0) == pytest.approx(10 * UNITS, rel=0.02)
+    assert world.nodes["b"].bucket((2, "", False), world.allowance, world.now).rate == UNITS
+
+
+def test_and_each_node_that_serves_reads_but_none_has_more() -> None:
+    world = exhausted_at_a_then_unsupervised()
+    world.run(2, 60, 60, 60)
+
+    assert world.run(10, 60, 60, 60) == pytest.approx(3 * 10 * UNITS, rel=0.02)
+
+
+def test_a_table_that_was_idle_keeps_its_whole_burst() -> None:
+    world = World(10)
+    world.is_supervised = False
+    world.run(2, 0, 0, 0)
+
+    assert world.run(3, 60, 0, 0) == pytest.approx((10 + 3) * UNITS, rel=0.02)
+
+
+def test_a_node_whose_claims_are_asked_for_but_never_answered_is_unsupervised() -> None:
+    world = exhausted_at_a_then_unsupervised()
+    for _ in range(8):
+        world.run(0.25, 0, 60, 0)
+        world.nodes["b"].claims(world.now, is_new_ledger=False)
+
+    assert world.nodes["b"].is_unsupervised
+
+
+def test_a_node_with_nothing_to_claim_needs_no_answer() -> None:
+    holdings = Holdings(0.0, len(NODES))
+    holdings.take({}, len(NODES), 0.0)
+    for second in range(1, 5):
+        assert holdings.claims(second, is_new_ledger=False) == {}
+        assert holdings.check_supervision(second + 0.5) == 1.5
+
+
+@pytest.mark.parametrize("is_new", [False, True])
+@pytest.mark.parametrize("before", [(60, 0, 0), (0, 60, 0), (60, 60, 60)])
+def test_a_supervisor_that_returns_refuses_nothing_within_the_units(before, is_new) -> None:
+    world = exhausted_at_a_then_unsupervised()
+    world.run(30, *before)
+    world.run(3, 0, 60, 0)  # Nothing is saved here, and the demand is no longer where it was.
+    world.run(0.5, 0, 5, 0)
+
+    world.is_supervised = True
+    if is_new:
+        world.new_supervisor()
+
+    assert world.run(3, 0, 5, 0) == 5 * 3 / TICK
+    assert not any(each.is_unsupervised for each in world.nodes.values())
+    world.run(1, 60, 60, 60)
+    assert world.run(5, 60, 60, 60) == pytest.approx(5 * UNITS, rel=0.02)
+
+
+def test_a_supervisor_that_returns_gives_no_burst_that_was_spent_meanwhile() -> None:
+    world = World(300)
+    world.is_supervised = False
+    world.run(40, 60, 0, 0)
+    world.run(1, 0, 0, 0)
+
+    world.is_supervised = True
+    world.run(0.25, 0, 0, 0)
+
+    assert world.run(4, 0, 60, 0) <= (1.25 + 4.1) * UNITS
+
+
+def test_without_a_supervisor_a_node_keeps_its_rate_and_owes_nothing_afterwards() -> None:
     world = World()
     world.run(3, 60, 0, 0)
 

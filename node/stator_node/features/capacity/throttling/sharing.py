@@ -2,7 +2,7 @@
 
 A round asks every storage node for its claims and at once tells each its shares. While a node is
 silent for a moment nobody gets new shares, since it may still spend its own. After that its part
-goes to the others.
+goes to the others. A node that gets no shares for two seconds takes all of every budget.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Any, Final
 import orjson
 
 from stator_core.engine.throttling.meter import ACCOUNT, BucketName
-from stator_core.engine.throttling.sharing import Claim, Holdings, Ledger, Share
+from stator_core.engine.throttling.sharing import ROUND_SECONDS, Claim, Holdings, Ledger, Share
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.transport.frame_format import Status
@@ -23,7 +23,6 @@ from stator_node.engine.usage.delivery import COUNTS
 from stator_node.interfaces import Clock
 from stator_node.pending import wait
 
-ROUND_SECONDS: Final = 0.25
 ANSWER_SECONDS_MAX: Final = 0.5
 SILENT_SECONDS_MAX: Final = 1.0  # less than an election takes
 
@@ -39,6 +38,13 @@ def take(holdings: Holdings, clock: Clock, request: Request) -> None:
     nodes, rows = orjson.loads(request.body)
     holdings.take({tuple(row[:3]): Share(*row[3:]) for row in rows}, nodes, clock.monotonic())
     request.answer(Status.RESULT, b"")
+
+
+async def watch(holdings: Holdings, clock: Clock) -> None:
+    """A storage node's background work, so that no request has to look for the supervisor."""
+    while True:
+        seconds = holdings.check_supervision(clock.monotonic())
+        await asyncio.sleep(seconds)
 
 
 class Sharing:

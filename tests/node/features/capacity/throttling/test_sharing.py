@@ -22,9 +22,10 @@ async def written_in(cluster, seconds, kilobytes=COST):
     return units
 
 
-async def after_the_burst(cluster):
+async def after_the_burst(cluster, *, is_split=True):
     await cluster.create(provisioned(write=UNITS))
-    await cluster.split(TABLE)
+    if is_split:
+        await cluster.split(TABLE)
     for number in range(12):
         await cluster.put(sized(f"big {number}", 250))
         await cluster.pass_()
@@ -46,7 +47,32 @@ async def test_a_table_gets_its_units_and_no_more_when_its_leader_dies_and_retur
 
 
 @on(Cluster)
-async def test_shares_hold_without_a_supervisor_and_the_next_gives_no_second_burst(cluster):
+async def test_without_a_supervisor_a_new_leader_gets_the_whole_rate(cluster):
+    await after_the_burst(cluster, is_split=False)
+
+    cluster.sharing.cancel()
+    await cluster.leader().kill()
+    await written_in(cluster, 6)  # And what it has saved since.
+
+    assert await written_in(cluster, 4) == pytest.approx(4 * UNITS, abs=2 * COST)
+
+
+@pytest.mark.long
+@on(Cluster)
+async def test_so_do_nodes_that_start_without_one(cluster):
+    await cluster.create(provisioned(write=UNITS))
+
+    cluster.sharing.cancel()
+    for pod in cluster.pods:
+        await pod.kill()
+        await pod.start()
+    await written_in(cluster, 6)
+
+    assert await written_in(cluster, 4) == pytest.approx(4 * UNITS, abs=2 * COST)
+
+
+@on(Cluster)
+async def test_units_hold_without_a_supervisor_and_the_next_gives_no_second_burst(cluster):
     await after_the_burst(cluster)
 
     cluster.sharing.cancel()
