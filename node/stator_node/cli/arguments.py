@@ -189,6 +189,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_seeds(parser, required=True)
     options.add_supervisor_address(parser)
     options.add_account_patience(parser)
+    options.add_pool_key(parser)
     audit_flags.add(parser)
     group(parser, topics.CLUSTER).add_argument(
         "--zone",
@@ -218,7 +219,7 @@ def gateway_settings(
 
 def add_supervisor(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.DATA).add_argument(
-        "--folder", type=Path, required=True, help="where the catalog of tables is kept"
+        "--folder", type=Path, required=True, help="its own copy of the control store"
     )
     options.add_host(parser)
     options.add_port(parser, topics.CLUSTER, "--port", "port for gateways (any)", default=0)
@@ -240,6 +241,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_cluster_id(parser)
     options.add_seeds(parser, required=True)
     options.add_account(parser)
+    options.add_pool_key(parser)
     usage.add_prices(parser)
     options.add_table_delay_seconds(parser)
     options.add_health_port(parser, required=False)

@@ -252,8 +252,18 @@ def add_account_patience(parser: argparse.ArgumentParser) -> None:
         "--account-patience-seconds",
         type=_seconds,
         default=3_600.0,
-        help="how long users and roles are still served while the supervisor is away; "
-        "after that only administrators are (3600)",
+        help="how long users and roles are still served while neither a supervisor nor two zones "
+        "answer; after that only administrators are (3600)",
+    )
+
+
+def add_pool_key(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.ACCESS).add_argument(
+        "--pool-key",
+        type=Path,
+        metavar="FILE",
+        help="seals users' secrets, so that storage nodes cannot read them: keys of 32 bytes, one "
+        "a line, the newest first. All supervisors and gateways need it",
     )
 
 
@@ -298,8 +308,8 @@ def add_supervisor_address(parser: argparse.ArgumentParser) -> None:
         "--supervisor",
         type=_seeds,
         default=(),
-        metavar="HOST:PORT",
-        help="the supervisor, which creates and changes tables",
+        metavar="HOST:PORT,...",
+        help="where supervisors are found, which create and change tables",
     )
 
 

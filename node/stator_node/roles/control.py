@@ -15,13 +15,14 @@ from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.usage.deltas import Sinks, Sources
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import AskRegion, Caller, Clock, ItemStore, RegionListener
-from stator_node.roles.role import Role
+from stator_node.roles.role import CannotStart, Role
 from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 
@@ -69,6 +70,10 @@ class ControlRole(Role):
         self.data = data
         self.view = data.view if isinstance(data, ClusterData) else None
         self.clock = clock
+        try:
+            self.pool_key = PoolKey(getattr(settings, "pool_key", None))
+        except PoolKeyRefused as error:
+            raise CannotStart(str(error)) from None
         name = "stator" if isinstance(settings, LocalSettings) else "operator"
         self.caller = Caller(name, settings.account, settings.region)  # who it acts as by itself
         # Those that clients get. A feature may replace one with its own.

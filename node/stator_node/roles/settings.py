@@ -117,6 +117,7 @@ class GatewaySettings:
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     account_patience_seconds: float = 3_600.0
     audit: AuditSettings | None = None
+    pool_key: Path | None = None  # None: the account is not sealed
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +144,7 @@ class SupervisorSettings:
     encryption_key: Path | None = None  # with neither, the folder is not encrypted
     kms_socket: Path | None = None
     old_kms_socket: Path | None = None
+    pool_key: Path | None = None  # None: the account is not sealed
 
 
 ServerSettings = LocalSettings | NodeSettings | GatewaySettings | SupervisorSettings

@@ -30,23 +30,32 @@ def make_keys(path: Path) -> None:
 
 def read_keys(path: Path) -> dict[bytes, bytes]:
     """The keys by their ids, in order. Raises KeyMissing."""
+    return keys_in(path, lines_of(path, "the archive's keys"))
+
+
+def lines_of(path: Path, what: str) -> list[tuple[int, str]]:
+    """Those that say something, with their numbers. Raises KeyMissing, which names `what`."""
     try:
         with path.open("rb") as file:
             content = file.read(FILE_BYTES_MAX + 1)
     except OSError as error:
-        raise KeyMissing(f"the archive's keys cannot be read: {path}: {error.strerror}") from None
+        raise KeyMissing(f"{what} cannot be read: {path}: {error.strerror}") from None
     if len(content) > FILE_BYTES_MAX:
         raise KeyMissing(f"{path} has over {FILE_BYTES_MAX} bytes, so it is no file of keys")
     is_wide = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    lines = content.decode("utf-16" if is_wide else "utf-8-sig", "replace").splitlines()
+    texts = (line.partition("#")[0].strip().strip("\"'") for line in lines)
+    return [(number, text) for number, text in enumerate(texts, 1) if text]
+
+
+def keys_in(path: Path, lines: list[tuple[int, str]]) -> dict[bytes, bytes]:
+    """Raises KeyMissing."""
     keys = {}
-    for number, line in enumerate(
-        content.decode("utf-16" if is_wide else "utf-8-sig", "replace").splitlines(), 1
-    ):
-        if text := line.partition("#")[0].strip().strip("\"'"):
-            key = _decoded(text)
-            if len(key) != KEY_BYTES:
-                raise KeyMissing(f"{path}, line {number}: not 32 bytes in base64 or hex; {HOW}")
-            keys[hashlib.sha256(key).digest()[:ID_BYTES]] = key
+    for number, text in lines:
+        key = _decoded(text)
+        if len(key) != KEY_BYTES:
+            raise KeyMissing(f"{path}, line {number}: not 32 bytes in base64 or hex; {HOW}")
+        keys[hashlib.sha256(key).digest()[:ID_BYTES]] = key
     if not keys:
         raise KeyMissing(f"{path} has no key; {HOW}")
     return keys
