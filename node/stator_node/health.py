@@ -11,7 +11,7 @@ or 503, and the phase as the reason.
 
 Wired by `storage.py`. Invariants: a probe costs next to nothing, and nothing here changes
 anything, but for draining; a pod that drains serves again only after it was fenced, if it does not
-end; one that has caught up is ready until then, however far it falls behind meanwhile.
+end; a storage pod that has caught up is ready until then, however far it lags meanwhile.
 """
 
 from __future__ import annotations
@@ -78,14 +78,15 @@ class Health:
         self._hand_over, self._draining = hand_over, None
         self.metrics.tell(figures)
 
-    def tells(self, figures: Collect) -> None:
-        """Metrics that were not there yet when it began."""
-        self.metrics.tell(figures)
-
     def has_caught_up(self) -> None:
         """The pod lacks nothing any more; one that drains or ends by now goes on to do so."""
         if self.phase is Phase.CATCHING_UP:
             self.phase = Phase.SERVING
+
+    def falls_behind(self) -> None:
+        """The pod could not do its work now: it is not ready until it has caught up again."""
+        if self.phase is Phase.SERVING:
+            self.phase = Phase.CATCHING_UP
 
     def ends(self) -> None:
         """The pod is ending: it is ready no more."""

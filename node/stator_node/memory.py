@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import itertools
 from bisect import bisect_left, insort
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from stator_node.interfaces import FAMILIES, Family, Operation, StorageFailed
 
@@ -47,7 +47,7 @@ class MemoryItemStore:
         self._keys: dict[Family, list[bytes]] = {name: [] for name in FAMILIES}
         self._unsynced: list[tuple[Family, bytes, bytes | None]] = []  # how to undo, newest last
         self.fail_with: str | None = None
-        self.get = self._values["items"].get
+        self.get: Callable[[bytes], bytes | None] = self._values["items"].get
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
         return self._values[family].get(key)

@@ -1,4 +1,4 @@
-"""`control/`, or a supervisor's folder, is lost: storage processes tell which tables there are."""
+"""`control/`, or a supervisor's folder, is lost or an old copy: the system partition has it all."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ from cluster.load import under_load
 from cluster.separate import ZONES as PLACES
 from cluster.separate import Pods, client_of, create_music, has, put
 from cluster.zones import TABLE, Zones
-from stator_core.engine.partitions.catalog_rebuilding import NUMBERS_MARGIN
 from support.blackbox import boto3_client, boto3_streams, surely, wait_for, wait_until_active
 from support.stream_reader import StreamReader
 
@@ -35,8 +34,6 @@ RICH: dict[str, Any] = {
     "DeletionProtectionEnabled": True,
     "Tags": [{"Key": "owner", "Value": "me"}],
 }
-REBUILT = "is rebuilt from what {pods} pods hold; tables: {tables}, deleted ones "
-REBUILT += "whose streams are read: {deleted};"
 
 
 def test_without_its_control_folder_a_cluster_has_all_its_tables(
@@ -54,7 +51,6 @@ def test_without_its_control_folder_a_cluster_has_all_its_tables(
         zones.end()
         shutil.rmtree(zones.data / "control")
         zones.start()
-        assert REBUILT.format(pods=3, tables=2, deleted=1) in zones.written
         load.wait_for_success()
         client, streams = boto3_client(zones.url), boto3_streams(zones.url)
         wait_until_active(client, "Rich")
@@ -72,7 +68,7 @@ def test_without_its_control_folder_a_cluster_has_all_its_tables(
         zones.ask("split", TABLE)
         wait_for(lambda: len(zones.partitions()) == 2 or None, "a partition is cut")
         new = {each["partition_id"] for each in zones.status()["partitions"]}
-        assert len([each for each in new if each > highest + NUMBERS_MARGIN - 1]) == 2
+        assert len([each for each in new if each > highest]) == 2
         assert client.list_tables()["TableNames"] == sorted([TABLE, "New", "Rich"])
         client.update_table(TableName="Rich", DeletionProtectionEnabled=False)
         wait_until_active(client, "Rich")
@@ -148,8 +144,7 @@ def test_a_supervisor_with_an_empty_folder_takes_up_the_cluster_though_a_node_is
     shutil.rmtree(tmp_path / "steering")
     put(client, "without")
 
-    again = pods.start_supervisor()
-    assert REBUILT.format(pods=2, tables=1, deleted=0) in again.written
+    pods.start_supervisor()
     # The node that is away is awaited, and not given up.
     states = {each["zone"]: each["state"] for each in pods.pool()["nodes"]}
     assert states == dict.fromkeys(PLACES[1:], "ALIVE") | {PLACES[0]: "DEAD"}
@@ -185,7 +180,6 @@ def test_an_old_copy_of_the_control_folder_is_brought_up_to_date(
     copy.rename(control)
 
     zones.start()
-    assert "the control store is an old copy" in zones.written
     zones.create_table("Scratch")
     client = boto3_client(zones.url)
     assert surely(client.scan, TableName="Scratch", ConsistentRead=True)["Items"] == []

@@ -21,6 +21,7 @@ from simulation.promise import PromiseBroken
 from simulation.stamp_order_checker import StampOrderChecker
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_core.model.formats import change_format, item_format, log_format
 from stator_core.model.formats.entry_format import EntryKind as ChangeKind
 from stator_core.model.formats.entry_format import change_body, decode_writes, read_header
@@ -237,7 +238,8 @@ class ObservedDisk:
                 self._observer.saw("applied", partition, replica, **told)
                 continue
             kind, timestamp = read_header(entry.data)
-            items = self._item_stamps(partition, entry.data) if kind is ChangeKind.WRITES else ()
+            has_stamps = kind is ChangeKind.WRITES and partition != SYSTEM_PARTITION
+            items = self._item_stamps(partition, entry.data) if has_stamps else ()
             told |= {"timestamp": timestamp, "items": items, "cuts": kind in CUTS}
             self._observer.saw("applied", partition, replica, **told)
             if kind is ChangeKind.WRITES:

@@ -2,7 +2,8 @@
 
 Each storage node is `stator_node.engine.storage_node.node.build` over a `SimulatedDisk`; a gateway
 is the product's `ClusterView`, `PartitionCalls` and `ClusterRouter`; the supervisor, where a
-`Shape` asks for one, is the product's over a simulated control store. They talk through the
+`Shape` asks for one, is the product's over a store of its own (`control_world.py` has the system
+partition). They talk through the
 product's transport over `streams.py`. Beside them stands a person's console (`commands.py`), which
 meets no faults.
 
@@ -36,6 +37,7 @@ from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.storage_node import node as storage_node
 from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links
@@ -254,7 +256,7 @@ class ClusterWorld:
             if table.name not in catalog.tables:
                 catalog.save(table.changed(status="CREATING"))
         placement = replace(PLACEMENT, merges=self.shape.merges)
-        supervisor = Supervisor(node.disk, catalog, view, node.clock, placement)
+        supervisor = Supervisor(Leadership(node.disk), catalog, view, node.clock, placement)
         self._introduce(view)
         for lost in self.gone:
             self._give_up(supervisor, lost)

@@ -35,7 +35,8 @@ def clean_run(tmp_path_factory: pytest.TempPathFactory, worker_id: str):
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """A test that asks for `cluster_seed` gets the seeds of its module's parity.
 
-    `transaction_seed` gives the first half, `region_seed` a quarter, the others an eighth.
+    `transaction_seed` gives the first half, `region_seed` and `control_seed` a quarter, the others
+    an eighth.
     """
     only = metafunc.config.getoption("--seed", default=None)
     count = metafunc.config.getoption("--seeds", default=SEEDS)
@@ -45,6 +46,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize("archive_seed", range(count // 8) if only is None else [only])
     if "region_seed" in metafunc.fixturenames:
         _give(metafunc, "region_seed", range(count // 4) if only is None else [only], quick=1)
+    if "control_seed" in metafunc.fixturenames:
+        _give(metafunc, "control_seed", range(count // 4) if only is None else [only], quick=0)
     if "strong_seed" in metafunc.fixturenames:
         _give(metafunc, "strong_seed", range(count // 8) if only is None else [only], quick=0)
     if "cluster_seed" not in metafunc.fixturenames:

@@ -20,12 +20,20 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from simulation import archive_run, cluster_run, region_run, strong_run, transaction_run
+from simulation import (
+    archive_run,
+    cluster_run,
+    control_run,
+    region_run,
+    strong_run,
+    transaction_run,
+)
 
 RUNS = {
     "items": cluster_run.run,
     "transactions": transaction_run.run,
     "archive": archive_run.run,
+    "control": control_run.run,
     "regions": region_run.run,
     "strong": strong_run.run,
 }

@@ -3,7 +3,8 @@
 The pods are what `node.build` makes, over memory stores; the gateway is a `ClusterRouter`.
 Elections are faster than in production, and all share the loop's clock. For faults of disks, clocks
 and networks there is the simulator; this is for what the modules promise when nothing is broken but
-a pod at a time.
+a pod at a time. The record stays in the supervisor's own store, as before it has moved: for the
+system partition there is `simulation/control_world.py`.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from __future__ import annotations
 import asyncio
 import random
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -27,9 +29,10 @@ from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.storage_node.node import Node, build
-from stator_node.engine.supervisor.record_recovery import RecordRecovery
+from stator_node.engine.supervisor import old_record
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
+from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.transport.frame_format import Hello
@@ -148,7 +151,8 @@ class SmallCluster:
 
     def _put_together(self, clock: LoopClock) -> None:
         """The supervisor, and what a gateway has of it."""
-        self.supervisor = Supervisor(self.store, self.catalog, self.view, clock, CONFIGURATION)
+        parts = self.catalog, self.view, clock, CONFIGURATION
+        self.supervisor = Supervisor(Leadership(self.store), *parts)
         describe, archive = self.supervisor.descriptions.describe, self.object_store.archive
         self.archive_manager = cluster_archive_manager(
             self.store, self.catalog, self.view, describe, archive, clock
@@ -188,29 +192,26 @@ class SmallCluster:
         self.tables.resume()
         self.supervising = asyncio.get_running_loop().create_task(self.supervisor.run())
 
-    def copy_record(self) -> MemoryItemStore:
-        """The supervisor's store as it is now."""
-        copy = MemoryItemStore()
-        copy.write([("meta", *each) for each in self.store.cursor("meta", b"", b"\xff")], sync=True)
-        return copy
-
-    async def lose_record(self, copy: MemoryItemStore | None = None) -> None:
-        """The supervisor ends, and another begins with an empty store, or with this copy."""
+    async def lose_record(self) -> None:
+        """The supervisor ends, and another begins with an empty store."""
         await self._end_supervisor()
         for pod in self.pods:
             self.links.disconnect(pod.node_id)
         clock = self.clock
-        self.store = copy or MemoryItemStore()
+        self.store = MemoryItemStore()
         self.view = ClusterView(self.links, clock, "z0")
         for pod in self.pods:
             if pod.node is not None:
                 self.view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
-        lost_seconds = CONFIGURATION.dead_node_seconds
-        found = RecordRecovery(
-            self.store, self.view, clock, lost_seconds, lambda: 0, Features().outdated
-        )
-        async with asyncio.timeout(PATIENCE_SECONDS):
-            assert await found.take_up(lambda: True)
+        lost_seconds, began = CONFIGURATION.dead_node_seconds, clock.monotonic()
+        while not old_record.is_there(self.store):
+            waited = clock.monotonic() - began
+            assert waited < PATIENCE_SECONDS
+            await self.view.poll()
+            self.view.meet_listed()
+            with suppress(old_record.NotYet):
+                await old_record.rebuild(self.store, self.view, waited, lost_seconds, 0)
+            await asyncio.sleep(LOOK_SECONDS)
         self.catalog = Catalog(self.store)
         self.partition_calls = PartitionCalls(self.view, clock, random.Random(2).random)
         self._put_together(clock)

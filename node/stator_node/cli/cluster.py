@@ -35,6 +35,7 @@ from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused
 CONNECT_SECONDS_MAX = 3.0
 CONNECT_LOOK_SECONDS = 0.01
 ANSWER_SECONDS_MAX = 10.0
+_STANDBY = " Of several supervisors, only the one that leads answers."
 
 
 class NotDone(Exception):
@@ -108,7 +109,7 @@ async def _connected(links: Links, name: str, where: str) -> None:
                     raise NotDone(f"the supervisor at {where} refuses: {refused}")
                 await asyncio.sleep(CONNECT_LOOK_SECONDS)
     except TimeoutError:
-        raise NotDone(f"nobody answers at {where}: is the cluster running?") from None
+        raise NotDone(f"nobody answers at {where}: is the cluster running?{_STANDBY}") from None
 
 
 def _result(answer: Answer) -> Any:
@@ -181,7 +182,7 @@ ACTIONS = {
 def status_tables(status: Any, place: str = "ADDRESS") -> str:
     """Nodes, partitions, and why nothing more is done. `place`: what nodes' addresses are."""
     reasons = "".join(f"{reason}\n" for reason in status["reasons"])
-    parts = [f"Cluster {status['cluster_id']}\n", _nodes(status, place)]
+    parts = [f"Cluster {status['cluster_id']}\n", _nodes(status, place), _system(status)]
     parts += [partition_tables(status), reasons]
     return "\n".join(part for part in parts if part)
 
@@ -208,6 +209,16 @@ def _nodes(status: Any, place: str) -> str:
             )
         )
     return aligned(nodes)
+
+
+def _system(status: Any) -> str:
+    """Where the control store is; empty while it is in the supervisor's folder."""
+    if (system := status.get("system")) is None:
+        return ""
+    zones = {node["node_id"]: node["zone"] for node in status["nodes"]}
+    leader = zones.get(system["leader"], system["leader"] or "nobody")
+    members = ", ".join(map(_member, system["replicas"]))
+    return f"Control store: epoch {status['epoch']}, led by {leader}; replicas (lag): {members}\n"
 
 
 def partition_tables(status: Any) -> str:

@@ -63,7 +63,8 @@ def read(control: Path) -> ClusterFile:
         )
     except FileNotFoundError:
         raise ClusterFileRefused(
-            f"there is no {path}: `stator local --zones 3` writes it when it serves"
+            f"there is no {path}: `stator local --zones 3` writes it when it serves, and so does a"
+            " supervisor when it leads"
         ) from None
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise ClusterFileRefused(f"{path} cannot be read: {error!r}") from None

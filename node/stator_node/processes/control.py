@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import ChainMap
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 
 from stator_core.engine.placement.types import Configuration
@@ -12,14 +11,17 @@ from stator_node.clock import SystemClock
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
+from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle, TableWork
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import for_listening
 from stator_node.engine.transport.tls_renewal import Renewal
+from stator_node.engine.usage.delivery import PUSH_DELTAS
 from stator_node.interfaces import Clock, ItemStore
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import trace_partition_calls
@@ -29,11 +31,16 @@ from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 @dataclass(frozen=True, slots=True)
 class ClusterControl:
-    """`server` answers gateways and `stator cluster`. The caller starts it; the role stops it."""
+    """`server` answers gateways and `stator cluster`. The caller starts it; the role stops it.
+
+    `operations` and `internal` are the role's for gateways. They raise StoreAway too.
+    """
 
     role: ControlRole
     data: ClusterData
     server: FrameServer
+    operations: dict[str, StreamOperation]
+    internal: dict[str, StreamOperation]
 
 
 def control_role(
@@ -60,26 +67,29 @@ def control_role(
 def cluster_control(
     settings: LocalSettings | SupervisorSettings,
     features: Features,
-    store: ItemStore,
+    leadership: Leadership,
     view: ClusterView,
     configuration: Configuration,
     clock: Clock,
 ) -> ClusterControl:
     """`clock` is that of tables, which tests may move. Raises as `control_role`, and TlsRefused."""
-    catalog, hello, is_pod = (
-        Catalog(store),
-        view.links.hello,
-        isinstance(settings, SupervisorSettings),
-    )
-    supervisor = Supervisor(store, catalog, view, SystemClock(), configuration)
+    store, is_pod = leadership.store, isinstance(settings, SupervisorSettings)
+    catalog, hello = Catalog(store), replace(view.links.hello, epoch=leadership.epoch)
+    supervisor = Supervisor(leadership, catalog, view, SystemClock(), configuration)
     partition_calls = PartitionCalls(view, SystemClock(), Random().random)
     if not is_pod:
         trace_partition_calls(settings.telemetry, partition_calls)  # Its gateway uses them too.
     data = ClusterData(view, partition_calls, supervisor, lambda: server.senders())
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=is_pod)
     role = control_role(settings, features, store, catalog, work, data, clock)
+    of_clients, internal = (
+        {name: leadership.confirmed(each) for name, each in operations.items()}
+        for operations in (role.operations, role.internal)
+    )
+    # Counts are no record, and must not be sent twice.
+    internal[PUSH_DELTAS] = role.internal[PUSH_DELTAS]
     # Only gateways of other processes are told the account, with its secrets.
-    operations = ChainMap(role.operations, role.internal) if is_pod else role.operations
+    operations = of_clients | internal if is_pod else of_clients
     account = role.requests.get(OperationCode.ACCOUNT) if is_pod else None
     requests = SupervisorRequests(hello.cluster_id, view, supervisor, clock, operations, account)
     server: FrameServer = FrameServer(hello, requests, tls=for_listening(settings.tls))
@@ -88,4 +98,4 @@ def cluster_control(
     role.at_stop(server.stop)
     if settings.tls is not None:
         role.run(Renewal(settings.tls, view.links, server).run)
-    return ClusterControl(role, data, server)
+    return ClusterControl(role, data, server, of_clients, internal)

@@ -9,7 +9,6 @@ from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.features.operator_api.feature import OperatorApi
-from stator_node.interfaces import ItemStore
 from stator_node.roles.feature import Feature
 from stator_node.roles.settings import ServerSettings
 
@@ -41,6 +40,3 @@ class Features:
     def names(self) -> list[str]:
         """Of the operations that gateways pass on to the control role."""
         return [name for feature in self.all for name in feature.operations]
-
-    def outdated(self, store: ItemStore) -> list[bytes]:
-        return [prefix for feature in self.all for prefix in feature.outdated(store)]

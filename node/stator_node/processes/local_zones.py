@@ -1,7 +1,7 @@
 """`stator local --zones 3`: the control and gateway roles here, and three storage processes.
 
-    FOLDER/control/     the control store: tables, identifiers, the supervisor's record; and
-                        cluster.json, by which `stator cluster` finds the supervisor
+    FOLDER/control/     the supervisor's copy of the control store; and cluster.json, by which
+                        `stator cluster` finds it
     FOLDER/node-1/ …    one data folder for each zone's process
 
 It starts, prints its line and stops as `local.py` does.
@@ -10,10 +10,11 @@ It starts, prints its line and stops as `local.py` does.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import os
 import random
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
 
@@ -22,20 +23,26 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster.clock import ClusterClock
+from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperation, StreamOperations
+from stator_node.engine.routing.own_tables import waiting_for_store
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused, make_private
-from stator_node.engine.supervisor.record_recovery import RecordRecovery
-from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.storage.pool_key import PoolKey
+from stator_node.engine.supervisor.election import Election, Surroundings
+from stator_node.engine.supervisor.membership import Membership
+from stator_node.engine.supervisor.old_record import RecordRefused
+from stator_node.engine.system.epochs import SupervisorLinks
+from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.transport.frame_format import Hello
-from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsFiles, TlsRefused, for_connecting
-from stator_node.interfaces import Clock, DiskStore, StorageFailed
+from stator_node.interfaces import DiskStore, StorageFailed
 from stator_node.movable_clock import MovableClock
 from stator_node.processes import cluster_file, process
 from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused, Place
@@ -51,6 +58,7 @@ logger = logging.getLogger(__name__)
 
 GATEWAY_ZONE = "zone-1"
 NEWS_SECONDS_MAX = 10.0
+LOOK_SECONDS = 0.25
 # On one machine a lost process is back in a moment or its folder is gone: no need to wait long.
 CONFIGURATION = Configuration(dead_node_seconds=60.0, settled_seconds=5.0)
 
@@ -77,7 +85,7 @@ async def _serve(settings: LocalSettings) -> int:
         raise CannotStart(str(error)) from error
     try:
         return await _serve_cluster(settings, store, folder, clock, features)
-    except TlsRefused as error:
+    except (TlsRefused, RecordRefused) as error:
         raise CannotStart(str(error)) from error
     except (Damaged, LogDamaged, ValueError) as error:
         raise CannotStart(f"the control store cannot be read: {error}") from error
@@ -158,32 +166,32 @@ def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
 
 
 class LostNodes:
-    """Nodes whose folders were emptied: given up, as soon as there is a supervisor to do it."""
+    """Nodes whose folders were emptied: given up, as soon as that can be put on record."""
 
     def __init__(self) -> None:
         self._names: list[str] = []
-        self._give_up: Callable[[str], None] = self._names.append
 
     def __call__(self, node_id: str) -> None:
-        self._give_up(node_id)
+        self._names.append(node_id)
 
-    def known_to(self, supervisor: Supervisor) -> None:
-        """Tell it of those before, and from now on."""
-        self._give_up = supervisor.membership.give_up
-        for node_id in self._names:
-            self._give_up(node_id)
+    async def give_up(self, membership: Membership) -> None:
+        """Until cancelled."""
+        while True:
+            with contextlib.suppress(StorageFailed):
+                while self._names:
+                    membership.give_up(self._names[-1])
+                    self._names.pop()
+            await asyncio.sleep(LOOK_SECONDS)
 
 
 async def _start(
-    processes: NodeProcesses, store: DiskStore, view: ClusterView, clock: Clock, features: Features
-) -> None:
+    processes: NodeProcesses, view: ClusterView, election: Election, clock: SystemClock
+) -> Leadership:
     """Start the nodes and hear them: they listen soon, but without news no table is known."""
     await processes.start()
-    lost_seconds = CONFIGURATION.dead_node_seconds
-    found = RecordRecovery(store, view, clock, lost_seconds, lambda: 0, features.outdated)
-    await found.take_up(lambda: True)
-    begun = clock.monotonic()
+    leadership, begun = await election.lead(), clock.monotonic()
     await view.first_reports(lambda: clock.monotonic() - begun < NEWS_SECONDS_MAX)
+    return leadership
 
 
 async def _serve_cluster(
@@ -197,7 +205,7 @@ async def _serve_cluster(
     chance, tls = random.Random(), settings.tls
     cluster_id = _cluster_id(settings, folder)
     hello = Hello(cluster_id, f"gateway-{os.getpid()}", "gateway", GATEWAY_ZONE)
-    links = Links(hello, clock, chance.random, tls=for_connecting(tls))
+    links = SupervisorLinks(hello, clock, chance.random, tls=for_connecting(tls))
     view = ClusterView(links, clock, GATEWAY_ZONE)
     record, lost = ClusterFileWriter(folder, tls), LostNodes()
 
@@ -215,9 +223,13 @@ async def _serve_cluster(
         tls=tls,
         options=node_flags(settings),
     )
+    stopped, code = asyncio.Event(), 0
+    process.stop_on_signals(stopped)
+    around = Surroundings(CONFIGURATION.dead_node_seconds, True, before_move=folder.mark_copy)
+    election = Election(store, PartitionCalls(view, clock, chance.random), PoolKey(), around)
     try:
-        await _start(processes, store, view, clock, features)
-        code = await _serve_clients(settings, store, view, record, lost, features)
+        if leadership := await process.unless(stopped, _start(processes, view, election, clock)):
+            code = await _serve_clients(settings, leadership, view, record, lost, features, stopped)
     finally:
         await processes.stop()
         links.close()
@@ -227,23 +239,19 @@ async def _serve_cluster(
 
 async def _serve_clients(
     settings: LocalSettings,
-    store: DiskStore,
+    leadership: Leadership,
     view: ClusterView,
     record: ClusterFileWriter,
     lost: LostNodes,
     features: Features,
+    stopped: asyncio.Event,
 ) -> int:
     """Run the control and gateway roles. Returns the exit code."""
     clock = MovableClock(SystemClock()) if settings.test_clock else SystemClock()
-    control = cluster_control(settings, features, store, view, CONFIGURATION, clock)
-    role, partition_calls, supervisor = (
-        control.role,
-        control.data.partition_calls,
-        control.data.supervisor,
-    )
-    stopped = asyncio.Event()
-    supervisor.on_outdated = stopped.set
-    lost.known_to(supervisor)
+    control = cluster_control(settings, features, leadership, view, CONFIGURATION, clock)
+    role, partition_calls = control.role, control.data.partition_calls
+    role.run(partial(lost.give_up, control.data.supervisor.membership))
+    role.run(partial(_stop_if_replaced, leadership, stopped))
     role.at_start(partial(record.serve, control.server))
     if isinstance(clock, MovableClock):
         role.run(ClusterClock(clock, view).run)
@@ -252,5 +260,15 @@ async def _serve_clients(
         streams = StreamOperations(ClusterStreams(view, partition_calls, role.catalog), clock)
         return ClusterRouter(view, partition_calls, {**operations, **streams.operations()})
 
-    await serve_locally(settings, features, role, router, stopped)
-    return 1 if supervisor.check.outdated else 0
+    asked = waiting_for_store(control.operations), waiting_for_store(control.internal)
+    try:
+        await serve_locally(settings, features, role, router, stopped, asked)
+        return 1 if leadership.ended.is_set() else 0
+    finally:
+        await leadership.stop()
+
+
+async def _stop_if_replaced(leadership: Leadership, stopped: asyncio.Event) -> None:
+    await leadership.ended.wait()
+    logger.critical("this process no longer leads its storage nodes, and ends")
+    stopped.set()

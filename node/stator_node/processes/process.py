@@ -12,7 +12,7 @@ import signal
 import socket
 import sys
 from collections.abc import Coroutine
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import uvloop
 
@@ -21,6 +21,8 @@ from stator_node.health import Health, HealthServer
 from stator_node.roles.role import CannotStart
 from stator_node.telemetry.metrics import Metrics
 from stator_node.telemetry.settings import TelemetrySettings
+
+T = TypeVar("T")
 
 # A sync runs in a thread that gives the interpreter back when it ends; the default of 5 ms would
 # let that thread wait for its turn longer than the disk took.
@@ -46,6 +48,17 @@ def stop_on_signals(stopped: asyncio.Event) -> None:
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, stopped.set)
+
+
+async def unless(stopped: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
+    """The result of the work; None: it was cancelled, because the event was set first."""
+    working, stopping = asyncio.create_task(work), asyncio.create_task(stopped.wait())
+    try:
+        await asyncio.wait((working, stopping), return_when=asyncio.FIRST_COMPLETED)
+        return working.result() if working.done() else None
+    finally:
+        working.cancel()
+        stopping.cancel()
 
 
 def stop_at_end_of_input(stopped: asyncio.Event) -> None:

@@ -27,7 +27,8 @@ from stator_node.telemetry.metrics import Metrics
 
 logger = logging.getLogger(__name__)
 
-MakeRouter = Callable[[Mapping[str, StreamOperation]], Executor]  # of the control operations
+Operations = Mapping[str, StreamOperation]
+MakeRouter = Callable[[Operations], Executor]  # of the control operations
 
 
 @asynccontextmanager
@@ -59,17 +60,22 @@ async def serve_locally(
     control: ControlRole,
     router: MakeRouter,
     stopped: asyncio.Event,
+    asked: tuple[Operations, Operations] | None = None,
 ) -> None:
-    """`stator local`: a gateway beside the control role. Raises CannotStart."""
+    """`stator local`: a gateway beside the control role. Raises CannotStart.
+
+    `asked` takes the place of that role's own operations, and of its internal ones.
+    """
+    operations, internal = asked or (control.operations, control.internal)
     partition_calls = (
         control.data.partition_calls if isinstance(control.data, ClusterData) else None
     )
-    link = ControlLink(control.internal.__getitem__)
+    link = ControlLink(internal.__getitem__)
     gateway = GatewayRole(
         settings,
         control.catalog,
         link,
-        control.operations,
+        operations,
         partition_calls,
         control.sources,
         SystemClock(),

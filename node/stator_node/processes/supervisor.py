@@ -1,8 +1,8 @@
-"""`stator supervisor`: the control role of a cluster.
+"""`stator supervisor`: the control role of a cluster, whenever this process leads.
 
-It finds the storage pods by name, and rebuilds its record from them where it has none. Prints one
-line when it listens: `Stator supervisor is ready on HOST:PORT`. Invariant: what it must remember is
-in its folder before anybody hears of it. While it is away, items are read and written all the same.
+It finds the storage pods by name and stands by until it is elected (`supervisor/election.py`). Only
+then it listens, and prints `Stator supervisor is ready on HOST:PORT`. If another takes its place,
+it stands by again. While none leads, items are read and written all the same.
 """
 
 from __future__ import annotations
@@ -10,18 +10,25 @@ from __future__ import annotations
 import asyncio
 import logging
 import random
+import secrets
+from collections.abc import Iterator
 from functools import partial
 
 from stator_core.engine.placement.types import Configuration
+from stator_core.exposition import Family, one
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.clock import SystemClock
+from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
-from stator_node.engine.supervisor.record_recovery import RecordRecovery
+from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.supervisor.election import Election, Surroundings
+from stator_node.engine.supervisor.old_record import RecordRefused
+from stator_node.engine.system.epochs import SupervisorLinks
+from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.transport.frame_format import Hello
-from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
@@ -33,7 +40,7 @@ from stator_node.processes import cluster_file, process
 from stator_node.processes.cluster_file import ClusterFile, Place
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
-from stator_node.roles.role import CannotStart
+from stator_node.roles.role import CannotStart, Role
 from stator_node.roles.settings import SupervisorSettings
 
 logger = logging.getLogger(__name__)
@@ -57,70 +64,107 @@ async def _serve(settings: SupervisorSettings) -> int:
         encryption = features.encryption.open(folder, settings)
         store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
         try:
-            return await _find_cluster(settings, features, store, health)
+            await _Supervising(settings, features, folder, store, health).run()
+            store.flush()
+            return 0
         finally:
             store.close()
     except (Damaged, LogDamaged, StorageFailed, ValueError) as error:
         raise CannotStart(f"the control store cannot be read: {error}") from error
-    except (FolderRefused, TlsRefused) as error:
+    except (FolderRefused, TlsRefused, PoolKeyRefused, RecordRefused) as error:
         raise CannotStart(str(error)) from error
     finally:
         folder.close()
         await health_door.stop()
 
 
-async def _find_cluster(
-    settings: SupervisorSettings, features: Features, store: DiskStore, health: Health
-) -> int:
-    """Find the pods, and ask them where nothing is on record; then run the control role."""
-    clock, chance = SystemClock(), random.Random()
-    hello = Hello(settings.cluster_id, process.process_name("supervisor"), "gateway", "")
-    links = Links(hello, clock, chance.random, tls=for_connecting(settings.tls))
-    view = ClusterView(links, clock, "")
-    pods = Seeds(settings.seeds, hello, view.met, links.is_up, lambda: links.tls)
-    stopped = asyncio.Event()
-    process.stop_on_signals(stopped)
-    looking = asyncio.create_task(pods.run())
-    renewals = renewing(settings.tls, links)
-    lost_seconds = Configuration().dead_node_seconds
-    found = RecordRecovery(
-        store, view, clock, lost_seconds, lambda: pods.unanswered, features.outdated
-    )
-    # It may take long, and is no reason to start the process again.
-    health.catches_up(process.nothing_to_hand_over)
-    is_known = await found.take_up(lambda: not stopped.is_set())
-    for task in renewals:
-        task.cancel()
-    code = await _control(settings, features, store, view, health, stopped) if is_known else 0
-    looking.cancel()
-    links.close()
-    store.flush()
-    return code
+class _Supervising:
+    """Stands by and leads in turn, until the process is told to stop."""
 
+    def __init__(
+        self,
+        settings: SupervisorSettings,
+        features: Features,
+        folder: DataFolder,
+        store: DiskStore,
+        health: Health,
+    ) -> None:
+        """Raises PoolKeyRefused."""
+        self._settings = settings
+        self._features = features
+        self._folder = folder
+        self._store = store
+        self._health = health
+        self._pool_key = PoolKey(settings.pool_key)
+        self._stopped = asyncio.Event()
+        self._role: Role | None = None
+        self._stands_by = self._has_led = False
 
-async def _control(
-    settings: SupervisorSettings,
-    features: Features,
-    store: DiskStore,
-    view: ClusterView,
-    health: Health,
-    stopped: asyncio.Event,
-) -> int:
-    """Run the control role until `stopped`. Returns the exit code."""
-    control = cluster_control(settings, features, store, view, Configuration(), SystemClock())
-    role, server, supervisor = control.role, control.server, control.data.supervisor
-    supervisor.on_outdated = stopped.set
-    role.at_start(partial(_listen, settings, server))
-    try:
-        await role.start()
-        health.tells(role.families)
-        health.has_caught_up()
-        announce(f"Stator supervisor is ready on {host_and_port(settings.host, server.port)}")
-        await stopped.wait()
-        health.ends()
-    finally:
-        await role.stop()
-    return 1 if supervisor.check.outdated else 0
+    async def run(self) -> None:
+        process.stop_on_signals(self._stopped)
+        # An election may take long, and is no reason to start the process again.
+        self._health.catches_up(process.nothing_to_hand_over, self._families)
+        while not self._stopped.is_set():
+            await self._stand_by_and_lead()
+
+    async def _stand_by_and_lead(self) -> None:
+        """Under a new name with new links, so that nothing of an earlier epoch can go out."""
+        settings, clock, chance = self._settings, SystemClock(), random.Random()
+        of_folder, is_first = f"-{self._folder.folder_id[:8]}", not self._has_led
+        name = f"{process.process_name('supervisor')}-{secrets.token_hex(2)}{of_folder}"
+        hello = Hello(settings.cluster_id, name, "gateway", "")
+        links = SupervisorLinks(hello, clock, chance.random, tls=for_connecting(settings.tls))
+        view = ClusterView(links, clock, "")
+        pods = Seeds(settings.seeds, hello, view.met, links.is_up, lambda: links.tls)
+        around = Surroundings(
+            Configuration().dead_node_seconds,
+            unanswered=lambda: pods.unanswered,
+            is_dead=lambda leader: is_first and leader.endswith(of_folder),  # We hold its lock.
+            before_move=self._folder.mark_copy,
+            on_standby=self._on_standby,
+        )
+        calls = PartitionCalls(view, clock, chance.random)
+        election = Election(self._store, calls, self._pool_key, around)
+        looking, renewals = asyncio.create_task(pods.run()), renewing(settings.tls, links)
+        try:
+            leadership = await process.unless(self._stopped, election.lead())
+            for task in renewals:
+                task.cancel()  # The role renews them, with those of its port.
+            if leadership is not None:
+                await self._lead(leadership, view)
+        finally:
+            looking.cancel()
+            links.close()
+
+    async def _lead(self, leadership: Leadership, view: ClusterView) -> None:
+        settings, self._stands_by, self._has_led = self._settings, False, True
+        parts = settings, self._features, leadership, view, Configuration(), SystemClock()
+        control = cluster_control(*parts)
+        role, server = control.role, control.server
+        role.at_start(partial(_listen, settings, server))
+        try:
+            await role.start()
+            self._role = role
+            self._health.has_caught_up()
+            announce(f"Stator supervisor is ready on {host_and_port(settings.host, server.port)}")
+            await process.unless(self._stopped, leadership.ended.wait())
+            if self._stopped.is_set():
+                self._health.ends()
+        finally:
+            self._role = None
+            await role.stop()
+            await leadership.stop()
+
+    def _on_standby(self, is_able: bool) -> None:
+        (self._health.has_caught_up if is_able else self._health.falls_behind)()
+        if is_able and not self._stands_by:
+            announce("Stator supervisor stands by")
+        self._stands_by = is_able
+
+    def _families(self) -> Iterator[Family]:
+        said = "1 while this supervisor leads, 0 while it stands by"
+        yield Family("stator_supervisor_leads", "gauge", said, one(int(self._role is not None)))
+        yield from () if self._role is None else self._role.families()
 
 
 async def _listen(settings: SupervisorSettings, server: FrameServer) -> None:

@@ -9,11 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from stator_core.engine.partitions.state import PartitionState
-from stator_core.model.formats import log_format
+from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.model.formats import item_format, log_format
 from stator_core.model.formats.log_format import LogDamaged
-from stator_node.engine.cluster.counters import COUNTERS_KEY
 from stator_node.engine.cluster.members import MEMBERS_KEY
 from stator_node.engine.storage.log_store import LogStore, read_replica, stored_partitions
+from stator_node.engine.storage_node.epoch_requests import SUPERVISORS_KEY
 from stator_node.engine.supervisor.record import RECORD_KEY
 from stator_node.interfaces import ItemStore, StorageFailed
 
@@ -26,7 +27,7 @@ def check_records(store: ItemStore, damage: Say, note: Say) -> None:
     for key, name in (
         (MEMBERS_KEY, "the list of nodes"),
         (RECORD_KEY, "the supervisor's record"),
-        (COUNTERS_KEY, "the counters of the supervisor's record"),
+        (SUPERVISORS_KEY, "the epoch of the supervisor"),
     ):
         try:
             stored = store.get_from("meta", key)
@@ -39,7 +40,7 @@ def check_records(store: ItemStore, damage: Say, note: Say) -> None:
 
 
 def checked_replicas(store: ItemStore, damage: Say, note: Say) -> Iterator[PartitionState]:
-    """The state of each replica that has one, after a look at its record and its log."""
+    """The state of each replica of a table, after a look at its record and its log."""
     try:
         for partition_id in stored_partitions(store):
             try:
@@ -55,9 +56,21 @@ def checked_replicas(store: ItemStore, damage: Say, note: Say) -> Iterator[Parti
                 note(f"partition {partition_id} waits for a copy from its peers and is not checked")
             else:
                 _check_log(store, partition_id, damage)
-                yield record.state
+                if partition_id == SYSTEM_PARTITION:
+                    _check_system(store, record.state, damage)
+                else:
+                    yield record.state
     except StorageFailed:
         damage("the replicas cannot all be read, see the damaged files")
+
+
+def _check_system(store: ItemStore, state: PartitionState, damage: Say) -> None:
+    """The checksum of every record of the control store."""
+    for key, stored in store.cursor("items", *state.item_bounds()):
+        try:
+            item_format.payload_of(key, stored)
+        except item_format.Damaged as error:
+            damage(f"the control store, in the system partition: {error}")
 
 
 def _check_log(store: ItemStore, partition_id: int, damage: Say) -> None:

@@ -17,12 +17,13 @@ from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.usage.deltas import Sinks, Sources
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import AskRegion, Caller, Clock, ItemStore, RegionListener
-from stator_node.roles.role import CannotStart, Role
+from stator_node.roles.role import CannotStart, Role, Work
 from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 
@@ -51,7 +52,11 @@ class ClusterData:
 
 
 class ControlRole(Role):
-    """`store` holds the catalog and the features' records."""
+    """`store` holds the catalog and the features' records.
+
+    Before anything goes to another system, await `leadership.confirm`. Answers and requests to
+    nodes wait by themselves.
+    """
 
     def __init__(
         self,
@@ -68,6 +73,9 @@ class ControlRole(Role):
         self.catalog = catalog
         self.life = life
         self.data = data
+        self.leadership = (
+            Leadership(store) if isinstance(data, LocalData) else data.supervisor.leadership
+        )
         self.view = data.view if isinstance(data, ClusterData) else None
         self.clock = clock
         try:
@@ -87,6 +95,15 @@ class ControlRole(Role):
         self.listeners: dict[
             str, RegionListener
         ] = {}  # of other Regions' messages, by their member
+
+    def run_with_minutes(self, work: Work) -> None:
+        """`run`, for what would take CloudWatch's minutes for missing while they are loaded."""
+
+        async def later() -> None:
+            await self.leadership.minutes_loaded()
+            await work()
+
+        self.run(later)
 
     async def start(self) -> None:
         self.at_stop(self.life.stop)

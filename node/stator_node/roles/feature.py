@@ -5,11 +5,9 @@ A method imports what its role needs, so a process loads nothing of the roles th
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from stator_node.interfaces import ItemStore
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.settings import ServerSettings
@@ -23,10 +21,6 @@ class Feature:
 
     def prepare(self, settings: ServerSettings) -> None:
         """Read the files that flags name, before anything is made."""
-
-    def outdated(self, store: ItemStore) -> Iterable[bytes]:
-        """The control store is rebuilt from the nodes. Returns the prefixes of records to drop."""
-        return ()
 
     def control(self, role: ControlRole) -> None:
         """Called for each control role of the process, and before `gateway`."""

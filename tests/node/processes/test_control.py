@@ -11,6 +11,7 @@ from stator_core.engine.placement.types import Configuration
 from stator_node.cli.commands import parse
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.lifecycle import OPERATIONS
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
@@ -82,7 +83,9 @@ def test_as_a_supervisor_with_its_ports(tmp_path):
         links = Links(Hello("c", "supervisor", "gateway", ""), clock, random.random)
         view, of_the_process = ClusterView(links, clock, ""), asyncio.all_tasks()
         for number in range(1, ROUNDS + 1):
-            control = cluster_control(settings, features, store, view, Configuration(), clock)
+            control = cluster_control(
+                settings, features, Leadership(store), view, Configuration(), clock
+            )
             await control.server.start("127.0.0.1", port)
             await control.role.start()
 

@@ -60,7 +60,6 @@ class OperationCode(IntEnum):
     USAGE = 56  # `usage/delivery.py`
     CLAIM_UNITS = 57  # these two: `throttling/sharing.py`
     SHARE_UNITS = 58
-    STORE_COUNTERS = 59  # its body: `counters.py`
     FIGURES = 62  # `metrics.py`
     TRACE = 63  # its body: `traced_call.py`
     CLUSTER_STATUS = 64
@@ -73,6 +72,13 @@ class OperationCode(IntEnum):
     CLUSTER_BACKUPS = 71
     CLUSTER_HOT = 72
     ACCOUNT = 80  # its body: `accounts/account_sync.py`
+    WITH_EPOCH = 81  # its body: `system/epochs.py`
+    TELL_ADDRESSES = 82  # as JOIN, but it removes nobody
+    PROPOSE_SYSTEM = 83  # its body: `epoch_requests.py`
+    SYSTEM_LEASE = 84  # from here to 87: `system/messages.py`
+    SYSTEM_CLAIM = 85
+    SYSTEM_WRITE = 86
+    SYSTEM_READ = 87
 
 
 NAMES: dict[int, str] = {

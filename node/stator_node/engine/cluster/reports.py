@@ -93,6 +93,11 @@ class ReportedReplica:
         return self.table == wanted or self.said["table"] == table.to_json(wanted)
 
 
+def replicas_in(report: Members) -> list[Members]:
+    """The system partition's stands apart, so that gateways of releases take it for no table."""
+    return [*report.get("partitions", ()), *report.get("system", ())]
+
+
 def parse_replica(node_id: str, said: Members, started_at: float) -> ReportedReplica:
     """A replica of a node's report. Raises ValueError, KeyError, TypeError for what is none."""
     descriptor = partition_descriptor.from_json(said["descriptor"])

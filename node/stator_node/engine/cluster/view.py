@@ -22,13 +22,14 @@ from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions import map as partition_map
 from stator_core.engine.partitions.descriptor import PartitionDescriptor, Role
 from stator_core.engine.partitions.map import LeaderHint, LeaderHints, PartitionMap, PartitionReport
+from stator_core.engine.system.records import SYSTEM_IDENTIFIER
 from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
 from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.tables.description import IndexStatistics, TableStatistics
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.reports import ReportedReplica, parse_replica
+from stator_node.engine.cluster.reports import ReportedReplica, parse_replica, replicas_in
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Links
 from stator_node.interfaces import Clock
@@ -43,6 +44,7 @@ REPORT_AGE_SECONDS_MAX = 5.0  # an older report says nothing of who leads
 FIRST_REPORTS_SECONDS = 3.0
 LOOK_SECONDS = 0.05
 TRANSACTIONS = "transactions"  # a member of the report of every node that knows them
+SUPERVISORS = "supervisors"  # likewise, of those that can hold the system partition
 NOT_INFORMED = "The storage pods that may know of it have not been heard yet: try again."
 
 
@@ -87,6 +89,7 @@ class ClusterView:
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
         self.maps: dict[int, PartitionMap] = {}
         self.hints = LeaderHints()
+        self.epoch = 0  # of the latest supervisor that any node has told of
         self.feeds: dict[int, FeedView] = {}  # by partition
         self._clock = clock
         self._zone = zone
@@ -110,6 +113,14 @@ class ClusterView:
         """Somebody answers at this address: a storage pod, or another process of the cluster."""
         if found.role == "node":
             self.join(found.sender_id, found.zone, address)
+
+    def meet_listed(self) -> None:
+        """Look for the pods that others have been told of."""
+        for node in self.fresh():
+            for node_id, member in node.members.items():
+                if node_id not in self.nodes:
+                    self.join(node_id, member["zone"], Address(member["host"], member["port"]))
+                    self.nodes[node_id].pod = member.get("pod", "")
 
     def leave(self, node_id: str) -> None:
         """The pod is gone for good."""
@@ -334,7 +345,8 @@ class ClusterView:
         node.members = report.get("members", node.members)
         started_at = self._clock.now() - report.get("life", 0) / 1000
         here: set[int] = set(report["held"]) if "held" in report else set()
-        for said in report["partitions"]:
+        self.epoch = max(self.epoch, report.get(SUPERVISORS, {}).get("epoch", 0))
+        for said in replicas_in(report):
             try:
                 replica = parse_replica(node.node_id, said, started_at)
             except (ValueError, KeyError, TypeError) as error:
@@ -380,11 +392,11 @@ class ClusterView:
         self._believed = fresh
         for node_id in fresh - self._combined_at.keys():
             self._combined_at[node_id] = self._clock.monotonic()
-        if not self._changed:
-            return
-        for identifier in self._changed:
+        changed, self._changed = self._changed, set()
+        for identifier in changed:
             self._combine_table(identifier)
-        self._changed.clear()
+        if changed <= {SYSTEM_IDENTIFIER}:
+            return
         self.feeds = {key: feed for feeds in self._feeds.values() for key, feed in feeds.items()}
         by_name: dict[str, tuple[bool, Table]] = {}
         for leads, described in self._described.values():
@@ -411,6 +423,8 @@ class ClusterView:
         self.maps.update(maps)
         for hint in hints.by_partition.values():
             self.hints = self.hints.updated(hint)
+        if identifier == SYSTEM_IDENTIFIER:
+            return  # It is no table, and has no feed.
         # A partition of an index: its table's own know the table better.
         own = [each for each in replicas if each.table.identifier == identifier]
         feeds = self._feeds[identifier] = {}

@@ -49,9 +49,18 @@ class RemoteTables:
     """The table operations by name, each a call to the supervisor."""
 
     def __init__(
-        self, links: Links, look: Callable[[], Awaitable[None]], reading: TableReading
+        self,
+        links: Links,
+        look: Callable[[], Awaitable[None]],
+        reading: TableReading,
+        epoch: Callable[[], int] = lambda: 0,
     ) -> None:
-        """`look`: have this gateway learn what the pods say now; `reading`: what they have said."""
+        """`look`: have this gateway learn what the pods say now; `reading`: what they have said.
+
+        `epoch`: the latest that they know. A supervisor of an earlier one is not asked.
+        """
+        self._known_epoch = epoch
+        self._epoch = 0  # of `_supervisor`
         self._links = links
         self._look = look
         self._reads = reading.operations()
@@ -59,14 +68,18 @@ class RemoteTables:
         self._tasks = Tasks()
 
     def joined(self, hello: Hello, address: Address) -> None:
-        """The supervisor is at this address. It is another one than before where it moved."""
+        """A supervisor that leads, or believes so, is at this address."""
+        if hello.epoch < (self._epoch if self.has_supervisor() else self._known_epoch()):
+            return
+        self._epoch = hello.epoch
         if self._supervisor is not None and self._supervisor != hello.sender_id:
             self._links.disconnect(self._supervisor)
         self._supervisor = hello.sender_id
         self._links.connect(hello.sender_id, address)
 
     def has_supervisor(self) -> bool:
-        return self._supervisor is not None and self._links.is_up(self._supervisor)
+        is_current = self._epoch >= self._known_epoch()
+        return self._supervisor is not None and is_current and self._links.is_up(self._supervisor)
 
     def operations(self, of_features: Iterable[str] = ()) -> dict[str, StreamOperation]:
         """The operations by DynamoDB's names."""
@@ -98,7 +111,7 @@ class RemoteTables:
 
     async def ask(self, code: OperationCode, asked: bytes, seconds: float) -> Answer:
         """One frame to the supervisor, and its answer."""
-        if self._supervisor is None:
+        if self._supervisor is None or self._epoch < self._known_epoch():
             return Answer(Status.UNAVAILABLE, b"")
         return await wait(self._links.request(self._supervisor, 0, code, 0, asked, seconds))
 

@@ -23,10 +23,13 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
+from stator_node.interfaces import StorageFailed
+
 logger = logging.getLogger(__name__)
 
 FORMAT_VERSION = 1
 ENCRYPTED_VERSION = 2  # the same with encrypted entries, which an earlier release must not touch
+COPY_VERSION = 3  # a supervisor's, whose record has begun to move: a release must not serve it
 KEYS = "keys"
 # What a folder may hold before it has a FORMAT: our own beginnings, and what a file system puts
 # into its root.
@@ -77,14 +80,29 @@ class DataFolder:
     @property
     def is_encrypted(self) -> bool:
         """Whether it has ever been opened with a key."""
-        return self.version == ENCRYPTED_VERSION or any((self.path / KEYS).glob("[0-9]*"))
+        return self._is_marked_encrypted() or any((self.path / KEYS).glob("[0-9]*"))
 
     def mark_encrypted(self) -> None:
         """Before the first encrypted entry. Raises OSError."""
-        if self.version != ENCRYPTED_VERSION:
-            self._replace_format(
-                {**without_checksum(self.path / "FORMAT"), "format": ENCRYPTED_VERSION}
-            )
+        if not self._is_marked_encrypted():
+            is_copy = self.version == COPY_VERSION
+            self._change_format({"encrypted": True} if is_copy else {"format": ENCRYPTED_VERSION})
+
+    def mark_copy(self) -> None:
+        """Before a supervisor's record is moved or replaced. Raises StorageFailed."""
+        try:
+            if self.version != COPY_VERSION:
+                is_encrypted = self._is_marked_encrypted()
+                self._change_format({"format": COPY_VERSION, "encrypted": is_encrypted})
+        except OSError as error:
+            raise StorageFailed(f"cannot write {self.path / 'FORMAT'}: {error}") from error
+
+    def _is_marked_encrypted(self) -> bool:
+        content = without_checksum(self.path / "FORMAT")
+        return bool(content.get("encrypted", content["format"] == ENCRYPTED_VERSION))
+
+    def _change_format(self, changes: dict[str, object]) -> None:
+        self._replace_format({**without_checksum(self.path / "FORMAT"), **changes})
 
     def close(self) -> None:
         """Give the lock back. Safe to call twice."""
@@ -220,11 +238,11 @@ def _read_format(path: Path) -> str:
         version, folder_id = content["format"], content["folder_id"]
     except KeyError as error:
         raise FolderRefused(f"{path} is damaged: {error}") from error
-    if version not in (FORMAT_VERSION, ENCRYPTED_VERSION):
+    if version not in (FORMAT_VERSION, ENCRYPTED_VERSION, COPY_VERSION):
         raise FolderRefused(
             f"{path.parent} has format {version}; this version of Stator reads and writes format "
-            f"{FORMAT_VERSION}, and {ENCRYPTED_VERSION} with a key. Use the version that wrote it, "
-            "or a newer one"
+            f"{FORMAT_VERSION}, {ENCRYPTED_VERSION} with a key, and {COPY_VERSION} for a "
+            "supervisor. Use the version that wrote it, or a newer one"
         )
     assert isinstance(folder_id, str)
     return folder_id

@@ -18,6 +18,7 @@ import orjson
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.catch_up import CatchUp, HeldReplica, LeaderReport
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.reports import replicas_in
 from stator_node.engine.cluster.view import REPORT_SECONDS_MAX, ClusterView
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
@@ -84,7 +85,7 @@ class CatchingUp:
 
 def leaders_of(report: dict[str, Any]) -> Iterator[LeaderReport]:
     """What a node says of the partitions that it leads."""
-    for replica in report.get("partitions", ()):
+    for replica in replicas_in(report):
         try:
             if replica["leads"]:
                 descriptor = partition_descriptor.from_json(replica["descriptor"])

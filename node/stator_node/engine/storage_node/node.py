@@ -30,10 +30,10 @@ from stator_node.engine.storage_node import (
     member_requests,
     range_requests,
     replica_requests,
+    system_requests,
     transaction_requests,
 )
 from stator_node.engine.storage_node.catching_up import CatchingUp
-from stator_node.engine.storage_node.counter_requests import CounterRequests
 from stator_node.engine.storage_node.item_requests import ItemRequests
 from stator_node.engine.storage_node.node_requests import NodeRequests
 from stator_node.engine.storage_node.partition_load import PartitionLoads
@@ -164,7 +164,7 @@ def build(
     requests.register(replica_requests.handlers(host))
     requests.register(member_requests.handlers(host))
     requests.register(range_requests.handlers(host))
-    CounterRequests(host).register(requests)
+    items.register(system_requests.kinds(clock))
     host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
     requests.reserve(OperationCode.TRACE)  # `traced_requests.py` takes it, where it is on.
     links.own = requests.own

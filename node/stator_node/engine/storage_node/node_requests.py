@@ -20,14 +20,17 @@ import orjson
 from stator_core.raft.refusals import NotLeader, Refusal
 from stator_node.engine.cluster.members import ClusterMembers
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.view import SUPERVISORS
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.snapshot_transfer import ChunkRefused
 from stator_node.engine.storage_node.control_requests import OK, Handler
+from stator_node.engine.storage_node.epoch_requests import EpochRequests
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.storage_node.partition_requests import PartitionRequests, redirect
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
+from stator_node.engine.system.epochs import COMMANDS
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Answer
 from stator_node.engine.transport.server import OwnRequest, Request
@@ -54,12 +57,17 @@ class NodeRequests:
         self._host = host
         self._items = items
         self._loads = loads
-        self.reported: dict[str, Callable[[], Any]] = {}  # further members of every report
+        self._epochs = EpochRequests(host)
+        # Further members of every report.
+        self.reported: dict[str, Callable[[], Any]] = {SUPERVISORS: self._epochs.report}
         self._handlers: dict[int, Handler] = {}
         self.register(
             {
                 OperationCode.REPORT: self._report,
                 OperationCode.JOIN: self._join,
+                OperationCode.TELL_ADDRESSES: self._tell_addresses,
+                OperationCode.WITH_EPOCH: self._with_epoch,
+                OperationCode.PROPOSE_SYSTEM: self._epochs.propose,
                 OperationCode.MOVE_CLOCK: self._move_clock,
             }
         )
@@ -77,12 +85,21 @@ class NodeRequests:
         self._host.raft_received(sender, partition_id, message)
 
     def request_received(self, _sender: Hello, request: Request) -> None:
-        handler = self._handlers.get(request.operation)
-        if handler is None:
-            self._items.handle(request)
+        operation = request.operation
+        if operation in COMMANDS and not self._epochs.admits(request):
             return
+        if operation in self._handlers:
+            self._handle(request)
+        else:
+            self._items.handle(request)
+
+    def _with_epoch(self, request: Request) -> None:
+        if (command := self._epochs.unwrapped(request)) is not None:
+            (self._handle if command.operation in self._handlers else self._items.handle)(command)
+
+    def _handle(self, request: Request) -> None:
         try:
-            handler(request)
+            self._handlers[request.operation](request)
         except NotLeader:
             hosted = self._host.partitions[request.partition_id]
             if hosted.state is None:  # It has no state yet, so it knows nobody to send on to.
@@ -138,6 +155,11 @@ class NodeRequests:
     def _join(self, request: Request) -> None:
         """Who the pods of the cluster are, and where."""
         self._members.learn(orjson.loads(request.body))
+        request.answer(Status.RESULT, OK)
+
+    def _tell_addresses(self, request: Request) -> None:
+        """From a supervisor that cannot lead before the system partition's replicas meet."""
+        self._members.learn(self._members.known | orjson.loads(request.body))
         request.answer(Status.RESULT, OK)
 
     def _move_clock(self, request: Request) -> None:

@@ -16,6 +16,7 @@ from typing import Any
 import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
+from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
@@ -69,23 +70,25 @@ class ReplicaReports:
         self._look()
         is_whole = known is None or known[0] != self._name
         version = 0 if known is None or is_whole else known[1]
-        members: Members = {
-            "book": [self._name, self._version],
-            "is_whole": is_whole,
-            "partitions": [
-                orjson.Fragment(said.written)
-                for said in self._said.values()
-                if said.version > version
-            ],
+        changed = {
+            partition_id: orjson.Fragment(said.written)
+            for partition_id, said in self._said.items()
+            if said.version > version
         }
+        members: Members = {"book": [self._name, self._version], "is_whole": is_whole}
+        if SYSTEM_PARTITION in changed:
+            members["system"] = [changed.pop(SYSTEM_PARTITION)]
+        members["partitions"] = list(changed.values())
         if is_whole or self._went > version:
             members["held"] = list(self._said)
         return members
 
     def all(self) -> list[Members]:
-        """What is said of every replica that has a state, made anew."""
+        """What is said of every replica of a table that has a state, made anew."""
         return [
-            self._describe(each) for each in tuple(self._host.partitions.values()) if each.state
+            self._describe(each)
+            for each in tuple(self._host.partitions.values())
+            if each.state and each.partition_id != SYSTEM_PARTITION
         ]
 
     def _look(self) -> None:

@@ -31,7 +31,7 @@ from stator_core.engine.placement.types import (
 )
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
 
@@ -127,14 +127,22 @@ class ClusterActions:
             leader, partition.partition_id, OperationCode.DESCRIBE, body
         )
 
-    async def introduce(self, members: dict[str, dict[str, Any]]) -> None:
-        """Each member is told who the members are, unless it has taken that down before."""
+    async def introduce(self, members: dict[str, dict[str, Any]], epoch: int = 0) -> None:
+        """Each member is told who the members are, unless it knows that and the epoch."""
         for node in self._view.fresh():
             if node.node_id not in members:
                 continue
-            if self._joined.get(node.node_id, node.members) != members:
+            is_behind = node.report.get(SUPERVISORS, {}).get("epoch", epoch) < epoch
+            if is_behind or self._joined.get(node.node_id, node.members) != members:
                 if await self.ask(node.node_id, 0, OperationCode.JOIN, orjson.dumps(members)):
                     self._joined[node.node_id] = members
+
+    async def tell_addresses(self) -> None:
+        """Tell the nodes that answer of each other. It needs no epoch."""
+        fresh = [node.node_id for node in self._view.fresh()]
+        body = orjson.dumps(self._view.members(without=self._view.nodes.keys() - fresh))
+        code = OperationCode.TELL_ADDRESSES
+        await asyncio.gather(*(self.ask(node_id, 0, code, body) for node_id in fresh))
 
     async def destroy_empty(self, node_id: str, partition_id: int, replica_id: int) -> bool:
         """The node gives up a replica that never had a state."""

@@ -2,8 +2,7 @@
 
 In: the tables on record, in every round of `supervisor.py`, and a table's next description, from
 `table_work.py`. Out: requests to leaders, and whether all of them have it. Invariant: while a new
-description is on its way, the one on record is not sent; nor is any of a record that may be an old
-copy.
+description is on its way, the one on record is not sent.
 """
 
 from __future__ import annotations
@@ -84,8 +83,6 @@ class Descriptions:
         )
 
     async def _describe_as(self, table: Table) -> bool:
-        if self._catalog.doubt is not None:
-            return False
         everywhere = True
         for identifier in identifiers_of(table):
             for replica in self._view.leaders_of(identifier):

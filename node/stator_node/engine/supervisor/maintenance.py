@@ -10,6 +10,7 @@ import logging
 from typing import Any
 
 from stator_core.engine.partitions import merge_steps
+from stator_core.engine.system.records import SYSTEM_IDENTIFIER
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.reports import identifiers_of
 from stator_node.engine.cluster.view import ClusterView
@@ -104,10 +105,10 @@ async def clear_empty(catalog: Catalog, view: ClusterView, actions: ClusterActio
     ]
     if not empty:
         return
+    tables = *catalog.tables.values(), *catalog.deleted.values()
     led = {
         replica.descriptor.partition_id: replica.descriptor
-        for table in (*catalog.tables.values(), *catalog.deleted.values())
-        for identifier in identifiers_of(table)
+        for identifier in (SYSTEM_IDENTIFIER, *(i for each in tables for i in identifiers_of(each)))
         for replica in view.leaders_of(identifier)
     }
     for node_id, partition_id, replica_id in empty:

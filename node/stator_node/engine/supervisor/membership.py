@@ -2,18 +2,21 @@
 
 In: when each pod last reported, and a person's or the operator's request that one is drained or
 given up. Out: nodes as the planner takes them, and the list of members for the pods. Part of
-`supervisor.py`. Invariant: a change of members is on record before any pod hears of it.
+`supervisor.py`. Invariant: a drain or a removal is on record before anything follows from it.
 """
 
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from stator_core.engine.placement.types import Node, NodeState
 from stator_node.engine.cluster.view import ClusterView, NodeView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.record import SupervisorRecord
+from stator_node.engine.system.client import StoreAway
 from stator_node.engine.transport.links import Address
 from stator_node.interfaces import Clock, ItemStore
 
@@ -62,18 +65,15 @@ class Membership:
 
     def give_up(self, node_id: str) -> None:
         """The node will never come back: replace what it held, at once."""
-        self.replaced.add(node_id)
-        self._record.write(self._store)
+        self._save(replaced=self.replaced | {node_id})
 
     def drain(self, node_id: str) -> None:
         """Move everything off a node."""
-        self.draining.add(node_id)
-        self._record.write(self._store)
+        self._save(draining=self.draining | {node_id})
 
     def stay(self, node_id: str) -> None:
         """The node is wanted after all: it may be given leaders and replicas again."""
-        self.draining.discard(node_id)
-        self._record.write(self._store)
+        self._save(draining=self.draining - {node_id})
 
     def states(self) -> dict[str, NodeState]:
         """How each node is, as the planner is told."""
@@ -105,13 +105,23 @@ class Membership:
             return NodeState.SUSPECT  # Who ends says so, and is given nothing.
         return NodeState.DRAINING if node.node_id in self.draining else NodeState.ALIVE
 
-    async def introduce(self) -> None:
-        """Tell the pods of each other, whenever that has changed."""
+    async def introduce(self, epoch: int = 0) -> None:
+        """Tell the pods of each other, whenever that has changed, and of the epoch.
+
+        Also while the store is away: its own replicas may need the addresses.
+        """
         members = self._view.members(without=self.replaced)
-        if members != self._record.members:
-            self._record.members = members
-            self._record.write(self._store)
-        await self._actions.introduce(members)
+        with suppress(StoreAway):
+            self._save(members=members)
+        await self._actions.introduce(members, epoch)
+
+    def _save(self, **changes: Any) -> None:
+        """In memory too, unless the store refuses. Raises StorageFailed."""
+        changed = replace(self._record, **changes)
+        if changed != self._record:
+            changed.write(self._store)
+            for name, value in changes.items():
+                setattr(self._record, name, value)
 
     def forget_emptied(self) -> None:
         """A drained node that holds nothing and has gone is no member; it is met if it returns."""

@@ -23,6 +23,7 @@ from stator_core.engine.placement.types import (
     SplitPartition,
     TransferLeader,
 )
+from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import refusal
@@ -30,6 +31,8 @@ from stator_node.engine.cluster.view import ClusterView, NodeView
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.system.client import StoreAway
+from stator_node.engine.system.leadership import Unconfirmed
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import Caller, Clock, StorageFailed
@@ -102,6 +105,10 @@ class SupervisorRequests:
             answer = operation(body, caller)
             answer = await wait(answer) if isinstance(answer, Pending) else answer
             request.answer(Status.RESULT, answer)
+        except StoreAway:
+            request.answer(Status.UNAVAILABLE, b"")
+        except Unconfirmed:
+            request.answer(Status.UNKNOWN, b"")
         except DynamoDBError as error:
             request.answer(Status.REFUSED, refusal(error))
         except StorageFailed as error:
@@ -114,7 +121,9 @@ class SupervisorRequests:
             return
         try:
             if request.operation == OperationCode.ACCOUNT and self._account is not None:
-                request.answer(Status.RESULT, self._account(orjson.loads(request.body)))
+                told = self._account(orjson.loads(request.body))
+                await self._supervisor.leadership.confirm()
+                request.answer(Status.RESULT, told)
                 return
             handler = self._handlers.get(request.operation)
             if handler is None:
@@ -123,7 +132,9 @@ class SupervisorRequests:
             if request.operation != OperationCode.CLUSTER_STATUS:
                 logger.info("%s asks: %d %s", sender.sender_id, request.operation, members)
             result = await handler(members)
-        except NotPossible as error:
+            if request.operation != OperationCode.CLUSTER_STATUS:
+                await self._supervisor.leadership.confirm()
+        except (NotPossible, StorageFailed) as error:
             request.answer(Status.UNAVAILABLE, orjson.dumps({"reason": str(error)}))
         except (ValueError, KeyError, TypeError) as error:
             reason = f"the request cannot be read: {error!r}"
@@ -140,6 +151,9 @@ class SupervisorRequests:
             "cluster_id": self._cluster_id,
             "nodes": cluster_status.nodes_of(self._view, states, self._clock.monotonic()),
             "partitions": cluster_status.partitions_of(self._view, self._clock.now()),
+            "system": next(iter(cluster_status.system_of(self._view, self._clock.now())), None),
+            "supervisor": self._view.links.hello.sender_id,
+            "epoch": self._supervisor.leadership.epoch,
             "reasons": [f"{each.subject}: {each.text}" for each in reasons],
         }
 
@@ -181,6 +195,8 @@ class SupervisorRequests:
 
     async def _split(self, members: Members) -> Members:
         partition = self._partition(members["subject"])
+        if partition.partition_id == SYSTEM_PARTITION:
+            raise NotPossible("the system partition is never split")
         if members["at"] is not None:
             place = int(members["at"], 16)
         else:

@@ -10,15 +10,18 @@ from collections.abc import Container, Iterator
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.placement.types import TableSpecification
+from stator_core.engine.system.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.tables.catalog import Catalog
 
+SYSTEM = TableSpecification(SYSTEM_NAME, SYSTEM_IDENTIFIER, pinned=True)
+
 
 def specified_tables(
-    catalog: Catalog, view: ClusterView, record: SupervisorRecord
+    catalog: Catalog, view: ClusterView, record: SupervisorRecord, *, is_replicated: bool = False
 ) -> tuple[TableSpecification, ...]:
     """A table that is DELETING stays whole until its identifier is on record as leaving."""
     with_shards = {
@@ -30,7 +33,7 @@ def specified_tables(
     recorded: dict[int, list[PartitionDescriptor]] = {}
     for descriptor in record.recorded.values():
         recorded.setdefault(descriptor.table_identifier, []).append(descriptor)
-    tables = []
+    tables = [SYSTEM] if is_replicated else []
     for name, identifier, status, partitions in _wanted(catalog, record.leaving):
         assert status in ("CREATING", "ACTIVE", "UPDATING", "DELETING")
         wanted = TableSpecification(

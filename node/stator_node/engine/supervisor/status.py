@@ -15,6 +15,7 @@ from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, Role
 from stator_core.engine.partitions.state import index_consumer
 from stator_core.engine.placement.types import NodeState
+from stator_core.engine.system.records import SYSTEM_NAME, SYSTEM_PARTITION
 from stator_core.model.keys import key_format
 from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_node.engine.cluster.view import ClusterView, NodeView
@@ -50,7 +51,7 @@ def nodes_of(view: ClusterView, states: dict[str, NodeState], now: float) -> lis
 
 
 def partitions_of(view: ClusterView, now: float, table: str | None = None) -> list[Report]:
-    """A line for each partition, by table and range. `now`: epoch seconds.
+    """A line for each partition of a table, by table and range. `now`: epoch seconds.
 
     `table`: only those of this table and of its global indexes.
     """
@@ -58,10 +59,16 @@ def partitions_of(view: ClusterView, now: float, table: str | None = None) -> li
     reports: dict[int, list[tuple[NodeView, Report]]] = {}
     for node in view.nodes.values():
         for partition_id, replica in node.replicas.items():
-            if table in (None, _name(replica.said).partition("/")[0]):
+            name = _name(replica.said).partition("/")[0]
+            if name == table or (table is None and partition_id != SYSTEM_PARTITION):
                 reports.setdefault(partition_id, []).append((node, replica.said))
     lines = [_partition(of_partition, view, fresh, now) for of_partition in reports.values()]
     return sorted(lines, key=lambda line: (line["table"], line["range"]))
+
+
+def system_of(view: ClusterView, now: float) -> list[Report]:
+    """The line of the system partition, if any node has reported it."""
+    return partitions_of(view, now, SYSTEM_NAME)
 
 
 def _name(replica: Report) -> str:

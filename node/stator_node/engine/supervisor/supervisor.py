@@ -5,7 +5,7 @@ requests to pods (`actions.py`), and which tables are ready or gone. Each round 
 `membership.py`, `descriptions.py` and `maintenance.py`. What has to survive (partition ids, the
 partitions that were begun, the members) is in the control store before anybody hears of it.
 Invariants: one plan at a time; the supervisor may die between any two requests and goes on from
-what it sees; nothing is done by a record that may be an old copy (`record_check.py`).
+what it sees; nothing is planned while the control store is away.
 """
 
 from __future__ import annotations
@@ -45,11 +45,12 @@ from stator_node.engine.supervisor.descriptions import Descriptions
 from stator_node.engine.supervisor.maintenance import Merges, Scrubs, clear_empty
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.record import SupervisorRecord
-from stator_node.engine.supervisor.record_check import RecordCheck
 from stator_node.engine.supervisor.specification import made_before, specified_tables
+from stator_node.engine.system.client import StoreAway
+from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import deleted_tables
-from stator_node.interfaces import Clock, ItemStore
+from stator_node.interfaces import Clock
 
 logger = logging.getLogger(__name__)
 
@@ -62,18 +63,19 @@ PLAN_REST_SECONDS_MAX = 2.0
 
 
 class Supervisor:
-    """Keeps the cluster as the tables want it. One per cluster."""
+    """Keeps the cluster as the tables want it. One leads in a cluster."""
 
     def __init__(
         self,
-        store: ItemStore,
+        leadership: Leadership,
         catalog: Catalog,
         view: ClusterView,
         clock: Clock,
         configuration: Configuration,
     ) -> None:
         """Take up what is on record. Raises log_format.LogDamaged."""
-        self._store = store
+        self.leadership = leadership
+        self._store = store = leadership.store
         self._catalog = catalog
         self._view = view
         self._clock = clock
@@ -86,10 +88,6 @@ class Supervisor:
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all have leaders
         self.gone: set[int] = set()  # identifiers of tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord()
-        lost_seconds = configuration.dead_node_seconds
-        self.check = RecordCheck(store, catalog, self._record, view, clock, lost_seconds)
-        catalog.doubt = self.check.doubt()
-        self.on_outdated: Callable[[], None] = lambda: None  # the process is to start again
         self.membership = Membership(self._record, store, view, self._actions, clock)
         self.descriptions = Descriptions(catalog, view, self._actions, self.ready)
         self.merges = Merges(view, self._actions, clock)
@@ -102,16 +100,13 @@ class Supervisor:
         }
 
     async def run(self) -> None:
-        """Round after round, until a node that was away shows that the record is an old copy."""
+        """Round after round."""
         while True:
             try:
                 await self._view.poll()
                 await self.round()
-                if self.check.outdated is not None:
-                    self.check.mark_outdated()
-                    logger.critical("%s; the next start brings it up to date", self._catalog.doubt)
-                    self.on_outdated()
-                    return
+            except StoreAway:
+                pass  # The next round says so.
             except Exception:
                 # A bug must not end the care of everything else; the next round sees anew.
                 logger.exception("a round of the supervisor failed")
@@ -127,13 +122,10 @@ class Supervisor:
 
     async def round(self) -> None:
         """Observe, plan, begin what is planned."""
-        doubt = self._catalog.doubt = self.check.doubt()
-        if self.check.outdated is None:
-            await self.membership.introduce()
-        if doubt is not None:
-            self.reasons = (Reason("nothing is changed", doubt),)
+        await self.membership.introduce(self.leadership.epoch)
+        if (why := self.leadership.why_away()) is not None:
+            self.reasons = (Reason("nothing is changed", why),)
             return
-        self.check.publish()
         await clear_empty(self._catalog, self._view, self._actions)
         await self.descriptions.round()
         self.descriptions.let_deleted_go(self.gone)
@@ -155,9 +147,10 @@ class Supervisor:
         self._plan_at = ended + min(PLAN_RESTS * (ended - began), PLAN_REST_SECONDS_MAX)
 
     async def carry_out(self, action: SplitPartition | MergePartitions | TransferLeader) -> bool:
-        """Do what a person asks for, as if the planner had decided it. False: it was refused."""
-        if self._catalog.doubt is not None:
-            return False
+        """Do what a person asks for, as if the planner had decided it. False: it was refused.
+
+        Raises StorageFailed.
+        """
         self._take_on(action)
         return await self._execute(action)
 
@@ -210,7 +203,9 @@ class Supervisor:
 
     def specification(self) -> Specification:
         """The tables on record, as the planner needs them."""
-        tables = specified_tables(self._catalog, self._view, self._record)
+        is_replicated = self.leadership.epoch > 0
+        parts = self._catalog, self._view, self._record
+        tables = specified_tables(*parts, is_replicated=is_replicated)
         return Specification(tables, self._configuration)
 
     def observation(self) -> Observation:

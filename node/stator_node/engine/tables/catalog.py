@@ -15,7 +15,7 @@ from typing import Protocol
 
 import orjson
 
-from stator_core.errors import ResourceNotFoundException, ServiceUnavailable
+from stator_core.errors import ResourceNotFoundException
 from stator_core.model.formats import item_format
 from stator_core.model.tables import table
 from stator_core.model.tables.status import not_found
@@ -74,8 +74,6 @@ class Catalog:
         self.tables: dict[str, Table] = {}
         self.deleted: dict[int, Table] = {}  # by identifier
         self.keys_away: set[str] = set()  # by name; `encryption/table_keys.py` keeps it
-        self.changes = 0  # how often it was written since it was read
-        self.doubt: str | None = None  # why it may be an old copy; the supervisor keeps it
         self._serving: dict[str, Table] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
         for _, descriptor in read_descriptors(store):
@@ -117,11 +115,6 @@ class Catalog:
 
     def check_informed(self) -> None:
         """A catalog knows all its tables, unlike a gateway's view."""
-
-    def check_current(self) -> None:
-        """Raises ServiceUnavailable while no client may change it, for it may be an old copy."""
-        if self.doubt is not None:
-            raise ServiceUnavailable(f"Tables cannot be changed at this moment: {self.doubt}")
 
     def check_key(self, descriptor: Table) -> None:
         """Raises ValidationException while the key of a table is away."""
@@ -179,7 +172,6 @@ class Catalog:
         if is_named:
             operations.append(("meta", TABLE_PREFIX + descriptor.name.encode(), None))
         self._store.write(operations, sync=True)
-        self.changes += 1
         self.deleted[descriptor.identifier] = descriptor
         if is_named:
             del self.tables[descriptor.name]
@@ -189,7 +181,6 @@ class Catalog:
     def remove_deleted(self, descriptor: Table) -> None:
         """Nothing of it is left anywhere. Raises StorageFailed."""
         self._store.write([("meta", _deleted_key(descriptor), None)], sync=True)
-        self.changes += 1
         del self.deleted[descriptor.identifier]
 
     @staticmethod
@@ -215,7 +206,6 @@ class Catalog:
             beside, stored = self.feeds.described(descriptor, gone=gone)
             self._store.write([*operations, *beside], sync=True)
             stored()
-        self.changes += 1
 
     def _remember(self, descriptor: Table) -> None:
         self.tables[descriptor.name] = descriptor

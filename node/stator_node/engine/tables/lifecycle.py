@@ -199,7 +199,6 @@ class TableLifecycle:
 
     def new_table(self, body: dict[str, Any], caller: Caller) -> Table:
         """The table of a CreateTable, for `save`. Raises DynamoDBError."""
-        self._catalog.check_current()
         return self._creation(body, caller, self._catalog.identifiers()).after
 
     def prepare(self, operation: str, body: dict[str, Any], caller: Caller) -> Change:
@@ -242,7 +241,6 @@ class TableLifecycle:
         }
 
         def prepared(body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
-            self._catalog.check_current()
             change = preparing[operation](body, caller, identifiers)
             return self.amend(self._within_quotas(change, caller), caller)
 

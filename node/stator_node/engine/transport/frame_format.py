@@ -5,7 +5,8 @@ it).
 
     length u32 | kind u8 | payload of length - 1 bytes
 
-    HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance
+    HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance,
+              and a leading supervisor's epoch
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64          PONG   the same u64
     RAFT      partition_id u64 | message (`raft_message_format.py`)
@@ -90,6 +91,7 @@ class Hello:
     receiver_id: str | None = None
     protocol: int = PROTOCOL_VERSION
     instance: str = field(default_factory=lambda: uuid.uuid4().hex)
+    epoch: int = 0
 
 
 _HELLO_MEMBERS: Final = frozenset(member.name for member in fields(Hello))
@@ -104,7 +106,10 @@ def frame_header(kind: Kind, payload_bytes: int) -> bytes:
 
 
 def encode_hello(hello: Hello) -> bytes:
-    return orjson.dumps(asdict(hello))
+    members = asdict(hello)
+    if not hello.epoch:
+        del members["epoch"]
+    return orjson.dumps(members)
 
 
 def decode_hello(payload: bytes) -> Hello:
@@ -126,6 +131,8 @@ def decode_hello(payload: bytes) -> Hello:
     texts = (hello.cluster_id, hello.sender_id, hello.zone, hello.instance, hello.receiver_id or "")
     if not all(isinstance(text, str) for text in texts):
         raise FrameRefused("the first frame is no HELLO: a member is no text")
+    if type(hello.epoch) is not int:
+        raise FrameRefused("the first frame is no HELLO: its epoch is no number")
     if hello.role not in ("node", "gateway") or not hello.cluster_id or not hello.sender_id:
         raise FrameRefused("the HELLO names no cluster, sender or role")
     return hello

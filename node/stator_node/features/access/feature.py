@@ -56,6 +56,8 @@ class Access(Feature):
         parts = role.store, role.life.storage_failed, role.clock, role.settings.account
         self.account = account = AccountStore(*parts, directory=self.directory)
         self.directory = account.directory
+        if role.view is not None:
+            account.keep_secret()
         role.operations |= account.operations()
         role.requests[OperationCode.ACCOUNT] = account.tell
         role.run(account.run)
@@ -89,13 +91,21 @@ class Access(Feature):
 
 def _fetched(role: GatewayRole) -> AccountCache:
     """The account of a gateway whose control role is another process."""
+    from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+    from stator_node.engine.system.client import SystemClient
     from stator_node.features.access.accounts.account_cache import AccountCache
     from stator_node.features.access.accounts.account_sync import AccountSync
+    from stator_node.features.access.accounts.replica_account import ReplicaAccount
 
-    settings, remote = role.settings, role.control.remote
-    assert isinstance(settings, GatewaySettings) and remote is not None
+    settings, remote, calls = role.settings, role.control.remote, role.partition_calls
+    assert isinstance(settings, GatewaySettings) and remote is not None and calls is not None
     directory = AccountCache(role.clock, settings.account_patience_seconds)
-    fetching = AccountSync(directory, remote.ask, role.clock, settings.account)
+    try:
+        pool_key = PoolKey(settings.pool_key)
+    except PoolKeyRefused as error:
+        raise CannotStart(str(error)) from None
+    replicas = ReplicaAccount(SystemClient(calls), pool_key, settings.account)
+    fetching = AccountSync(directory, remote.ask, role.clock, settings.account, replicas)
     role.operations = fetching.following(role.operations)
     if settings.supervisor:
         role.run(fetching.run)

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stator_node.features.backups.jobs.operations import OPERATIONS
-from stator_node.interfaces import ItemStore
 from stator_node.roles.feature import Feature
 from stator_node.roles.settings import SupervisorSettings
 
@@ -28,21 +26,14 @@ class Backups(Feature):
     service: BackupService  # of the present control role, as is the next
     archive: ArchiveManager | None  # None: there is no object store
 
-    def outdated(self, store: ItemStore) -> Iterable[bytes]:
-        """What was archived since the copy is searched for in the object store."""
-        from stator_node.features.backups.archive.record import ArchiveRecord
-
-        record = ArchiveRecord(store)
-        if record.owner:
-            record.save_owner(record.owner, is_lost=True)
-        return ()
-
     def control(self, role: ControlRole) -> None:
         from stator_node.engine.object_store.store import open_store
+        from stator_node.engine.system.confirmed_objects import ConfirmedStore
         from stator_node.features.backups.jobs import other_regions
         from stator_node.features.backups.jobs.service import SCRATCH, BackupService
 
         settings, objects = role.settings, open_store(role.settings.store)
+        objects = objects and ConfirmedStore(objects, role.leadership)
         archive, sink, scan = _by_data(role, objects.archive if objects else None)
         scratch = settings.folder / SCRATCH
         if isinstance(settings, SupervisorSettings) and settings.tables_by_operator:

@@ -94,7 +94,7 @@ class Capacity(Feature):
         self._monitoring.alarms.derive(scaler.alarms)
         role.operations |= operations(targets)
         role.finders[TARGET] = targets.resources
-        role.run(scaler.run)
+        role.run_with_minutes(scaler.run)
         role.add_metrics(scaler.families)
 
     def gateway(self, role: GatewayRole) -> None:

@@ -58,6 +58,8 @@ class GlobalTables(Feature):
         role.at_stop(tasks.cancel)
 
     def _service(self, role: ControlRole, regions: RegionSettings) -> service.GlobalTables:
+        from stator_node.engine.system.client import StoreAway
+        from stator_node.features.global_tables.links.link import RegionUnreachable
         from stator_node.features.global_tables.membership import service
         from stator_node.features.global_tables.replication.local import LocalReplication
         from stator_node.features.global_tables.replication.progress import ReplicationInterface
@@ -75,8 +77,16 @@ class GlobalTables(Feature):
             items: ReplicationInterface = local
         else:
             items = ClusterReplication(data.partition_calls)
+
+        async def ask(region: str, endpoint: str, members: dict[str, Any]) -> dict[str, Any]:
+            try:
+                await role.leadership.confirm()
+            except StoreAway as error:
+                raise RegionUnreachable(f"Region {region} was not asked: {error}") from None
+            return await calls.ask(region, endpoint, members)
+
         made = service.GlobalTables(
-            regions.own, regions.endpoints, role.catalog, role.life, items, calls.ask, role.clock
+            regions.own, regions.endpoints, role.catalog, role.life, items, ask, role.clock
         )
         role.operations |= made.operations()
         role.ask_region, made.listeners = made.ask, role.listeners

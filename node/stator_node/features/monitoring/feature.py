@@ -46,7 +46,8 @@ class Monitoring(Feature):
 
         tables, clock, totals = role.catalog.tables, role.clock, Totals()
         history = History(role.store, clock, role.life.storage_failed)
-        self.collector = Collector(history, role.sources, role.sinks, role.view, clock)
+        loaded = role.leadership.minutes_loaded
+        self.collector = Collector(history, role.sources, role.sinks, role.view, clock, loaded)
         role.internal[delivery.PUSH_DELTAS] = self.collector.receive
         role.run(self.collector.run)
         role.at_stop(self.collector.close)
@@ -74,7 +75,7 @@ class Monitoring(Feature):
         role.operations |= cloudwatch.operations()
         role.finders[ALARM] = self.alarms.resources
         role.sources.add_samples(cloudwatch.samples)
-        role.run(cloudwatch.run)
+        role.run_with_minutes(cloudwatch.run)
         role.add_metrics(self.alarms.families)
 
     def _add_insights(self, role: ControlRole) -> None:

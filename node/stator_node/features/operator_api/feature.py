@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from stator_node.features.access.feature import Access
@@ -10,7 +9,6 @@ from stator_node.features.backups.feature import Backups
 from stator_node.features.capacity.feature import Capacity
 from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
-from stator_node.interfaces import ItemStore
 from stator_node.printing import host_and_port
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
@@ -38,13 +36,6 @@ class OperatorApi(Feature):
         self._capacity = capacity
         self._encryption = encryption
         self._access = access
-
-    def outdated(self, store: ItemStore) -> Iterable[bytes]:
-        """An old spec could delete a newer table of its name. The operator sends them again."""
-        from stator_node.features.operator_api.creations import KIND
-        from stator_node.features.operator_api.table_specs import SPEC_PREFIX
-
-        return SPEC_PREFIX, f"{KIND}/".encode()
 
     def control(self, role: ControlRole) -> None:
         settings, data = role.settings, role.data

@@ -12,6 +12,7 @@ from typing import Any
 
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.engine.placement.view import majority
+from stator_core.engine.system.records import SYSTEM_NAME
 from stator_core.model.keys.key_format import HASH_SPACE
 
 StatusRow = dict[str, Any]
@@ -58,7 +59,8 @@ def pool_facts(
     node: `named`, how many partitions it is a member of; `needed`, how many of them would have no
     majority of good copies without it.
     `tables`: the names of all tables and global indexes that are to be whole. Hashes of one that no
-    partition is seen to hold count as a partition without a leader.
+    partition is seen to hold count as a partition without a leader. The system partition must be
+    whole like any other, but is not in the total.
     """
     states = {node["node_id"]: node["state"] for node in nodes}
     members = {each["node_id"] for line in partitions for each in line["replicas"]}
@@ -70,7 +72,7 @@ def pool_facts(
         "cluster_id": cluster_id,
         "nodes": [_counted(each, partitions, states) for each in (*nodes, *unmet)],
         "partitions": {
-            "total": len(partitions) + unseen,
+            "total": sum(line["table"] != SYSTEM_NAME for line in partitions) + unseen,
             "leaderless": leaderless + unseen,
             "lacking": lacking + unseen,
         },

@@ -35,6 +35,7 @@ from stator_core.errors import DynamoDBError
 from stator_node.engine.cluster.view import ClusterView, NodeView
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.system.client import StoreAway
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.operator_api.access import put_access
 from stator_node.features.operator_api.backups import OperatorBackups
@@ -101,16 +102,36 @@ class OperatorRequests:
         if handler is None:
             asked = f"{request.method} /v1/{'/'.join(request.path)}"
             raise Refused(HTTPStatus.NOT_FOUND, "NotFound", f"there is no {asked}")
-        return await handler(request)
+        if handler in (self._pool, self._partitions):  # What is seen is told also on a bad day.
+            return await handler(request)
+        try:
+            return await self._confirmed(handler, request)
+        except StoreAway as error:
+            raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "StoreAway", str(error)) from None
+
+    async def _confirmed(self, handler: Handler, request: OperatorRequest) -> Members:
+        """A refusal too may follow from what is not committed. Raises StoreAway."""
+        confirm = self._supervisor.leadership.confirm
+        try:
+            answer = await handler(request)
+        except Refused:
+            await confirm()
+            raise
+        await confirm()
+        return answer
 
     async def _pool(self, _: OperatorRequest) -> Members:
         # By `process.process_name`: `stator cluster` connects in a gateway's role too.
         gateways = sum(name.startswith("gateway-") for name in self._senders())
         archive = {} if self._backups is None else self._backups.facts()
-        return {"gateways": gateways, **archive, **self.more_facts()} | pool_facts(
+        epoch, now = self._supervisor.leadership.epoch, self._clock.now()
+        control = {"epoch": epoch, "supervisor": self._view.links.hello.sender_id}
+        facts = {"gateways": gateways, "control": control, **archive, **self.more_facts()}
+        return facts | pool_facts(
             self._cluster_id,
             [self._marked(line) for line in self._nodes()],
-            cluster_status.partitions_of(self._view, self._clock.now()),
+            cluster_status.partitions_of(self._view, now)
+            + cluster_status.system_of(self._view, now),
             self._supervisor.served_names(),
             [f"{each.subject}: {each.text}" for each in self._supervisor.reasons],
         )

@@ -44,6 +44,9 @@ class AnsweringLinks:
     def connect(self, node_id: str, address: Address) -> None:
         self.connected[node_id] = address
 
+    def is_up(self, node_id: str) -> bool:
+        return node_id in self.connected
+
     def disconnect(self, node_id: str) -> None:
         del self.connected[node_id]
 
@@ -147,6 +150,27 @@ def test_a_supervisor_that_moved_is_the_only_one() -> None:
         assert set(links.connected) == {"supervisor-2"}
 
     asyncio.run(run())
+
+
+def test_a_supervisor_of_an_earlier_epoch_is_not_asked() -> None:
+    async def run() -> None:
+        async def look() -> None: ...
+
+        links, known = AnsweringLinks(Answer(Status.RESULT, b"{}")), [0]
+        tables = RemoteTables(links, look, told(), lambda: known[0])
+        tables.joined(Hello("c", "second", "gateway", "", epoch=2), ADDRESS)
+        tables.joined(Hello("c", "first", "gateway", "", epoch=1), ADDRESS)
+        tables.joined(SUPERVISOR, ADDRESS)  # Of a release.
+        assert set(links.connected) == {"second"}
+
+        known[0] = 3
+        with pytest.raises(ServiceUnavailable):
+            await tables.answer("DeleteTable", {"TableName": "Music"}, CALLER)
+        assert not links.asked
+        tables.joined(Hello("c", "third", "gateway", "", epoch=3), ADDRESS)
+        assert await tables.answer("DeleteTable", {"TableName": "Music"}, CALLER) == b"{}"
+
+    virtual_time.run(run())
 
 
 @pytest.mark.parametrize("status", [Status.UNAVAILABLE, Status.UNKNOWN])

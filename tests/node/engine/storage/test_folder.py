@@ -64,10 +64,22 @@ def test_closing_twice_is_fine(tmp_path: Path) -> None:
 
 def test_a_newer_format_is_left_alone_and_named(tmp_path: Path) -> None:
     make(tmp_path)
-    newer = with_checksum({"format": 3, "folder_id": "x", "created": NOW})
+    newer = with_checksum({"format": 4, "folder_id": "x", "created": NOW})
     (tmp_path / "FORMAT").write_text(newer)
-    assert "has format 3" in refusal(tmp_path)
+    assert "has format 4" in refusal(tmp_path)
     assert (tmp_path / "FORMAT").read_text() == newer
+
+
+@pytest.mark.parametrize(
+    "marks", ["copy", "copy encrypted", "encrypted copy", "encrypted copy encrypted copy"]
+)
+def test_a_supervisors_copy_has_format_3_and_stays_encrypted(tmp_path: Path, marks: str) -> None:
+    with DataFolder(tmp_path, create=True, now=NOW) as folder:
+        for mark in marks.split():
+            getattr(folder, f"mark_{mark}")()
+    with DataFolder(tmp_path, create=False, now=NOW) as again:
+        assert (again.version, again.folder_id) == (3, folder.folder_id)
+        assert again.is_encrypted == ("encrypted" in marks)
 
 
 def test_every_flipped_bit_of_format_is_damage_and_not_another_format(tmp_path: Path) -> None:

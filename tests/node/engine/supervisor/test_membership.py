@@ -31,7 +31,8 @@ def test_a_node_that_is_away_is_awaited_by_a_supervisor_that_begins_anew() -> No
             await pod.kill()
 
             view = ClusterView(cluster.links, cluster.clock, "z0")
-            again = Supervisor(cluster.store, cluster.catalog, view, cluster.clock, Configuration())
+            leadership = cluster.supervisor.leadership
+            again = Supervisor(leadership, cluster.catalog, view, cluster.clock, Configuration())
             assert again.membership.states() == dict.fromkeys(("n0", "n1", "n2"), NodeState.DEAD)
             found = view.nodes["n2"]
             assert (found.zone, found.address.port, found.pod) == ("z2", pod.port, gethostname())

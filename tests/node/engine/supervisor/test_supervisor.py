@@ -100,7 +100,8 @@ def test_what_the_supervisor_has_on_record_is_there_after_a_restart() -> None:
             cluster.supervisor.membership.drain("n2")
             cluster.supervising.cancel()
             view = ClusterView(cluster.links, cluster.clock, "z0")
-            again = Supervisor(cluster.store, cluster.catalog, view, cluster.clock, CONFIGURATION)
+            leadership = cluster.supervisor.leadership
+            again = Supervisor(leadership, cluster.catalog, view, cluster.clock, CONFIGURATION)
             assert again.membership.draining == {"n2"}
             assert again.observation().next_partition_id == 2
             (table,) = again.specification().tables

@@ -20,9 +20,9 @@ from stator_node.interfaces import Clock
 
 logger = logging.getLogger(__name__)
 
-NEVER_RECEIVED: Final = "This gateway has not yet heard from its supervisor who has access."
+NEVER_RECEIVED: Final = "This gateway has not yet heard who has access."
 TOO_OLD: Final = (
-    "This gateway has not heard from its supervisor for too long, and serves administrators only."
+    "This gateway has not heard who has access for too long, and serves administrators only."
 )
 
 # The account, an access key id, a session token -> the key of a session, with its principal.
@@ -109,7 +109,7 @@ class AccountCache:
             self.uses[access_key_id] = Use(int(self._clock.now()), service, region)
 
     def families(self) -> Iterable[Family]:
-        said = "Seconds since the supervisor last confirmed this gateway's users, keys and policies"
+        said = "Seconds since this gateway's users, keys and policies were last confirmed"
         yield Family("stator_account_age_seconds", "gauge", said, one(self.age()))
         count = len(self.newest.keys) + len(self.newest.roles) if self.newest else 0
         said = "Access keys and roles that depend on that"

@@ -6,7 +6,7 @@
     account/role-ids    of the roles of a declaration that is not kept
     account/uses/KEY    when a key was last used
 
-These are `storage/records.py`. Secrets of keys are in them as they are. Invariant: a change is
+These are `storage/records.py`. A cluster seals them by its pool key. Invariant: a change is
 synced before a gateway or its client learns of it.
 """
 
@@ -101,6 +101,11 @@ class AccountStore:
             self._declaration, (self._declared, self._refused) = copy, read
             self._publish()
         return self.problems()
+
+    def keep_secret(self) -> None:
+        """Also while nothing else is stored: sessions must outlive this supervisor."""
+        with suppress(StorageFailed):  # It has been told, and the first change stores it too.
+            self._save({})
 
     def problems(self) -> list[Problem]:
         """What of the declaration does not hold. IAM's requests may free a name."""
@@ -237,6 +242,14 @@ class AccountStore:
         self._changes.clear()
         self._told = b""
         self.directory.take(self.account)
+
+
+def stored_account(store: ItemStore, number: str, version: str) -> Account:
+    """The snapshot of a store that is only read."""
+    records = Records(store, "account", lambda _: None)
+    secret = bytes.fromhex(records[_SECRET]["secret"]) if _SECRET in records else b""
+    of_objects, _ = declared.read(records.get(_DECLARED, {}), number)
+    return Account.of(number, _entities(records).values(), of_objects, version, secret)
 
 
 def _size(records: Mapping[str, Record | None]) -> int:

@@ -5,7 +5,8 @@
     answered  {} if that is the newest, else {"version": V, "changes": [[KIND, NAME, JSON or null]]}
               if the supervisor has them all, else the JSON of the `Account`
 
-Releases neither ask for changes nor answer with them.
+Releases neither ask for changes nor answer with them. While no supervisor answers, the account
+comes from `replica_account.py`.
 
 Invariants: one request is under way at a time, so an older snapshot never follows a newer; a
 snapshot is as old as its question.
@@ -30,13 +31,14 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer
 from stator_node.features.access.accounts.account_cache import AccountCache
+from stator_node.features.access.accounts.replica_account import ReplicaAccount
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Tasks, as_pending, wait
 
 logger = logging.getLogger(__name__)
 
 ROUND_SECONDS: Final = 1.0
-AGAIN_SECONDS: Final = 0.1  # while the supervisor does not answer
+AGAIN_SECONDS: Final = 0.1  # while nobody answers
 ANSWER_SECONDS_MAX: Final = 3.0
 FIRST_SECONDS_MAX: Final = 1.0
 _EARLIER_RELEASE: Final = b"does not know operation"
@@ -45,8 +47,16 @@ Ask = Callable[[OperationCode, bytes, float], Awaitable[Answer]]  # the last: se
 
 
 class AccountSync:
-    def __init__(self, directory: AccountCache, ask: Ask, clock: Clock, number: str) -> None:
+    def __init__(
+        self,
+        directory: AccountCache,
+        ask: Ask,
+        clock: Clock,
+        number: str,
+        replicas: ReplicaAccount | None = None,
+    ) -> None:
         """`number`: the 12 digits of the account."""
+        self._replicas = replicas
         self._directory = directory
         self._ask = ask
         self._clock = clock
@@ -99,9 +109,14 @@ class AccountSync:
                 OperationCode.ACCOUNT, orjson.dumps(members), ANSWER_SECONDS_MAX
             )
             account = self._read(answer, known)
+            if account is not None:
+                directory.uses = dict(directory.uses.items() - uses.items())
+            elif self._replicas is not None:
+                account = await self._replicas.read(known)
+                if account is None and known is None:
+                    account = await self._replicas.read(None, eventual=True)
             if account is None:
                 return False
-            directory.uses = dict(directory.uses.items() - uses.items())
             directory.take(account, asked_at)
             self._has_received.set()
             return True

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
 from stator_node.engine.cluster.view import ClusterView
@@ -25,7 +26,10 @@ class Collector:
         sinks: Sinks,
         view: ClusterView | None,
         clock: Clock,
+        loaded: Callable[[], Awaitable[None]] | None = None,
     ) -> None:
+        """`loaded` waits until the store has the past minutes."""
+        self._loaded = loaded
         self.history = history
         self._sources, self._sinks = sources, sinks
         self._view, self._clock = view, clock
@@ -38,6 +42,8 @@ class Collector:
 
     async def gather(self) -> None:
         """Bring `history` up to date with this process and the storage nodes."""
+        if self._loaded is not None:
+            await self._loaded()
         self._sinks.take(self._sources.drain())
         if self._view is not None:
             await delivery.fetch(self._view, self._sinks)

@@ -35,7 +35,7 @@ LISTED_BYTES: Final = 64  # of a series' entry, besides its name
 @dataclass(frozen=True, slots=True)
 class Bounds:
     hours: int = 15 * 24 + 1  # CloudWatch keeps points of one minute for 15 days
-    stored_bytes: int = 256 * 1024 * 1024  # before compression; a supervisor's volume has 1 GiB
+    stored_bytes: int = 256 * 1024 * 1024  # before compression; a new leading supervisor loads them
     series: int = 100_000  # of one minute
     unstored_minutes: int = 5  # while the store takes nothing
 

@@ -1,29 +1,19 @@
-"""A supervisor whose record is lost finds its cluster again; a new cluster begins as ever."""
+"""A release's record that was lost before its move is rebuilt, and an old copy is refused."""
 
 from __future__ import annotations
-
-import random
 
 import pytest
 
 from stator_core.engine.partitions.catalog_rebuilding import NUMBERS_MARGIN
+from stator_core.engine.placement.types import SplitPartition
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.supervisor import old_record
 from stator_node.engine.supervisor import record as supervisor_record
-from stator_node.engine.supervisor.record_recovery import (
-    LOOK_SECONDS,
-    WARN_AFTER_SECONDS,
-    RecordRecovery,
-)
-from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.transport.frame_format import Hello
-from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.links import Address
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts
-from support.scripted_links import LoopClock
-from support.small_cluster import CLUSTER, CONFIGURATION, SmallCluster
+from support.small_cluster import SmallCluster
 from support.table_bodies import attributes, index
-from support.virtual_time import run
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
 
@@ -172,43 +162,25 @@ def test_a_pod_that_is_away_is_awaited_and_what_it_alone_holds_is_left_alone() -
     virtual_hosts.run(run())
 
 
-def test_in_a_new_cluster_numbers_begin_at_one() -> None:
+def test_a_copy_that_never_gave_an_identifier_of_the_nodes_is_refused() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
-            store, clock = MemoryItemStore(), cluster.clock
-            hello = Hello(CLUSTER, "another", "gateway", "z0")
-            links = Links(hello, clock, random.Random(3).random)
-            new = SmallCluster()
-            for pod in new.pods:
-                await pod.start()
-            view = ClusterView(links, clock, "z0")
-            for pod in new.pods:
-                view.join(pod.node_id, pod.zone, Address("127.0.0.1", pod.port))
-            found = RecordRecovery(store, view, clock, CONFIGURATION.dead_node_seconds, lambda: 0)
-            assert await found.take_up(lambda: True)
-            assert not Catalog.is_begun(store)
-            assert supervisor_record.read(store) is None
-            links.close()
-            for pod in new.pods:
-                await pod.kill()
             await cluster.create_table()
-            assert cluster.catalog.tables["Music"].identifier == 1
+            copy = MemoryItemStore()
+            found = cluster.store.cursor("meta", b"", b"\xff")
+            copy.write([("meta", *each) for each in found], sync=True)
+            assert await cluster.supervisor.carry_out(split_of(cluster, child_id=7))
+            await cluster.until(lambda: len(cluster.view.maps[1].partitions) == 2)
+            old_record.check(copy, cluster.view)
+            assert supervisor_record.read(copy).next_partition_id == 8
+
+            await cluster.create_table("Later")
+            with pytest.raises(old_record.RecordRefused, match="never gave identifier 2"):
+                old_record.check(copy, cluster.view)
 
     virtual_hosts.run(run())
 
 
-def test_who_hears_nobody_writes_nothing_and_says_why(caplog: pytest.LogCaptureFixture) -> None:
-    async def story() -> None:
-        clock = LoopClock()
-        links = Links(Hello(CLUSTER, "another", "gateway", "z0"), clock, random.Random(3).random)
-        looks = [True] * int(1.1 * WARN_AFTER_SECONDS / LOOK_SECONDS) + [False]
-        store = MemoryItemStore()
-        found = RecordRecovery(store, ClusterView(links, clock, "z0"), clock, 1.0, lambda: 3)
-        assert not await found.take_up(lambda: looks.pop(0))
-        assert list(store.cursor("meta", b"", b"\xff")) == []
-        links.close()
-
-    run(story())
-    assert [each.message for each in caplog.records] == [
-        "the control store is empty, and the pods are asked first: no storage pod has been heard"
-    ]
+def split_of(cluster: SmallCluster, child_id: int) -> SplitPartition:
+    (partition,) = cluster.view.maps[1].partitions
+    return SplitPartition(partition.partition_id, 1, partition.epochs, 2**63, child_id)

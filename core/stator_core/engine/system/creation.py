@@ -1,0 +1,89 @@
+"""Agrees on the first replicas of the system partition. Version 1.
+
+No Raft group exists yet that could decide it, and supervisors may race. So this one value is chosen
+by Paxos (Lamport, "Paxos Made Simple"): supervisors propose, and storage nodes accept.
+Invariant: once a majority of the nodes has accepted a proposal, every later one equals it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, Final, NamedTuple
+
+VERSION: Final = 1
+REPLICAS: Final = 3
+NODES_MIN: Final = 2  # with fewer no table could be made
+
+
+class Ballot(NamedTuple):
+    number: int = 0
+    supervisor: str = ""
+
+
+NO_BALLOT: Final = Ballot()
+
+
+class Proposal(NamedTuple):
+    """`is_new`: the cluster held nothing, so there is no record to move in."""
+
+    node_ids: tuple[str, ...]
+    is_new: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Acceptor:
+    """What one node has promised. It is durable before anybody hears of it."""
+
+    promised: Ballot = NO_BALLOT
+    accepted_at: Ballot = NO_BALLOT
+    accepted: Proposal | None = None
+
+    def asked(self, ballot: Ballot, proposal: Proposal | None) -> Acceptor:
+        """For a promise, or to accept a proposal. Unchanged for an earlier ballot."""
+        if ballot < self.promised:
+            return self
+        if proposal is None:
+            return replace(self, promised=ballot)
+        return Acceptor(ballot, ballot, proposal)
+
+    def to_json(self) -> dict[str, Any]:
+        return {
+            "version": VERSION,
+            "promised": list(self.promised),
+            "accepted_at": list(self.accepted_at),
+            "accepted": None if self.accepted is None else list(self.accepted),
+        }
+
+
+def proposal_of(members: list[Any] | None) -> Proposal | None:
+    return None if members is None else Proposal(tuple(members[0]), members[1])
+
+
+def from_json(members: dict[str, Any]) -> Acceptor:
+    """Raises ValueError for another version."""
+    if (version := members["version"]) != VERSION:
+        raise ValueError(f"a node's promise is of version {version}, this code reads {VERSION}")
+    ballots = Ballot(*members["promised"]), Ballot(*members["accepted_at"])
+    return Acceptor(*ballots, proposal_of(members["accepted"]))
+
+
+def is_quorum(count: int, nodes: int) -> bool:
+    """`nodes`: all that are known, silent ones and addresses where nobody answers too."""
+    return count >= NODES_MIN and 2 * count > nodes
+
+
+def latest(acceptors: Iterable[Acceptor]) -> Proposal | None:
+    """What must be proposed after their promises; None: anything."""
+    return max(acceptors, key=lambda each: each.accepted_at, default=Acceptor()).accepted
+
+
+def first_nodes(zones: Mapping[str, str]) -> tuple[str, ...]:
+    """Of these nodes with their zones, three that are as far apart as can be."""
+    taken: Counter[str] = Counter()
+    ranks = {}
+    for node_id in sorted(zones):
+        ranks[node_id] = taken[zones[node_id]]
+        taken[zones[node_id]] += 1
+    return tuple(sorted(ranks, key=ranks.__getitem__)[:REPLICAS])

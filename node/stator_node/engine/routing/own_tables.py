@@ -1,0 +1,47 @@
+"""The control operations of a gateway whose supervisor is in the same process.
+
+As `remote_tables.py` does for one elsewhere, it waits a few seconds for a control store that is
+away, and then answers 503. Invariant: only what has done nothing is tried again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from functools import partial
+from typing import Any
+
+from stator_core.errors import ServiceUnavailable
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.routing.remote_tables import AGAIN_SECONDS, COMING_SECONDS_MAX
+from stator_node.engine.system.client import StoreAway
+from stator_node.interfaces import Caller
+from stator_node.pending import Pending, Tasks, as_pending, wait
+
+
+def waiting_for_store(operations: Mapping[str, StreamOperation]) -> dict[str, StreamOperation]:
+    """`operations` come from `Leadership.confirmed`, which fails with StoreAway only later."""
+    tasks = Tasks()
+
+    def answer(
+        operation: StreamOperation, body: dict[str, Any], caller: Caller
+    ) -> bytes | Pending[bytes]:
+        first = operation(body, caller)
+        if isinstance(first, bytes):
+            return first
+        return tasks.start(_tried(first, partial(operation, body, caller)))
+
+    return {name: partial(answer, each) for name, each in operations.items()}
+
+
+async def _tried(outcome: Pending[bytes], again: partial[bytes | Pending[bytes]]) -> bytes:
+    loop = asyncio.get_running_loop()
+    deadline = loop.time() + COMING_SECONDS_MAX
+    while True:
+        try:
+            return await wait(outcome)
+        except StoreAway as error:
+            if loop.time() >= deadline:
+                raise ServiceUnavailable(f"Nothing was done, for {error}.") from None
+        await asyncio.sleep(AGAIN_SECONDS)
+        outcome = as_pending(again())

@@ -1,0 +1,88 @@
+"""What a node knows of supervisors: the greatest epoch, and its promise about the system partition.
+
+    supervisors   in the family "meta", with a checksum: JSON, version 1
+
+Invariants: a command is obeyed only with the greatest epoch that was seen, and one without any only
+while none was; only what is durable is reported or promised.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Final
+
+import orjson
+
+from stator_core.engine.system import creation
+from stator_core.engine.system.creation import Acceptor, Ballot
+from stator_core.model.formats import log_format
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.system.epochs import ENVELOPE
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import OwnRequest, Request
+
+VERSION: Final = 1
+SUPERVISORS_KEY: Final = b"supervisors"
+STEERED_SECONDS: Final = 5.0  # a supervisor asks for units four times a second
+
+
+class EpochRequests:
+    def __init__(self, host: PartitionHost) -> None:
+        """Raises log_format.LogDamaged, ValueError."""
+        self._host = host
+        self._epoch, self._acceptor = 0, Acceptor()
+        self._steered_until = 0.0
+        if (stored := host.store.get_from("meta", SUPERVISORS_KEY)) is not None:
+            members = orjson.loads(log_format.without_checksum(SUPERVISORS_KEY, stored))
+            self._epoch, self._acceptor = members["epoch"], creation.from_json(members["acceptor"])
+        self._durable = self._members()
+
+    def report(self) -> dict[str, Any]:
+        """`is_steered`: by a supervisor whose record is still in its folder."""
+        if self._durable["epoch"]:
+            return {"epoch": self._durable["epoch"]}
+        return {**self._durable, "is_steered": self._host.clock.monotonic() < self._steered_until}
+
+    def admits(self, request: Request, epoch: int = 0) -> bool:
+        """Whether a command is to be obeyed. If not, it has been answered."""
+        if epoch < self._epoch:
+            reason = f"a supervisor of epoch {self._epoch} leads; this one has {epoch or 'none'}"
+            request.answer(Status.UNAVAILABLE, orjson.dumps({"reason": reason}))
+            return False
+        if epoch > self._epoch:
+            self._epoch = epoch
+            self._store(lambda: None)
+        elif not epoch and request.operation == OperationCode.CLAIM_UNITS:
+            self._steered_until = self._host.clock.monotonic() + STEERED_SECONDS
+        return True
+
+    def unwrapped(self, request: Request) -> Request | None:
+        """The command within a WITH_EPOCH, if it is admitted."""
+        epoch, operation = ENVELOPE.unpack_from(request.body)
+        body = request.body[ENVELOPE.size :]
+        command = OwnRequest(request.partition_id, operation, request.flags, body, request.answer)
+        return command if self.admits(command, epoch) else None
+
+    def propose(self, request: Request) -> None:
+        """Both phases of `system/creation.py`: {"ballot", "proposal"}. Answers its acceptor."""
+        if not self.admits(request):
+            return  # The system partition is whole already.
+        asked = orjson.loads(request.body)
+        proposal = creation.proposal_of(asked["proposal"])
+        self._acceptor = self._acceptor.asked(Ballot(*asked["ballot"]), proposal)
+        self._store(partial(request.answer, Status.RESULT, orjson.dumps(self._acceptor.to_json())))
+
+    def _members(self) -> dict[str, Any]:
+        return {"version": VERSION, "epoch": self._epoch, "acceptor": self._acceptor.to_json()}
+
+    def _store(self, done: Callable[[], None]) -> None:
+        members = self._members()
+
+        def durable() -> None:
+            self._durable = members
+            done()
+
+        stored = log_format.with_checksum(SUPERVISORS_KEY, orjson.dumps(members))
+        self._host.sync.append([("meta", SUPERVISORS_KEY, stored)], durable)

@@ -1,0 +1,245 @@
+"""A supervisor on its way to leading: it stands by, claims the next epoch, and loads the store.
+
+Where there is no system partition yet, it creates one, and moves a release's record into it. Until
+all nodes can hold that, it leads on the record in its folder.
+Invariants: a folder is served from only before its move begins; nobody leads on a system partition
+that is not whole; no second one is begun once any node knows of the first.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from stator_core.engine.system import creation
+from stator_core.engine.system.head import Head
+from stator_core.engine.system.records import SYSTEM_IDENTIFIER, Section
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
+from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.supervisor import first_replicas, old_record
+from stator_node.engine.supervisor.actions import ClusterActions
+from stator_node.engine.supervisor.old_record import NotYet, RecordRefused
+from stator_node.engine.system import folder_copy
+from stator_node.engine.system.client import SystemClient
+from stator_node.engine.system.epochs import SupervisorLinks
+from stator_node.engine.system.folder_copy import FolderCopy, FolderState
+from stator_node.engine.system.leadership import Leadership, ReplicatedLeadership
+from stator_node.engine.system.replicated_store import ReplicatedStore
+from stator_node.interfaces import ItemStore, StorageFailed
+
+logger = logging.getLogger(__name__)
+
+HURRIED_SECONDS: Final = 0.03  # between two looks at first
+LOOK_SECONDS: Final = 0.25
+PATIENCE_SECONDS: Final = 3.0  # nodes that start with it have reported by then
+ELECTING_SECONDS: Final = 0.5  # of the first replicas
+ORPHANED_SECONDS: Final = 10.0  # then all nodes have been found
+WARN_AGAIN_SECONDS: Final = 30.0
+
+
+@dataclass(frozen=True, slots=True)
+class Surroundings:
+    """`lost_seconds`: after which what is silent counts as lost.
+
+    `is_alone`: this process has started all nodes, and no other supervisor can run.
+    `unanswered`: at how many addresses nobody answers. `is_dead`: whether the lease of this
+    supervisor need not be waited for. `before_move` shuts releases out of the folder. `on_standby`
+    is told whether another supervisor leads that this one could replace.
+    """
+
+    lost_seconds: float
+    is_alone: bool = False
+    unanswered: Callable[[], int] = lambda: 0
+    is_dead: Callable[[str], bool] = lambda _: False
+    before_move: Callable[[], None] = lambda: None
+    on_standby: Callable[[bool], None] = lambda _: None
+
+
+class Election:
+    """The view of `calls` must have `SupervisorLinks`, under a name that has never led."""
+
+    def __init__(
+        self, folder: ItemStore, calls: PartitionCalls, pool_key: PoolKey, around: Surroundings
+    ) -> None:
+        self._folder = folder
+        self._view: ClusterView = calls.view
+        self._clock = calls.clock
+        self._chance = calls.chance
+        self._client = SystemClient(calls)
+        self._pool_key = pool_key
+        self._around = around
+        self._name = self._view.links.hello.sender_id
+        self._began = self._clock.monotonic()
+        self._created_at = -ELECTING_SECONDS
+        self._opened: int | None = None  # the revision of the account that the pool key opens
+        self._renewals: int | None = None  # of the lease, at the last look
+        self._began_empty = False
+        self._said: tuple[str, float] = "", 0.0
+
+    async def lead(self) -> Leadership:
+        """Raises RecordRefused; and LogDamaged, Damaged or ValueError for what cannot be read."""
+        while True:
+            await self._view.poll()
+            self._view.meet_listed()
+            try:
+                if (leadership := await self._look()) is not None:
+                    leadership.start()
+                    return leadership
+            except PoolKeyRefused as error:
+                self._around.on_standby(False)
+                self._say(str(error), at_once=True)
+            except (NotYet, StorageFailed) as why:
+                self._say(str(why))
+            pause = LOOK_SECONDS if self._waited() > PATIENCE_SECONDS else HURRIED_SECONDS
+            await asyncio.sleep(pause * (0.5 + self._chance()))  # Two that race fall out of step.
+
+    async def _look(self) -> Leadership | None:
+        view = self._view
+        if not view.epoch and not self._is_begun():
+            return await self._begin()
+        if not view.leaders_of(SYSTEM_IDENTIFIER):
+            if not view.epoch and self._clock.monotonic() - self._created_at >= ELECTING_SECONDS:
+                await self._create(is_new=None)
+            await ClusterActions(view).tell_addresses()
+            raise NotYet(f"the system partition has no leader; {self._silent()}")
+        head, is_free, renewals = await self._client.lease()
+        if head.is_whole:
+            await self._check_key()
+        around, before, self._renewals = self._around, self._renewals, renewals
+        at_once = (
+            around.is_alone or head.supervisor == self._name or around.is_dead(head.supervisor)
+        )
+        if not is_free and not at_once:
+            if before is not None and renewals > before:
+                around.on_standby(True)
+            return None
+        if not head.is_whole:
+            await self._prepare_move()
+        epoch = max(head.epoch, view.epoch) + 1
+        head = await self._client.claim(self._name, head.epoch, epoch, at_once=at_once)
+        return await self._take_over(head) if head.supervisor == self._name else None
+
+    async def _check_key(self) -> None:
+        """One that cannot open the account must not take the lease. Raises PoolKeyRefused."""
+        page = await self._client.page(Section.ACCOUNT, known=self._opened)
+        for name, sealed in page.records.items():
+            self._pool_key.open(name, sealed)
+        self._opened = page.head.account_revision
+
+    async def _take_over(self, head: Head) -> Leadership:
+        self._pool_key.reload()
+        copy = FolderCopy(self._folder, self._client, head, self._pool_key)
+        if not head.is_whole:
+            has_record = old_record.is_there(self._folder)
+            if has_record:
+                logger.info("the record in the folder is moved into the system partition")
+            await copy.move_in()
+            if has_record:
+                logger.info("the record has moved: the folder is only a copy from now on")
+        self._around.before_move()
+        await copy.load()
+        store = ReplicatedStore(self._folder, self._client, copy.head, self._pool_key)
+        assert isinstance(self._view.links, SupervisorLinks)
+        self._view.links.lead(store)
+        for node_id in self._view.nodes.keys() - {node.node_id for node in self._view.fresh()}:
+            self._view.leave(node_id)  # Whether it is still a member, the record says.
+        logger.log(
+            logging.DEBUG if self._around.is_alone else logging.INFO,
+            "this supervisor leads, with epoch %d",
+            head.epoch,
+        )
+        return ReplicatedLeadership(store, copy, self._client, has_rivals=not self._around.is_alone)
+
+    # Before the system partition is whole.
+
+    async def _begin(self) -> Leadership | None:
+        """No node that answers knows of a system partition."""
+        view, state = self._view, folder_copy.state_of(self._folder)
+        is_heard = len(view.fresh()) == len(view.nodes) > 0
+        if state is not FolderState.OWN:
+            if is_heard and not self._unanswered() and self._waited() > ORPHANED_SECONDS:
+                raise RecordRefused(old_record.ORPHANED)
+            raise NotYet(f"no node that answers knows of the system partition; {self._silent()}")
+        if not old_record.is_there(self._folder):
+            self._began_empty = True
+            await old_record.rebuild(
+                self._folder, view, self._waited(), self._around.lost_seconds, self._unanswered()
+            )
+        old_record.check(self._folder, view)
+        if self._can_move():
+            await self._create(is_new=not old_record.is_there(self._folder))
+            return None
+        is_early = not is_heard and self._waited() < PATIENCE_SECONDS
+        # Several may have begun empty, and nothing but the system partition chooses among them.
+        must_move = self._around.is_alone or (self._began_empty and not self._meets_release())
+        if is_early or must_move or not view.fresh():
+            raise NotYet(self._silent())
+        logger.info("the record stays in the folder until all nodes answer and can hold it")
+        return Leadership(self._folder, lambda: self._can_move() or self._is_begun())
+
+    def _is_begun(self) -> bool:
+        accepted = creation.latest(first_replicas.reported(self._view).values())
+        return accepted is not None or self._view.epoch > 0
+
+    def _can_move(self) -> bool:
+        """Whether all members are of this version. One that is silent may be of a release."""
+        able, is_alone = first_replicas.reported(self._view), self._around.is_alone
+        awaited = set() if is_alone or self._began_empty else old_record.members(self._folder)
+        is_enough = able.keys() >= awaited and creation.is_quorum(len(able), self._nodes())
+        return is_enough and not self._meets_release()
+
+    def _meets_release(self) -> bool:
+        return any(SUPERVISORS not in node.report for node in self._view.fresh())
+
+    async def _create(self, *, is_new: bool | None) -> None:
+        if await first_replicas.create(self._view, self._nodes(), is_new=is_new):
+            self._created_at = self._clock.monotonic()
+
+    async def _prepare_move(self) -> None:
+        """Have in the folder what is to be moved in. Raises NotYet, RecordRefused."""
+        state = folder_copy.state_of(self._folder)
+        if state is FolderState.COPY:
+            raise RecordRefused(old_record.ORPHANED)
+        agreed = creation.latest(first_replicas.reported(self._view).values())
+        if not old_record.is_there(self._folder) and (agreed is None or not agreed.is_new):
+            left = self._around.lost_seconds - self._waited()
+            if left > 0:
+                raise NotYet(
+                    "another supervisor has begun to move its record in, and is waited for"
+                )
+            await old_record.rebuild(
+                self._folder, self._view, -left, self._around.lost_seconds, self._unanswered()
+            )
+        old_record.check(self._folder, self._view)
+        self._around.before_move()
+        folder_copy.mark(self._folder, FolderState.MOVING)
+
+    def _nodes(self) -> int:
+        """How many there are. An address where nobody answers may be that of a known one."""
+        view = self._view
+        return max(len(view.nodes), len(view.fresh()) + self._unanswered())
+
+    def _unanswered(self) -> int:
+        return self._around.unanswered()
+
+    def _waited(self) -> float:
+        return self._clock.monotonic() - self._began
+
+    def _silent(self) -> str:
+        view = self._view
+        silent = sorted(view.nodes.keys() - {node.node_id for node in view.fresh()})
+        heard = f"{len(view.nodes) - len(silent)} nodes answer"
+        return f"{heard}, and these do not: {', '.join(silent)}" if silent else heard
+
+    def _say(self, why: str, *, at_once: bool = False) -> None:
+        """Why it goes on waiting: when that changes, and now and then."""
+        text, said_at = self._said
+        now = self._clock.monotonic()
+        if why != text or now - said_at > WARN_AGAIN_SECONDS:
+            if at_once or self._waited() > PATIENCE_SECONDS:
+                logger.warning("this supervisor does not lead yet: %s", why)
+                self._said = why, now

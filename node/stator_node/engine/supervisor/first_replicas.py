@@ -1,0 +1,76 @@
+"""Has the nodes agree on the system partition's first replicas, and creates them.
+
+`stator_core.engine.system.creation` has the rules. Any supervisor may do it again at any time: a
+node creates its replica once.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Final
+
+import orjson
+
+from stator_core.engine.partitions import state as partition_state
+from stator_core.engine.system import creation, records
+from stator_core.engine.system.creation import Acceptor, Ballot, Proposal
+from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
+from stator_node.engine.supervisor.actions import ClusterActions
+from stator_node.engine.transport.frame_format import Status
+from stator_node.pending import wait
+
+ANSWER_SECONDS: Final = 2.0
+
+
+def reported(view: ClusterView) -> dict[str, Acceptor]:
+    """By node, of those that can hold the system partition and know of no epoch."""
+    said = {node.node_id: node.report.get(SUPERVISORS, {}) for node in view.fresh()}
+    return {
+        node_id: creation.from_json(each["acceptor"])
+        for node_id, each in said.items()
+        if "acceptor" in each
+    }
+
+
+async def create(view: ClusterView, nodes: int, *, is_new: bool | None) -> Proposal | None:
+    """What is agreed; None: nothing this time. `nodes`: how many there are, silent ones too.
+
+    With `is_new` None it only finishes what another supervisor has begun.
+    """
+    acceptors = reported(view)
+    number = max((each.promised.number for each in acceptors.values()), default=0)
+    ballot = Ballot(number + 1, view.links.hello.sender_id)
+    promised = await _ask(view, [*acceptors], ballot, None)
+    proposal = creation.latest(promised.values())
+    if proposal is None and is_new is not None:
+        zones = {key: node.zone for key, node in view.nodes.items() if key in promised}
+        proposal = Proposal(creation.first_nodes(zones), is_new)
+    if proposal is None or not creation.is_quorum(len(promised), nodes):
+        return None
+    if not creation.is_quorum(len(await _ask(view, [*promised], ballot, proposal)), nodes):
+        return None
+    actions = ClusterActions(view)
+    await actions.tell_addresses()
+    state = partition_state.to_json(records.first_state(proposal.node_ids))
+    code = OperationCode.CREATE_PARTITION
+    await asyncio.gather(
+        *(actions.ask(node_id, SYSTEM_PARTITION, code, state) for node_id in proposal.node_ids)
+    )
+    return proposal
+
+
+async def _ask(
+    view: ClusterView, node_ids: list[str], ballot: Ballot, proposal: Proposal | None
+) -> dict[str, Acceptor]:
+    """Those that go along with the ballot."""
+    body = orjson.dumps({"ballot": ballot, "proposal": proposal}, default=list)
+    code = OperationCode.PROPOSE_SYSTEM
+    asked = [view.links.request(each, 0, code, 0, body, ANSWER_SECONDS) for each in node_ids]
+    acceptors = {
+        node_id: creation.from_json(orjson.loads(answer.body))
+        for node_id, answer in zip(node_ids, await asyncio.gather(*map(wait, asked)), strict=True)
+        if answer.status is Status.RESULT
+    }
+    return {node_id: each for node_id, each in acceptors.items() if each.promised == ballot}

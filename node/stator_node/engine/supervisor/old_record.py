@@ -1,0 +1,124 @@
+"""The record that a release kept in the supervisor's folder, until it is in the system partition.
+
+It is checked against the nodes first. A lost one is rebuilt from what they hold, as the releases
+did (`stator_core.engine.partitions.catalog_rebuilding`). Called by `election.py`.
+"""
+
+from __future__ import annotations
+
+import logging
+from typing import Final
+
+from stator_core.engine.partitions import catalog_rebuilding
+from stator_core.engine.partitions.catalog_rebuilding import CollectedReports, ReplicaEvidence
+from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_node.engine.cluster.reports import ReportedReplica
+from stator_node.engine.cluster.view import SUPERVISORS, ClusterView, NodeView
+from stator_node.engine.supervisor import record as supervisor_record
+from stator_node.engine.supervisor.actions import ClusterActions
+from stator_node.engine.supervisor.record import SupervisorRecord
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.interfaces import ItemStore
+
+logger = logging.getLogger(__name__)
+
+ORPHANED: Final = (
+    "the supervisor's folder is a copy of a control store that these storage nodes do not hold. Put"
+    " their folders back; or delete its `control/` to go on with what they hold"
+)
+
+
+class NotYet(Exception):
+    """The text says what is waited for."""
+
+
+class RecordRefused(Exception):
+    """The folder and the nodes do not belong together. The text says what to do."""
+
+
+def is_there(folder: ItemStore) -> bool:
+    return supervisor_record.read(folder) is not None or Catalog.is_begun(folder)
+
+
+def members(folder: ItemStore) -> set[str]:
+    """The nodes that are not given up."""
+    record = supervisor_record.read(folder) or SupervisorRecord()
+    return record.members.keys() - record.replaced
+
+
+def check(folder: ItemStore, view: ClusterView) -> None:
+    """Raises RecordRefused for an old copy, which would give an identifier again."""
+    given, taken = Catalog(folder).next_identifier, 0
+    for node in view.fresh():
+        for each in node.replicas.values():
+            newest = max([each.table.identifier, *(it.identifier for it in each.table.indexes)])
+            if newest >= given:
+                raise RecordRefused(
+                    f"the supervisor's folder is an old copy: it never gave identifier {newest},"
+                    f" which node {node.node_id} holds. Put the newest folder back; or delete its"
+                    " `control/` to have the tables taken from the nodes, without users and alarms"
+                )
+            taken = max([taken, each.descriptor.partition_id, *each.said["absorbed"]])
+    record = supervisor_record.read(folder) or SupervisorRecord()
+    if taken >= record.next_partition_id:  # Partitions were split since the copy.
+        record.next_partition_id = taken + 1
+        record.write(folder)
+
+
+async def rebuild(
+    folder: ItemStore, view: ClusterView, waited: float, lost_seconds: float, unanswered: int
+) -> None:
+    """Fill an empty folder in one batch, unless the cluster is new. Raises NotYet."""
+    fresh = view.fresh()
+    if any(node.report.get(SUPERVISORS, {}).get("is_steered") for node in fresh):
+        raise NotYet("another supervisor leads, whose record is still in its folder")
+    collected = CollectedReports(
+        zones={node.node_id: node.zone for node in view.nodes.values()},
+        listed=frozenset(each for node in fresh for each in node.members),
+        held={node.node_id: _held(node) for node in fresh},
+        witnesses=tuple(
+            _witness(each)
+            for node in fresh
+            for partition_id, each in node.replicas.items()
+            if partition_id != SYSTEM_PARTITION
+        ),
+        unanswered=unanswered,
+    )
+    if (why := catalog_rebuilding.why_wait(collected, waited, lost_seconds)) is not None:
+        if not collected.is_new:  # They may have other addresses, and want to elect leaders.
+            await ClusterActions(view).introduce(view.members())
+        raise NotYet(f"its folder is empty, and the nodes are asked first: {why}")
+    if collected.is_new:
+        return
+    found = catalog_rebuilding.rebuilt(collected)
+    record = SupervisorRecord(found.next_partition_id, members=view.members())
+    operations = Catalog.begun(found.tables, found.deleted, found.next_identifier)
+    folder.write([*operations, record.operation()], sync=True)
+    logger.warning(
+        "the control store was empty, and is rebuilt from what %d pods hold; tables: %d, deleted"
+        " ones whose streams are read: %d; numbers of tables go on at %d, of partitions at %d",
+        *(len(collected.held), len(found.tables), len(found.deleted)),
+        *(found.next_identifier, found.next_partition_id),
+    )
+    for text in found.left_alone:
+        logger.warning("left alone: %s", text)
+
+
+def _held(node: NodeView) -> frozenset[int]:
+    """The ids of a node's partitions, with those that have no state yet."""
+    empty = [each["partition_id"] for each in node.report.get("empty", ())]
+    return frozenset([*node.replicas, *empty])
+
+
+def _witness(replica: ReportedReplica) -> ReplicaEvidence:
+    said = replica.said
+    return ReplicaEvidence(
+        replica.node_id,
+        replica.descriptor,
+        replica.table,
+        said["description_epoch"],
+        said["leads"],
+        said["term"],
+        said["applied"],
+        frozenset(said["absorbed"]),
+    )

@@ -1,0 +1,63 @@
+"""Reads the account from the system partition, for a gateway that no supervisor answers.
+
+Invariant: only a gateway without any snapshot asks a replica that may be behind. So none ever goes
+back to an older account.
+"""
+
+from __future__ import annotations
+
+import logging
+
+from stator_core.engine.system.records import Section
+from stator_core.features.access.accounts.account import Account
+from stator_core.model.formats.item_format import Damaged
+from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.system.client import StoreAway, SystemClient
+from stator_node.features.access.accounts.account_store import stored_account
+from stator_node.memory import MemoryItemStore
+
+logger = logging.getLogger(__name__)
+
+_VERSION = "revision "  # no supervisor gives such a one
+
+
+class ReplicaAccount:
+    def __init__(self, client: SystemClient, pool_key: PoolKey, number: str) -> None:
+        """`number`: the 12 digits of the account."""
+        self._client = client
+        self._pool_key = pool_key
+        self._number = number
+        self._said = ""
+
+    async def read(self, known: Account | None, *, eventual: bool = False) -> Account | None:
+        """`known` itself if nothing has changed. None: it cannot be had now."""
+        if not self._client.view.epoch:
+            return None  # The record has not moved in.
+        try:
+            return await self._read(known, eventual=eventual)
+        except StoreAway:
+            return None
+        except (PoolKeyRefused, Damaged, KeyError, TypeError, ValueError) as error:
+            if self._said != str(error):
+                self._said = str(error)
+                logger.error("the account cannot be read without a supervisor: %s", error)
+            return None
+
+    async def _read(self, known: Account | None, *, eventual: bool) -> Account | None:
+        is_ours = known is not None and known.version.startswith(_VERSION)
+        revision = int(known.version.removeprefix(_VERSION)) if known and is_ours else None
+        page = await self._client.page(Section.ACCOUNT, known=revision, eventual=eventual)
+        head, sealed = page.head, page.records
+        if not head.is_whole:
+            return None
+        if head.account_revision == revision:
+            return known
+        while page.next is not None:
+            page = await self._client.page(Section.ACCOUNT, page.next, eventual=eventual)
+            if page.head.account_revision != head.account_revision:
+                return None
+            sealed |= page.records
+        store = MemoryItemStore()
+        opened = [(name, self._pool_key.open(name, sealed[name])) for name in sorted(sealed)]
+        store.write([("meta", *each) for each in opened], sync=True)
+        return stored_account(store, self._number, f"{_VERSION}{head.account_revision}")
