@@ -57,10 +57,11 @@ class Site:
         return stator
 
     def names(self, part=""):
-        """Without claims, which stay for an hour after the last line."""
+        """Without the pool's records, and claims, which stay for an hour after the last line."""
         found = self.s3.client.list_objects_v2(Bucket=BUCKET, Prefix=self.prefix)
         names = (each["Key"].removeprefix(self.prefix) for each in found.get("Contents", ()))
-        return [name for name in names if part in name and not re.search("^claims/|/$", name)]
+        others = "^(claims|records|watermarks)/|/$"
+        return [name for name in names if part in name and not re.search(others, name)]
 
     def get(self, name):
         return self.s3.client.get_object(Bucket=BUCKET, Key=self.prefix + name)["Body"].read()

@@ -200,6 +200,10 @@ def _sample(kind: str) -> Start:
     return lambda: an_object(kind, SPECS[kind])
 
 
+def _whole_pool() -> Object:
+    return an_object("Restore", {"all": True, "pool": "default"})
+
+
 # Of a new object. What is refused of a Table's spec is in table_specs.REFUSED.
 NEW = (
     Case("a plain table", table, lambda made: None),
@@ -294,6 +298,10 @@ NEW = (
     Case("an eventual witness", strong, _drop("consistency"), "needs consistency: Strong"),
     Case("an unlisted witness", strong, _set("witness.region", "a-1"), "list the witness"),
     Case("36 days", table, _set("pointInTimeRecovery.recoveryPeriodInDays", 36), "equal to 35"),
+    Case("a whole pool", _whole_pool, _set("time", "2026-11-20T09:41:00Z")),
+    Case("a pool as one table", _whole_pool, _set("tableName", "Music"), "either source and"),
+    Case("nothing to restore", _whole_pool, _set("all", False), "either source and"),
+    Case("a table's owner", _sample("Restore"), _set("owner", "a" * 32), "go with all"),
     Case("two sources", _sample("Restore"), _set("source.tableName", "Music"), "a source has one"),
     Case(
         "a backup at a time",
@@ -438,6 +446,8 @@ CHANGES = (
     Case("no class", pool, _set("volume", {"size": "10Gi"}),
          "storageClassName can only be set at creation"),
     Case("another restore", _sample("Restore"), _set("pool", "b"), "a restore cannot be changed"),
+    Case("a late time", _whole_pool, _set("time", "2026-11-20T09:41:00Z"), "cannot be changed"),
+    Case("a cancelled whole pool", _whole_pool, _set("cancel", True)),
     Case("a cancelled restore", _sample("Restore"), _set("cancel", True)),
     Case("a cancelled one with overrides", overriding, _set("cancel", True)),
     Case("late overrides", _sample("Restore"), _set("overrides", {}), "only be set at creation"),

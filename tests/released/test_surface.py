@@ -7,6 +7,7 @@ import json
 from released import surface
 from released.narrowings import narrowings
 from released.releases import HERE, RELEASES
+from stator_operator.resources.backup_resources import RESTORE
 from stator_operator.resources.scaling_schema import has_fitting_units
 from stator_operator.resources.table_settings_schema import CAPS_RULES
 
@@ -77,6 +78,11 @@ HARMLESS |= {
         "has(self.kmsSocketName) || !has(self.oldKmsSocketName)",
     )
 }
+HARMLESS |= {
+    f"{RESOURCE} Restore.spec: rules {rule.expression}": "without `all` they say what was said"
+    for rule in RESTORE.spec.rules[:3]
+}
+HARMLESS["command stator archive restore word 1: nargs"] = "only --all goes without it"
 
 
 def test_nothing_that_a_release_offered_is_gone_or_narrower():

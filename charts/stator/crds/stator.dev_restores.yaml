@@ -49,7 +49,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: Makes a new Table from a backup or from a moment of a table.
+        description: Makes a new Table from a backup or a moment of a table, or restores a whole pool.
         required:
         - spec
         properties:
@@ -63,6 +63,19 @@ spec:
             type: object
             description: The restore that is wanted.
             properties:
+              all:
+                type: boolean
+                description: 'Whether another pool is restored: its tables at one instant, and its account.'
+              time:
+                type: string
+                description: 'With `all`: the instant. Without it, the latest.'
+                format: date-time
+              owner:
+                type: string
+                description: 'With `all`: which pool, of several in the store.'
+                minLength: 32
+                maxLength: 32
+                pattern: ^[0-9a-f]{32}$
               source:
                 type: object
                 description: What is restored.
@@ -107,7 +120,7 @@ spec:
                 pattern: ^[A-Za-z0-9_.-]+$
               pool:
                 type: string
-                description: The StoragePool of the new table. Its archive has the source.
+                description: The StoragePool of the new tables. Its archive has the source.
                 minLength: 1
                 maxLength: 30
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
@@ -344,12 +357,18 @@ spec:
                 type: boolean
                 description: Whether to give it up, and remove its unfinished table.
             required:
-            - source
-            - tableName
             - pool
             x-kubernetes-validations:
-            - rule: self.source == oldSelf.source && self.tableName == oldSelf.tableName && self.pool
-                == oldSelf.pool
+            - rule: 'has(self.all) && self.all ? !has(self.source) && !has(self.tableName) && !has(self.overrides)
+                : has(self.source) && has(self.tableName)'
+              message: 'a restore has either source and tableName, or all: true without overrides'
+            - rule: has(self.all) && self.all || !(has(self.time) || has(self.owner))
+              message: 'time and owner go with all: the time of one table is source.time'
+            - rule: 'self.pool == oldSelf.pool && (has(self.source) ? has(oldSelf.source) && self.source
+                == oldSelf.source : !has(oldSelf.source)) && (has(self.tableName) ? has(oldSelf.tableName)
+                && self.tableName == oldSelf.tableName : !has(oldSelf.tableName)) && (has(self.time) ?
+                has(oldSelf.time) && self.time == oldSelf.time : !has(oldSelf.time)) && (has(self.owner)
+                ? has(oldSelf.owner) && self.owner == oldSelf.owner : !has(oldSelf.owner))'
               message: a restore cannot be changed, only cancelled
             - rule: has(self.overrides) == has(oldSelf.overrides)
               message: overrides can only be set at creation
@@ -392,6 +411,15 @@ spec:
                 minLength: 1
                 maxLength: 253
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+              owner:
+                type: string
+                description: 'With `all`: the pool that it comes from.'
+                maxLength: 32
+              tables:
+                type: integer
+                format: int64
+                description: 'With `all`: how many tables it makes.'
+                minimum: 0
               conditions:
                 type: array
                 description: What is so at present, each with its reason and what to do about it.

@@ -54,6 +54,8 @@ class ArchiveSettings:
     time: float | None = None
     dry_run: bool = False
     every: float | None = None
+    all: bool = False
+    owner: str | None = None
 
 
 @dataclass(frozen=True, slots=True)

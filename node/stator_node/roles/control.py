@@ -23,6 +23,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.usage.deltas import Sinks, Sources
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import AskRegion, Caller, Clock, ItemStore, RegionListener
+from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.role import CannotStart, Role, Work
 from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
@@ -91,6 +92,7 @@ class ControlRole(Role):
         # By kind: the resources of a name, as policies see them.
         self.finders: dict[str, Callable[[str], Iterable[Resource]]] = {}
         self.sources, self.sinks = Sources(), Sinks()  # what this process counts; who keeps counts
+        self.archived: dict[str, ArchivedRecords] = {}  # by kind
         self.ask_region: AskRegion | None = None  # where there are Regions
         self.listeners: dict[
             str, RegionListener

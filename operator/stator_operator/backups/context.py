@@ -52,6 +52,9 @@ class ReconcileContext:
     async def tables(self, table_name: str) -> list[Object]:
         return await self.observer.objects(self.namespace, table_name)
 
+    async def all_tables(self) -> list[Object]:
+        return await self._api.items("Table", self.namespace)
+
     async def namesakes(self, body: Object) -> list[Object]:
         """The objects of its kind and tableName."""
         fields = f"spec.tableName={body['spec']['tableName']}"

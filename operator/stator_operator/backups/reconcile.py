@@ -111,6 +111,8 @@ async def _rehearsal(context: ReconcileContext, body: Object, now: datetime) -> 
 async def _restore(context: ReconcileContext, body: Object, _: datetime) -> Outcome:
     if succeeded(body) is not None:
         return Outcome()
+    if body["spec"].get("all"):
+        return await _restore_all(context, body)
     pool, target = body["spec"]["pool"], body["spec"]["tableName"]
     try:
         if restore_plan.is_feasible(body):
@@ -130,6 +132,23 @@ async def _restore(context: ReconcileContext, body: Object, _: datetime) -> Outc
         await context.run(pool, "StatorCancelRestore", {"TableName": target})
     tables = await context.adopt(pool, target) if restore["Status"] == "COMPLETED" else []
     return restore_plan.outcome(restore, tables)
+
+
+async def _restore_all(context: ReconcileContext, body: Object) -> Outcome:
+    pool, is_feasible = body["spec"]["pool"], restore_plan.is_feasible(body)
+    if body["spec"].get("cancel") and not is_feasible:
+        return restore_plan.CANCELLED
+    try:
+        request = restore_plan.request_of_all(body, await context.pool(pool))
+        restore = (await context.run(pool, "StatorRestoreAll", request))["Restore"]
+        if not is_feasible:
+            restore_plan.check_names_free(restore, await context.all_tables())
+    except Blocked as held:
+        return restore_plan.blocked(body, held)
+    if is_feasible and restore["Status"] != "IN_PROGRESS":
+        for table in restore["Tables"]:
+            await context.adopt(pool, table["TableName"])
+    return restore_plan.outcome_of_all(body, restore)
 
 
 _STEPS = {

@@ -6,6 +6,7 @@ earlier one would make an empty table.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime
 
 from stator_core.features.backups.requests.overrides import OVERRIDDEN
@@ -24,6 +25,7 @@ from stator_operator.kubernetes.kinds import Object
 from stator_operator.tables.object import owning_table
 from stator_operator.tables.request import desired_body
 
+WARNINGS_MAX = 5
 CANCELLED = Outcome((Condition("Succeeded", False, "Failed", "spec.cancel is true"),))
 
 
@@ -34,9 +36,7 @@ def is_feasible(body: Object) -> bool:
 def dry_run(body: Object, pool: Object, tables: list[Object], backup: Object | None) -> Object:
     """The body of StatorRestore. `tables`: those with the new table's name. Raises Held."""
     spec = body["spec"]
-    if owning_table(pool) is not None:
-        text = f"StoragePool {spec['pool']} is a Table's own: restore into a pool that tables share"
-        raise Blocked("PoolIsOwn", text)
+    _check_shared(spec, pool)
     if tables:
         name = tables[0]["metadata"]["name"]
         text = f"Table {name} has the tableName {spec['tableName']}: restore under another name"
@@ -50,6 +50,49 @@ def dry_run(body: Object, pool: Object, tables: list[Object], backup: Object | N
             raise Blocked("Postponed", f"Backup {name} has not ended yet", passes=True)
         arn = arn_of(backup)
     return _request(spec, arn, spec["source"].get("tableId")) | {"DryRun": True}
+
+
+def _check_shared(spec: Object, pool: Object) -> None:
+    if owning_table(pool) is not None:
+        text = f"StoragePool {spec['pool']} is a Table's own: restore into a pool that tables share"
+        raise Blocked("PoolIsOwn", text)
+
+
+def request_of_all(body: Object, pool: Object) -> Object:
+    """The body of StatorRestoreAll. Raises Blocked."""
+    spec = body["spec"]
+    asked: Object = {"RestoreDateTime": _seconds(spec["time"])} if "time" in spec else {}
+    if not is_feasible(body):
+        _check_shared(spec, pool)
+        return asked | {"DryRun": True} | ({"Owner": spec["owner"]} if "owner" in spec else {})
+    asked |= {"Owner": body["status"]["owner"], "ClientToken": body["metadata"]["uid"]}
+    return asked | ({"Cancel": True} if spec.get("cancel") else {})
+
+
+def check_names_free(restore: Object, tables: list[Object]) -> None:
+    """`tables`: those of the namespace. One of another pool would keep a table from its object."""
+    restored = {each["TableName"] for each in restore["Tables"]}
+    for table in tables if restore["Status"] == "FEASIBLE" else ():
+        if (name := table["spec"]["tableName"]) in restored:
+            text = (
+                f"Table {table['metadata']['name']} has the tableName {name}: apply it afterwards"
+            )
+            raise Blocked("NameInUse", text)
+
+
+def outcome_of_all(body: Object, restore: Object) -> Outcome:
+    """The dry run comes first, also where an earlier request has begun this restore."""
+    tables = restore["Tables"]
+    fields = {"owner": restore["Owner"], "tables": len(tables)}
+    if is_feasible(body):
+        made = outcome(restore, [])
+        return replace(made, fields=made.fields | fields)
+    warnings = [f"{each['TableName']}: {each['Warning']}." for each in tables if "Warning" in each]
+    if (more := len(warnings) - WARNINGS_MAX) > 0:
+        warnings[WARNINGS_MAX:] = [f"{more} more: see `stator archive restore --all --dry-run`."]
+    feasible = Condition("Feasible", True, "Feasible", " ".join(restore["Warnings"] + warnings))
+    fields["time"] = time_text(restore["RestoreDateTime"])
+    return Outcome((feasible,), fields, UNDER_WAY_SECONDS)
 
 
 def request(body: Object) -> Object:
@@ -69,7 +112,11 @@ def _request(spec: Object, arn: str | None, table_id: str | None) -> Object:
         asked["SourceTableId"] = table_id
     if "time" not in source:
         return asked | {"UseLatestRestorableTime": True}
-    return asked | {"RestoreDateTime": datetime.fromisoformat(source["time"].upper()).timestamp()}
+    return asked | {"RestoreDateTime": _seconds(source["time"])}
+
+
+def _seconds(time: str) -> float:
+    return datetime.fromisoformat(time.upper()).timestamp()
 
 
 def blocked(body: Object, held: Blocked) -> Outcome:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from stator_core.features.backups.requests.restore_all import OWNER_PATTERN
 from stator_core.limits import TABLE_NAME_CHARACTERS_MAX, TABLE_NAME_CHARACTERS_MIN
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, condition
@@ -172,18 +173,36 @@ _OVERRIDES = Structure(
     rules=(unchangeable("overrides"),),
 )
 
+_IS_ALL = "has(self.all) && self.all"
+_UNCHANGED = ("source", "tableName", "time", "owner")
+
+
+def _stays(member: str) -> str:
+    return (
+        f"(has(self.{member}) ? has(oldSelf.{member}) && self.{member} == oldSelf.{member}"
+        f" : !has(oldSelf.{member}))"
+    )
+
+
 RESTORE = Resource(
     kind="Restore",
     plural="restores",
     short_name="rst",
-    description="Makes a new Table from a backup or from a moment of a table.",
+    description="Makes a new Table from a backup or a moment of a table, or restores a whole pool.",
     spec=Structure(
         "The restore that is wanted.",
         {
+            "all": Boolean(
+                "Whether another pool is restored: its tables at one instant, and its account."
+            ),
+            "time": _time("With `all`: the instant. Without it, the latest."),
+            "owner": Text(
+                "With `all`: which pool, of several in the store.", 32, 32, OWNER_PATTERN
+            ),
             "source": _SOURCE,
             "tableName": _table_name("The name of the new table."),
             "pool": Text(
-                "The StoragePool of the new table. Its archive has the source.",
+                "The StoragePool of the new tables. Its archive has the source.",
                 POOL_NAME_CHARACTERS_MAX,
                 1,
                 POOL_NAME_PATTERN,
@@ -191,11 +210,19 @@ RESTORE = Resource(
             "overrides": _OVERRIDES,
             "cancel": Boolean("Whether to give it up, and remove its unfinished table."),
         },
-        required=("source", "tableName", "pool"),
+        required=("pool",),
         rules=(
             Rule(
-                "self.source == oldSelf.source && self.tableName == oldSelf.tableName"
-                " && self.pool == oldSelf.pool",
+                f"{_IS_ALL} ? !has(self.source) && !has(self.tableName) && !has(self.overrides)"
+                " : has(self.source) && has(self.tableName)",
+                "a restore has either source and tableName, or all: true without overrides",
+            ),
+            Rule(
+                f"{_IS_ALL} || !(has(self.time) || has(self.owner))",
+                "time and owner go with all: the time of one table is source.time",
+            ),
+            Rule(
+                " && ".join(["self.pool == oldSelf.pool", *map(_stays, _UNCHANGED)]),
                 "a restore cannot be changed, only cancelled",
             ),
             stays_or_stays_away("overrides", "overrides"),
@@ -209,6 +236,8 @@ RESTORE = Resource(
             "percent": Integer("How much of it is done.", 0, 100),
             "items": Integer("How many items are written.", 0),
             "table": object_name("The Table that it has ended in."),
+            "owner": Text("With `all`: the pool that it comes from.", 32),
+            "tables": Integer("With `all`: how many tables it makes.", 0),
         }
     ),
     columns=(

@@ -9,12 +9,18 @@ from real_supervisor import NAMESPACE, play
 from sample_backups import body_of
 from stator_core.errors import ValidationException
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
+from stator_node.engine.storage.pool_key import PoolKey
+from stator_node.features.access.accounts.account_store import AccountStore
+from stator_node.features.access.accounts.archived_account import archived_account
+from stator_node.features.backups.archive.pool_records import ControlRecords
 from stator_operator.backups.outcome import condition_of
 from stator_operator.backups.reconcile import concerned
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
 from stator_operator.tables.adoption import TableAdoption
+from support.archived_pool import ArchivedPool
 from support.memory_store import at_once
+from support.small_cluster import CALLER
 
 WEEK = {"enabled": True, "recoveryPeriodInDays": 7}
 ITEM = {"Artist": {"S": "Nina"}}
@@ -148,6 +154,47 @@ def test_a_restore_that_waits_for_the_store_says_so_and_can_be_cancelled():
         await asyncio.sleep(3)
         assert condition_of(await kept.look("Restore"), "Succeeded")["status"] == "False"
         assert list(kept.cluster.catalog.tables) == await adopt(kept) == ["Music"]
+
+    play(scene, archive=True)
+
+
+def test_one_restore_brings_a_whole_pool_back_and_its_tables_keep_their_settings():
+    stream = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+
+    async def scene(kept):
+        cluster = kept.cluster
+        account = AccountStore(cluster.store, print, cluster.clock, CALLER.account)
+        kinds = {"account": archived_account(account)}
+        cluster.backups.restore_pools(ControlRecords(kinds, PoolKey(), CALLER.account, "new"))
+        restore = body_of("Restore") | {"spec": {"all": True, "pool": "default"}}
+        kept.server.put(restore)
+        assert "no other pool" in condition_of(await kept.look("Restore"), "Feasible")["message"]
+
+        old = ArchivedPool(cluster.object_store, account=CALLER.account)
+        await old.make("Music", DeletionProtectionEnabled=True, **stream)
+        await old.make("Cache", recovery=False)
+        old.iam("CreateUser", UserName="teller")
+        await old.lose()
+        kept.put_table(pool="other")
+        assert condition_of(await kept.look("Restore"), "Feasible")["reason"] == "NameInUse"
+        kept.server.remove("tables", NAMESPACE, "music")
+        feasible = await kept.look("Restore")
+        assert "Cache: it has neither" in condition_of(feasible, "Feasible")["message"]
+        assert cluster.catalog.tables == {}
+
+        await kept.look("Restore")
+        kept.server.put(feasible)  # Its status is lost.
+        for _ in range(100):
+            await adopt(kept)  # Whenever it comes, it must see all settings.
+            await asyncio.sleep(0.02)
+        status = await kept.until_succeeded("Restore")
+        assert (status["percent"], status["items"], status["tables"]) == (100, 1, 2)
+        assert (status["owner"], "users/teller" in account.archived()) == (old.owner, True)
+        for each in kept.server.of("Table"):
+            await kept.until_rest(each["metadata"]["name"])
+        table = cluster.catalog.tables["Music"]
+        assert (table.stream_view, table.deletion_protection) == ("KEYS_ONLY", True)
+        assert (table.recovery_days, len(kept.server.of("Table"))) == (35, 2)
 
     play(scene, archive=True)
 

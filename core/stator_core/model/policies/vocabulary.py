@@ -16,7 +16,7 @@ _OWN: Final = """
     StatorCancelRestore StatorCreateBackup StatorDescribeArchive StatorDescribeReplication
     StatorEstimateCost
     StatorExplainAccess StatorListArchive StatorListConflicts StatorListHotKeys StatorRehearse
-    StatorRestore StatorUpdateReplication
+    StatorRestore StatorRestoreAll StatorUpdateReplication
 """
 _ACTIONS: Final = {
     "dynamodb": """

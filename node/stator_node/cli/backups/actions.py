@@ -15,7 +15,13 @@ from collections.abc import Callable
 from typing import Any
 
 from stator_node.cli.backups.endpoint import Endpoint, Refused, Unanswered
-from stator_node.cli.backups.listing import listing, table_text, time_text, window_cells
+from stator_node.cli.backups.listing import (
+    listing,
+    pool_restore,
+    table_text,
+    time_text,
+    window_cells,
+)
 from stator_node.cli.cluster import size
 from stator_node.cli.settings import ArchiveSettings
 
@@ -58,7 +64,7 @@ class ArchiveCommand:
         actions = {
             "status": self._status,
             "list": self._list,
-            "restore": self._restore,
+            "restore": self._restore_all if self._settings.all else self._restore,
             "cancel": self._cancel,
             "rehearse": self._rehearse,
         }
@@ -125,6 +131,15 @@ class ArchiveCommand:
         else:
             self._print(ended, f"{given.target} is {source}: {ended['Items']:,} items.")
 
+    def _restore_all(self) -> None:
+        given = self._settings
+        asked = {"Owner": given.owner, "RestoreDateTime": given.time}
+        if given.dry_run:
+            ended = self._ask("StatorRestoreAll", DryRun=True, **asked)["Restore"]
+        else:
+            ended = self._until_ended("StatorRestoreAll", **asked)
+        self._print(ended, pool_restore(ended))
+
     def _cancel(self) -> None:
         target = self._settings.target or ""
         jobs = self._archive.get("Jobs", ())
@@ -133,6 +148,10 @@ class ArchiveCommand:
         if not its and target.startswith("arn:"):
             raise Refused(f"no export, import or backup is under way as {target}")
         kind, name = (its[0]["Kind"], its[0]["Id"]) if its else ("restore", target)
+        if kind == "pool-restore":
+            answer = self._ask("StatorRestoreAll", Owner=name, Cancel=True)
+            self._print(answer["Restore"], "The restore is cancelled. Its finished tables stay.")
+            return
         operation, member = _CANCELS[kind]
         answer = self._ask(operation, **{member: name})
         deleted = f", and {its[0]['TableName'] if its else target} is being deleted"
@@ -155,7 +174,7 @@ class ArchiveCommand:
             answer = self._ask(operation, ClientToken=token, **members)
             job: Json = answer.get("Restore", answer)
             if job["Status"] == "FAILED":
-                self._print(job, "")
+                self._print(job, pool_restore(job) if "Tables" in job else "")
                 raise Refused(f"failed: {job['Message']}")
             if job["Status"] != "IN_PROGRESS":
                 return job
@@ -191,4 +210,7 @@ def _fills(job: Json, table: str) -> bool:
 
 def _progress(restore: Json) -> str:
     done = f"{restore['Percent']:.0f}%, {restore['Items']:,} items, {size(restore['Bytes'])}"
+    if tables := restore.get("Tables"):
+        finished = sum(each["Status"] == "COMPLETED" for each in tables)
+        done += f", {finished} of {len(tables)} tables"
     return f"{done}: {restore['Message']}" if restore.get("Message") else done

@@ -18,16 +18,22 @@ def add_archive(parser: argparse.ArgumentParser) -> None:
     actions.add_parser("status", help="the store's trouble, each table's window, and jobs")
     listing = actions.add_parser("list", help="what the store holds, also of other clusters")
     listing.add_argument("--table", help="only of tables with this name")
-    restore = actions.add_parser("restore", help="make a new table from the store, and wait for it")
-    restore.add_argument("target", metavar="NEW_TABLE")
+    restore = actions.add_parser("restore", help="make a table, or a whole pool, from the store")
+    restore.add_argument("target", metavar="NEW_TABLE", nargs="?", help="none with --all")
     source = restore.add_mutually_exclusive_group(required=True)
     source.add_argument("--table", help="the name of the table to restore")
     source.add_argument("--backup", metavar="ARN", help="the backup to restore")
+    source.add_argument(
+        "--all", action="store_true", help="another pool's tables at one instant, and its account"
+    )
+    restore.add_argument("--owner", help="with --all: which pool, of several in the store")
     restore.add_argument("--table-id", metavar="ID", help="which one, of several with that name")
     restore.add_argument("--time", type=_time, help="such as 2026-03-01T12:00:00Z (the latest)")
-    restore.add_argument("--dry-run", action="store_true", help="only say whether it is feasible")
+    restore.add_argument("--dry-run", action="store_true", help="only say what it would make")
     cancel = actions.add_parser("cancel", help="end a job, and delete its unfinished table")
-    cancel.add_argument("target", metavar="JOB", help="an ARN or a table, as `status` shows it")
+    cancel.add_argument(
+        "target", metavar="JOB", help="an ARN, table or owner, as `status` shows it"
+    )
     for action in actions.choices.values():
         add_endpoint(action)
 
@@ -45,6 +51,13 @@ def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Arc
     made = ArchiveSettings(**{k: v for k, v in vars(parsed).items() if k != "command"})
     if made.backup is not None and (made.time is not None or made.table_id is not None):
         parser.error("--time and --table-id go with --table: a backup has one table and one time")
+    if made.all and (made.target is not None or made.table_id is not None):
+        parser.error("NEW_TABLE and --table-id do not go with --all: every table keeps its name")
+    if made.action == "restore" and not made.all:
+        if made.target is None:
+            parser.error("the following arguments are required: NEW_TABLE")
+        if made.owner is not None:
+            parser.error("--owner goes with --all: choose a table by --table-id")
     return made
 
 

@@ -9,6 +9,12 @@ from typing import Any
 from stator_node.printing import aligned
 
 Json = dict[str, Any]
+_POOL_RESTORE = {
+    "FEASIBLE": "can be restored",
+    "IN_PROGRESS": "is being restored",
+    "COMPLETED": "is restored",
+    "FAILED": "is not wholly restored: run this again to go on",
+}
 
 
 def listing(answer: Json) -> str:
@@ -28,6 +34,27 @@ def listing(answer: Json) -> str:
 def full_listing(answer: Json) -> str:
     """The same, and what cannot be read."""
     return listing(answer) + "".join(f"cannot be read: {why}\n" for why in answer["Unreadable"])
+
+
+def pool_restore(restore: Json) -> str:
+    """What is made, or would be, by an answer of StatorRestoreAll."""
+    has_begun = restore["Status"] != "FEASIBLE"
+    rows = [
+        (
+            t["TableName"],
+            t["Source"].lower(),
+            time_text(t["RestoreDateTime"]) if "RestoreDateTime" in t else "-",
+            *((t["Status"], f"{t['Items']:,}") if has_begun else ()),
+        )
+        for t in restore["Tables"]
+    ]
+    text = table_text("TABLE SOURCE TIME" + (" STATUS ITEMS" if has_begun else ""), rows)
+    if counts := restore["Records"]:
+        text += f"With {', '.join(f'{kind}: {count:,}' for kind, count in counts.items())}.\n"
+    warnings = [f"{t['TableName']}: {t['Warning']}." for t in restore["Tables"] if "Warning" in t]
+    text += "".join(f"Warning: {each}\n" for each in (*warnings, *restore["Warnings"]))
+    pool = f"The pool {restore['Owner']} as of {time_text(restore['RestoreDateTime'])}"
+    return f"{text}{pool} {_POOL_RESTORE[restore['Status']]}.\n"
 
 
 def table_text(head: str, rows: Sequence[Sequence[object]]) -> str:

@@ -47,6 +47,7 @@ class Access(Feature):
         from stator_core.features.access.authorization.lookups import LOOK_UP
         from stator_node.engine.cluster.operation_codes import OperationCode
         from stator_node.features.access.accounts.account_store import AccountStore
+        from stator_node.features.access.accounts.archived_account import archived_account
         from stator_node.features.access.authorization.policy_warnings import warn_forever
         from stator_node.features.access.authorization.resource_lookup import (
             MESSAGE,
@@ -60,6 +61,7 @@ class Access(Feature):
             account.keep_secret()
         role.operations |= account.operations()
         role.requests[OperationCode.ACCOUNT] = account.tell
+        role.archived["account"] = archived_account(account)
         role.run(account.run)
         role.at_stop(account.save_uses)
         role.run(partial(warn_forever, lambda: account.account, role.catalog.tables))

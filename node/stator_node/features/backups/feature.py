@@ -43,6 +43,8 @@ class Backups(Feature):
         self.service = BackupService(
             role.store, role.catalog, role.life, sink, archive, objects, role.clock, scan, scratch
         )
+        if settings.store is not None:
+            self._add_pool_records(role, archive, is_named=not settings.store.makes_keys)
         role.operations |= self.service.operations()
         role.run(archive.run)
         role.run(self.service.run)
@@ -51,6 +53,19 @@ class Backups(Feature):
             receive := self.service.join_regions(settings.region, role.ask_region)
         ):
             role.listeners[other_regions.MESSAGE] = receive
+
+    def _add_pool_records(
+        self, role: ControlRole, archive: ArchiveManager, *, is_named: bool
+    ) -> None:
+        from stator_node.features.backups.archive.pool_records import ControlRecords, RecordArchiver
+
+        settings, label = role.settings, "stator local"
+        if isinstance(settings, SupervisorSettings):
+            label = f"cluster {settings.cluster_id}"
+        region = settings.regions.own if settings.regions else None
+        records = ControlRecords(role.archived, role.pool_key, settings.account, label, region)
+        self.service.restore_pools(records)
+        role.run(RecordArchiver(archive, records, is_asked_for=is_named).run)
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.backups.archive.node_requests import ArchiveRequests

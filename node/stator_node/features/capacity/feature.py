@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from stator_core.services import SCALING, named
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.interfaces import Clock, Executor
+from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings, ServerSettings
@@ -95,6 +96,9 @@ class Capacity(Feature):
         role.operations |= operations(targets)
         role.finders[TARGET] = targets.resources
         role.run_with_minutes(scaler.run)
+        role.archived["scaling"] = ArchivedRecords(
+            targets.archived, targets.restore, lambda them: {"scaling targets": len(them)}
+        )
         role.add_metrics(scaler.families)
 
     def gateway(self, role: GatewayRole) -> None:

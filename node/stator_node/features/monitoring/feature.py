@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.services import MONITORING, named
 from stator_node.interfaces import Caller
+from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.feature import Feature
 
 if TYPE_CHECKING:
@@ -74,6 +75,9 @@ class Monitoring(Feature):
         self.alarms = cloudwatch.alarms
         role.operations |= cloudwatch.operations()
         role.finders[ALARM] = self.alarms.resources
+        role.archived["alarms"] = ArchivedRecords(
+            self.alarms.archived, self.alarms.restore, lambda them: {"alarms": len(them)}
+        )
         role.sources.add_samples(cloudwatch.samples)
         role.run_with_minutes(cloudwatch.run)
         role.add_metrics(self.alarms.families)
@@ -89,6 +93,9 @@ class Monitoring(Feature):
         settings = InsightSettings(role.catalog, role.life, role.view, role.clock)
         rules = InsightRules(Records(role.store, RULES, role.life.storage_failed), hot)
         role.operations |= settings.operations() | hot.operations() | rules.operations()
+        role.archived["insight-rules"] = ArchivedRecords(
+            rules.archived, rules.restore, lambda them: {"insight rules": len(them)}
+        )
         role.sinks.add(key_counters.TOPIC, hot.take)
         role.run(hot.run)
         role.add_metrics(hot.families)

@@ -19,7 +19,10 @@ def test_a_time_is_taken_as_tools_print_it(text):
 @pytest.mark.parametrize(
     "words, said",
     [
-        ("archive restore B", "--table --backup is required"),
+        ("archive restore B", "--table --backup --all is required"),
+        ("archive restore --table A", "required: NEW_TABLE"),
+        ("archive restore B --all", "every table keeps its name"),
+        ("archive restore B --table A --owner ab", "--owner goes with --all"),
         ("archive restore B --table A --time 2026-03-01T12:00", "no time with a zone"),
         ("archive restore B --table A --time 20260301", "no time with a zone"),
         ("archive restore B --table A --time yesterday", "no time with a zone"),

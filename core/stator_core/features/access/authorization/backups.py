@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from stator_core.features.access.authorization.required import (
+    EVERY,
     ON_ITEMS,
     Body,
     Permission,
@@ -18,11 +19,19 @@ from stator_core.features.access.authorization.tables import (
     on_named_or_each,
     table_name,
 )
-from stator_core.features.backups.requests import backup, recovery, restore
+from stator_core.features.backups.requests import backup, recovery, restore, restore_all
 from stator_core.features.backups.transfers import export_table, import_table, lookups
 from stator_core.features.backups.transfers.members import table_name_in
 from stator_core.model.tables.arn import region_of
 from stator_core.requests.members.shapes import check
+
+_ON_POOL: Final = (
+    *("dynamodb:StatorRestoreAll", "iam:CreateUser", "iam:CreateAccessKey", "iam:PutUserPolicy"),
+    *("iam:AttachUserPolicy", "iam:CreateGroup", "iam:CreateRole", "iam:CreatePolicy"),
+    *("iam:CreateOpenIDConnectProvider", "cloudwatch:PutMetricAlarm"),
+    "application-autoscaling:RegisterScalableTarget",
+)
+_ON_ALL_TABLES: Final = ("RestoreTableToPointInTime", "PutResourcePolicy", *ON_ITEMS)
 
 
 def _on_backup(action: str) -> Reader:
@@ -58,6 +67,13 @@ def _own_restore(body: Body, table_lookup: TableLookup) -> list[Permission]:
         return _also("StatorRestore", _from_backup)(body, table_lookup)
     needs = _also("StatorRestore", _to_point)(body, table_lookup)
     return [*needs, Permission("dynamodb:StatorRestore", "*")]
+
+
+def _restore_all(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    """It brings users with any rights, so it needs the rights by which anybody could get those."""
+    restore_all.parse(body)
+    tables = (table_lookup.on_new_table(action, EVERY) for action in _ON_ALL_TABLES)
+    return [*(Permission(it, "*") for it in _ON_POOL), *(need for it in tables for need in it)]
 
 
 def _also(operation: str, read: Reader) -> Reader:
@@ -152,6 +168,7 @@ READERS: Final[dict[str, Reader]] = {
     "ListImports": _list_jobs("ListImports"),
     "StatorCreateBackup": _also("StatorCreateBackup", _CREATE),
     "StatorRestore": _own_restore,
+    "StatorRestoreAll": _restore_all,
     "StatorCancelRestore": _also("StatorCancelRestore", on_named("DeleteTable")),
     "StatorCancelExport": _cancel("export", "ExportTableToPointInTime"),
     "StatorCancelImport": _cancel("import", "DeleteTable"),

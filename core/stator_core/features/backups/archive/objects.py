@@ -9,6 +9,7 @@ IT, make a version 2.
     data/LINE/changes/PARTITION-AFTER   a segment: its `Cover`s, and records of the feed
     data/LINE/bases/BEGAN-ENDED         a base: its `Slice`s. Written when they all are there
     data/LINE/slices/BEGAN/NAME         stored items, in the order of their keys
+    records/..., watermarks/...         see `pool_objects.py`
 
     checksum u64 | version u8 | head length u32 | head, JSON | entries
     entry   key length u32 | value length u32 | key | value
@@ -108,31 +109,39 @@ def numbers_in(names: Iterable[str]) -> list[tuple[int, int]]:
 
 def encode_segment(name: str, covers: Sequence[Cover], records: Iterable[Entry]) -> bytes:
     """The partition's next segment is after the greatest `until` of the covers."""
-    return _encode(name, [[f"{number:x}" for number in cover] for cover in covers], records)
+    return encode(name, covers_to_json(covers), records)
 
 
 def read_segment(name: str, stored: bytes) -> tuple[list[Cover], Iterator[Entry]]:
-    head, records = _read(name, stored)
-    return [Cover(*(int(number, 16) for number in cover)) for cover in head], records
+    head, records = read(name, stored)
+    return covers_from_json(head), records
+
+
+def covers_to_json(covers: Iterable[Cover]) -> list[list[str]]:
+    return [[f"{number:x}" for number in cover] for cover in covers]
+
+
+def covers_from_json(stored: Iterable[list[str]]) -> list[Cover]:
+    return [Cover(*(int(number, 16) for number in cover)) for cover in stored]
 
 
 def encode_slice(name: str, items: Iterable[Entry]) -> bytes:
-    return _encode(name, None, items)
+    return encode(name, None, items)
 
 
 def read_slice(name: str, stored: bytes) -> Iterator[Entry]:
-    return _read(name, stored)[1]
+    return read(name, stored)[1]
 
 
 def encode_base(name: str, slices: Sequence[Slice]) -> bytes:
     """The slices follow each other, and cover the table's keys."""
-    return _encode(name, [(of, start.hex(), end.hex(), *rest) for of, start, end, *rest in slices])
+    return encode(name, [(of, start.hex(), end.hex(), *rest) for of, start, end, *rest in slices])
 
 
 def read_base(name: str, stored: bytes) -> list[Slice]:
     return [
         Slice(of, bytes.fromhex(start), bytes.fromhex(end), items, size)
-        for of, start, end, items, size in _read(name, stored)[0]
+        for of, start, end, items, size in read(name, stored)[0]
     ]
 
 
@@ -142,11 +151,11 @@ def encode_timeline(timeline: Timeline) -> bytes:
         "earliest": timeline.earliest,
         "days": timeline.days,
     }
-    return _encode(TIMELINES + timeline.name, head)
+    return encode(TIMELINES + timeline.name, head)
 
 
 def read_timeline(name: str, stored: bytes) -> Timeline:
-    head, _ = _read(name, stored)
+    head, _ = read(name, stored)
     return Timeline(
         name[len(TIMELINES) :], table.from_json(head["table"]), head["earliest"], head["days"]
     )
@@ -160,16 +169,16 @@ def encode_retained_point(point: RetainedPoint) -> bytes:
         "whole_at": point.whole_at,
     }
     more = {"moment": list(point.moment), "table": table.to_json(point.table)}
-    return _encode(retained_point_name(point), {**head, **more})
+    return encode(retained_point_name(point), {**head, **more})
 
 
 def read_retained_point(name: str, stored: bytes) -> RetainedPoint:
-    head, _ = _read(name, stored)
+    head, _ = read(name, stored)
     moment, of = Moment(*head["moment"]), table.from_json(head["table"])
     return RetainedPoint(head["name"], moment, head["since"], of, head["note"], head["whole_at"])
 
 
-def _encode(name: str, head: object, entries: Iterable[Entry] = ()) -> bytes:
+def encode(name: str, head: object, entries: Iterable[Entry] = ()) -> bytes:
     text, pack = orjson.dumps(head), _ENTRY.pack
     parts = [_HEAD.pack(VERSION, len(text)), text]
     for key, value in entries:
@@ -184,7 +193,7 @@ def _checksum(name: str, content: bytes) -> bytes:
     return checksum.digest()
 
 
-def _read(name: str, stored: bytes) -> tuple[Any, Iterator[Entry]]:
+def read(name: str, stored: bytes) -> tuple[Any, Iterator[Entry]]:
     content = stored[_CHECKSUM_BYTES:]
     if _checksum(name, content) != stored[:_CHECKSUM_BYTES]:
         raise NotRestorable(f"{name} is damaged: its checksum does not match")

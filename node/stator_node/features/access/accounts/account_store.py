@@ -111,6 +111,20 @@ class AccountStore:
         """What of the declaration does not hold. IAM's requests may free a name."""
         return [*self._refused, *declared.conflicts(self.account, self._declared)]
 
+    def archived(self) -> dict[str, Record]:
+        """What the API made, and the secret if anybody can have a session."""
+        made = {name: self._records[name] for name in self._made}
+        return made | {_SECRET: {"secret": self._secret.hex()}} if made or self._declared else {}
+
+    def restore(self, archived: Mapping[str, Record]) -> None:
+        """Of another pool. Its sessions hold again, and those begun here end."""
+        new = {name: each for name, each in archived.items() if name not in self._made}
+        self._records.save(new)
+        self._secret = bytes.fromhex(archived[_SECRET]["secret"])
+        self._made = _entities(self._records)
+        self._bytes = _size({name: self._records[name] for name in self._made})
+        self._publish()
+
     def operations(self) -> dict[str, StreamOperation]:
         return {name: partial(self._answer, name.partition(":")[2]) for name in OPERATIONS}
 

@@ -17,8 +17,8 @@ import orjson
 from stator_core.errors import DynamoDBError
 from stator_core.features.access.authorization.lookups import Resource
 from stator_core.features.access.authorization.required import EVERY, TABLE, Lookup
+from stator_core.features.backups.archive.pool_plan import SCRATCH
 from stator_core.model.tables.table import ResourcePolicy, Table
-from stator_node.features.backups.jobs.rehearsals import SCRATCH
 from stator_node.interfaces import AskRegion, Caller
 from stator_node.pending import Pending, Tasks
 

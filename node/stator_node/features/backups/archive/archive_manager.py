@@ -28,6 +28,7 @@ from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.partitions import Progress
+from stator_node.features.backups.archive.pool_watermark import PoolWatermark
 from stator_node.features.backups.archive.problems import Problem
 from stator_node.features.backups.archive.record import TimelineRecord
 from stator_node.features.backups.archive.record_recovery import find_all
@@ -58,7 +59,7 @@ class ArchiveManager:
     """`probes`: the store is tried even while no table needs it."""
 
     def __init__(self, shared: TimelineContext, *, probes: bool) -> None:
-        self._shared = shared
+        self.shared = shared
         self._record = shared.record
         self._catalog = shared.catalog
         self._partitions = shared.partitions
@@ -66,6 +67,7 @@ class ArchiveManager:
         self._probes = probes
         self._tasks = Tasks()
         self._works: dict[str, TimelineMaintenance] = {}
+        self.watermark = PoolWatermark(shared, self._works)
         self._held: list[str] = []  # timelines that a request is busy with
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
         self._reported_problem: Problem | None = None
@@ -76,11 +78,15 @@ class ArchiveManager:
     def retained_points(self) -> Mapping[str, RetainedPoint]:
         return self._record.retained_points
 
+    @property
+    def known_owner(self) -> str:
+        return self._record.owner
+
     def window(self, table: Table) -> Window | None:
         present = self._present(table)
         if present is None or present.archive_line is None or not present.recovery_days:
             return None
-        timeline, days, now = present.archive_line, present.recovery_days, self._shared.now()
+        timeline, days, now = present.archive_line, present.recovery_days, self.shared.now()
         kept, work = self._record.lines.get(timeline), self._works.get(timeline)
         if kept is None or not kept.began:
             return Window(timeline, now, now, days)
@@ -92,12 +98,12 @@ class ArchiveManager:
             async with self._fed(table) as (fed, timeline):
                 stamp = await self._moment(fed)
                 if not self._existing(table).recovery_days:
-                    now = self._shared.now()
+                    now = self.shared.now()
                     self._record.change_line(timeline, days=days, earliest=stamp, aged=now)
         present = self._existing(table)
         if present.recovery_days != days:
             self._catalog.save(present.changed(recovery_days=days))
-            self._shared.news.set()
+            self.shared.news.set()
 
     async def retain_now(self, name: str, table: Table, note: dict[str, Any]) -> RetainedPoint:
         if name in self.retained_points:
@@ -143,7 +149,7 @@ class ArchiveManager:
 
     def status(self) -> dict[str, Any]:
         return {
-            "trouble": next(iter(self._shared.problems.present.values()), self._reported_problem),
+            "trouble": next(iter(self.shared.problems.present.values()), self._reported_problem),
             "tables": {
                 table.name: {"lag_seconds": round(work.lag_seconds, 3)}
                 for table in self._catalog.tables.values()
@@ -152,7 +158,7 @@ class ArchiveManager:
         }
 
     def families(self) -> Iterator[Family]:
-        yield self._shared.problems.family()
+        yield self.shared.problems.family()
 
     # Timelines.
 
@@ -177,7 +183,7 @@ class ArchiveManager:
 
     def check_found(self) -> None:
         if self._is_lost():
-            self._shared.news.set()
+            self.shared.news.set()
             raise ServiceUnavailable(BEING_FOUND)
 
     @asynccontextmanager
@@ -200,7 +206,7 @@ class ArchiveManager:
             raise ServiceUnavailable(NO_ANSWER) from None
         finally:
             self._held.remove(timeline)
-            self._shared.news.set()
+            self.shared.news.set()
 
     async def _moment(self, table: Table) -> int:
         """A stamp above all that was answered, and below all that begins afterwards.
@@ -215,12 +221,19 @@ class ArchiveManager:
         await checkpoint(table, settled.stamp)
         return settled.stamp
 
-    def _open(self, table: Table) -> str:
+    def owner(self) -> str:
+        """Drawn at the first call. Raises ServiceUnavailable while nodes may know an older one."""
+        self.check_found()
         if not self._record.owner:
+            self._partitions.check_able()
             self._record.save_owner(uuid.uuid4().hex)
-        timeline = f"{self._record.owner}/{uuid.uuid4().hex}"
+            self.shared.news.set()
+        return self._record.owner
+
+    def _open(self, table: Table) -> str:
+        timeline = f"{self._record.owner or self.owner()}/{uuid.uuid4().hex}"
         self._record.save_timeline(
-            TimelineRecord(timeline, table.unarchived(), aged=self._shared.now())
+            TimelineRecord(timeline, table.unarchived(), aged=self.shared.now())
         )
         self._catalog.save(table.changed(archive_line=timeline))
         return timeline
@@ -236,13 +249,13 @@ class ArchiveManager:
         logger.error("the archive of table %s begins anew: %s", table.name, GIVEN_UP)
         for point in self._points.waiting_on(timeline):
             self._points.fail(point, GIVEN_UP)
-        self._record.change_line(timeline, ended=self._shared.now())
+        self._record.change_line(timeline, ended=self.shared.now())
         self._open(table)
         self._tidy(timeline)
 
     def _work(self, timeline: str) -> TimelineMaintenance:
         if timeline not in self._works:
-            work = self._works[timeline] = TimelineMaintenance(timeline, self._shared)
+            work = self._works[timeline] = TimelineMaintenance(timeline, self.shared)
             self._tasks.start(work.keep()).listen(lambda _: self._forget(timeline))
         return self._works[timeline]
 
@@ -253,12 +266,12 @@ class ArchiveManager:
         if (work := self._works.get(timeline)) is not None:
             work.is_untidy = True
             work.news.set()
-        self._shared.news.set()
+        self.shared.news.set()
 
     def _take_on(self, point: RetainedPoint) -> None:
         if point.moment.line in self._record.lines:
             self._work(point.moment.line).news.set()
-            self._shared.news.set()
+            self.shared.news.set()
         else:
             self._tasks.start(self._check_foreign(point))
 
@@ -266,8 +279,9 @@ class ArchiveManager:
 
     async def run(self) -> None:
         """Until cancelled."""
-        shared, is_taken_up = self._shared, False
+        shared, is_taken_up = self.shared, False
         self._tasks.start(self._claim())
+        self._tasks.start(self.watermark.run())
         if self._probes:
             self._tasks.start(self._probe())
         try:
@@ -293,11 +307,11 @@ class ArchiveManager:
 
     async def _take_up_timelines(self) -> None:
         while not self._points.are_found:
-            with self._shared.problems.noted("reading the pins"):
-                await self._points.sweep(self._shared.now())
+            with self.shared.problems.noted("reading the pins"):
+                await self._points.sweep(self.shared.now())
                 break
             await asyncio.sleep(RETRY_SECONDS)
-        self._shared.problems.present.pop("reading the pins", None)
+        self.shared.problems.present.pop("reading the pins", None)
         for timeline in self._record.lines:
             self._work(timeline)
 
@@ -346,27 +360,27 @@ class ArchiveManager:
         """Another owner's timeline is only read: nothing here can keep it."""
         work = f"reading {point.moment.line}"
         while self._points.waiting.get(point.name) is point:
-            with self._shared.problems.noted(work):
+            with self.shared.problems.noted(work):
                 await self._points.make_whole(point)
             await asyncio.sleep(RETRY_SECONDS)
-        self._shared.problems.present.pop(work, None)
+        self.shared.problems.present.pop(work, None)
 
     async def _claim(self) -> None:
         """The first claim is made by whoever first asks whether this archive manager is alone."""
-        problems, work = self._shared.problems, "claiming the archive"
+        problems, work = self.shared.problems, "claiming the archive"
         while True:
             await asyncio.sleep(RETRY_SECONDS if work in problems.present else CLAIM_SECONDS)
             with problems.noted(work):
-                await self._shared.claims.keep_up()
+                await self.shared.claims.keep_up()
             with problems.noted("removing from the archive"):
-                self._shared.claims.check_unshared()
+                self.shared.claims.check_unshared()
             for timeline in self._record.lines if self._points.are_found else ():
                 self._work(
                     timeline
                 )  # It may have come with a retained point that another archive manager has left.
 
     async def _probe(self) -> None:
-        archive, problems, work = self._shared.archive, self._shared.problems, "trying the archive"
+        archive, problems, work = self.shared.archive, self.shared.problems, "trying the archive"
         name = PROBES + uuid.uuid4().hex
         while True:
             with problems.noted(work):

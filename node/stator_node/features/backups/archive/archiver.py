@@ -14,6 +14,7 @@ from typing import Protocol
 
 from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions import archive_spans
+from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.engine.partitions.archive_spans import Spans
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import NotRestorable
@@ -62,6 +63,17 @@ class Feed(Protocol):
 
     def repair(self) -> bool:
         """It is damaged. False: there is no other copy."""
+
+
+def idle_covers(feed: Feed, checkpoint: Checkpoint) -> list[Cover]:
+    """Of the segment up to a checkpoint, if that would be empty. Raises NotLeading."""
+    after = feed.cursor()
+    bounds = change_format.feed_bounds(feed.partition_id, after, checkpoint.stamp + 1)
+    if not checkpoint.vouched or after >= checkpoint.stamp:
+        return []
+    if feed.commit.store.cursor("changes", *bounds).take(1):
+        return []
+    return archive_spans.covers(feed.spans(), after, *checkpoint)
 
 
 class Archiver:

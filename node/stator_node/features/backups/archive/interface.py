@@ -20,6 +20,10 @@ class ArchiveInterface(Protocol):
     def retained_points(self) -> Mapping[str, RetainedPoint]:
         """This cluster's, by name. The store has a copy of each that is whole."""
 
+    @property
+    def known_owner(self) -> str:
+        """Under which this cluster writes; empty: it has written nothing."""
+
     def check_found(self) -> None:
         """Raise ServiceUnavailable while `retained_points` may lack some: the record was lost."""
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from stator_core.clock import stamp_at
+from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.engine.partitions.archive_spans import Span, Spans
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects
@@ -18,6 +19,7 @@ from stator_node.engine.commit.group_commit import Commit, GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive import copying
+from stator_node.features.backups.archive.archiver import idle_covers
 from stator_node.features.backups.archive.archivers import Archivers
 from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
 from stator_node.interfaces import Clock, StorageDamaged
@@ -54,6 +56,11 @@ class LocalPartitions:
         return await wait(
             copying.take_checkpoint(self.commit, self.commit.stamps, self.clock, above)
         )
+
+    async def idle_covers(self, table: Table, above: int) -> list[Cover]:
+        assert table.archive_line is not None
+        checkpoint = await self.checkpoint(table, above)
+        return idle_covers(LocalFeed(self, table, table.archive_line), checkpoint)
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
         assert table.archive_line is not None

@@ -1,6 +1,6 @@
 """Registers a storage node's archivers, and the JSON requests of `archive/remote.py`.
 
-    ARCHIVE_CUT       [timeline, hash, above]           the checkpoint, and who has a slice
+    ARCHIVE_CUT       [timeline, hash, above]           the checkpoint, idle covers, who has a slice
     ARCHIVE_SLICE     [folder, start, applied, epoch]   the slice, a problem, or null: not here
     ARCHIVE_PROGRESS  [owner, requests by timeline]     a `Progress` of each archiver
 
@@ -17,6 +17,7 @@ from functools import partial
 
 import orjson
 
+from stator_core.features.backups.archive import objects
 from stator_core.model.formats.item_format import Damaged
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -32,6 +33,7 @@ from stator_node.engine.storage_node.partition_requests import (
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.backups.archive import copying
+from stator_node.features.backups.archive.archiver import idle_covers
 from stator_node.features.backups.archive.archivers import Archivers
 from stator_node.features.backups.archive.hosted import LOOK_SECONDS, HostedFeed
 from stator_node.features.backups.archive.partitions import CheckpointRequest
@@ -100,6 +102,7 @@ class ArchiveRequests:
         return orjson.dumps(
             {
                 **cut._asdict(),
+                "idle": objects.covers_to_json(idle_covers(feed, cut)),
                 "first": start,
                 "last": end - 1,
                 "epoch": epoch,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, Protocol
 
+from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.model.tables.table import Table
 from stator_node.features.backups.archive.problems import Problem
@@ -56,6 +57,12 @@ class Partitions(Protocol):
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:
         """Checkpoint all, once they feed its timeline: the greatest stamp and least watermark.
+
+        Raises DynamoDBError.
+        """
+
+    async def idle_covers(self, table: Table, above: int) -> list[Cover]:
+        """Checkpoint all. What their next segments would cover; none unless all would be empty.
 
         Raises DynamoDBError.
         """

@@ -21,7 +21,7 @@ from typing import IO, TypeVar
 
 from stator_core.engine.partitions.archive_coverage import Cover, Covers, reach
 from stator_core.engine.partitions.state import place_key
-from stator_core.features.backups.archive import objects, retention
+from stator_core.features.backups.archive import objects, pool_objects, retention
 from stator_core.features.backups.archive.objects import Entry, Slice
 from stator_core.features.backups.archive.timelines import (
     Moment,
@@ -54,14 +54,20 @@ GETS_AT_ONCE = 4
 
 
 class Reader:
-    """`scratch` is a folder for sorting changes; None: memory."""
+    """`scratch` is a folder for sorting changes; None: memory.
+
+    `by_watermarks`: an idle table reaches as far as its pool's watermark, beyond its segments.
+    """
 
     def __init__(
         self,
         store: ReadableObjects,
         scratch: Path | None = None,
         scratch_cipher: ScratchCipher | None = None,
+        *,
+        by_watermarks: bool = False,
     ) -> None:
+        self._by_watermarks = by_watermarks
         self.scratch_cipher = scratch_cipher
         self._store = store
         self._scratch = scratch
@@ -70,13 +76,13 @@ class Reader:
         """One like this, of another store."""
         return Reader(store, self._scratch, self.scratch_cipher)
 
-    async def lines(self) -> tuple[list[Timeline], list[str]]:
-        """The timelines of all owners, and why others cannot be read."""
-        return await self._all(objects.TIMELINES, objects.read_timeline)
+    async def lines(self, prefix: str = "") -> tuple[list[Timeline], list[str]]:
+        """The timelines whose names begin so, and why others cannot be read."""
+        return await self._all(objects.TIMELINES + prefix, objects.read_timeline)
 
-    async def retained_points(self) -> tuple[list[RetainedPoint], list[str]]:
+    async def retained_points(self, prefix: str = "") -> tuple[list[RetainedPoint], list[str]]:
         """The same of retained points."""
-        return await self._all(objects.RETAINED_POINTS, objects.read_retained_point)
+        return await self._all(objects.RETAINED_POINTS + prefix, objects.read_retained_point)
 
     async def window(self, timeline: Timeline) -> Window | None:
         """How far a timeline has come in the store. None: no moment of it is whole."""
@@ -96,14 +102,16 @@ class Reader:
     async def try_base(self, moment: Moment) -> None:
         """Open the first and the last object of a moment's base: keys may have changed between."""
         name = objects.base_name(moment.line, *await self._base_for(moment))
-        await _get(self._store, objects.read_base(name, await _get(self._store, name))[0].name)
+        await get_object(
+            self._store, objects.read_base(name, await get_object(self._store, name))[0].name
+        )
 
     @asynccontextmanager
     async def state(self, moment: Moment) -> AsyncIterator[State]:
         """The table at a moment."""
         began, ended = await self._base_for(moment)
         name = objects.base_name(moment.line, began, ended)
-        slices = objects.read_base(name, await _get(self._store, name))
+        slices = objects.read_base(name, await get_object(self._store, name))
         with self._changed_items() as done, self._changed_items() as undone:
 
             def take(changes: list[Change]) -> None:
@@ -161,16 +169,20 @@ class Reader:
     ) -> list[Cover]:
         """Read segments in the order of time, until they reach both stamps or are at their end."""
         segments, covers = SegmentsInTime(self._store, timeline), Covers()
+        # Before the segments are listed: a cover leaves the watermark once they reach as far.
+        owner = timeline.partition("/")[0]
+        idle = (await idle_covers(self._store, owner) if self._by_watermarks else {}).get(timeline)
         await segments.begin(after)
         while True:
             some = await segments.take(GETS_AT_ONCE, max(vouched, until))
             if not some:  # Later ones are needed only for locks that were open, or after a merge.
-                reached = reach(covers.joined, after)
+                known = [*covers.joined, *(idle or ())]
+                reached = reach(known, after)
                 is_enough = reached.until >= until and reached.vouched >= vouched
                 if is_enough or not (some := await segments.take(1, retention.FOREVER)):
-                    return covers.joined
+                    return known
             names = [objects.segment_name(timeline, *each) for each in some]
-            contents = await asyncio.gather(*(_get(self._store, name) for name in names))
+            contents = await asyncio.gather(*(get_object(self._store, name) for name in names))
             for name, content in zip(names, contents, strict=True):
                 covered, records = objects.read_segment(name, content)
                 for cover in covered:
@@ -187,7 +199,7 @@ class Reader:
         found, unreadable = [], []
         for name, _ in await self._store.listed(prefix):
             try:
-                found.append(read(name, await _get(self._store, name)))
+                found.append(read(name, await get_object(self._store, name)))
             except NotRestorable as error:
                 unreadable.append(str(error))
         return found, unreadable
@@ -228,7 +240,7 @@ class State:
         for part in self._slices:
             start, end = max(low, part.start), min(high, part.end)
             if start < end:
-                stored = objects.read_slice(part.name, await _get(self._store, part.name))
+                stored = objects.read_slice(part.name, await get_object(self._store, part.name))
                 try:
                     for batch in _batches(self._merged(stored, start, end)):
                         yield batch
@@ -247,7 +259,16 @@ class State:
                 yield key, item
 
 
-async def _get(store: ReadableObjects, name: str) -> bytes:
+async def idle_covers(store: ReadableObjects, owner: str) -> dict[str, list[Cover]]:
+    """By timeline. A watermark that cannot be read only shortens windows."""
+    try:
+        stored = await get_object(store, pool_objects.watermark_name(owner))
+        return pool_objects.read_watermark(owner, stored)
+    except NotRestorable:
+        return {}
+
+
+async def get_object(store: ReadableObjects, name: str) -> bytes:
     try:
         return await store.get(name)
     except (NoSuchObject, ObjectDamaged, KeyMissing) as error:

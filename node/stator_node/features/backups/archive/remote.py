@@ -52,6 +52,14 @@ class RemotePartitions:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:
+        told = await self._checkpoints(table, above)
+        return Checkpoint(max(each["stamp"] for each in told), min(e["vouched"] for e in told))
+
+    async def idle_covers(self, table: Table, above: int) -> list[Cover]:
+        told = [each.get("idle") for each in await self._checkpoints(table, above)]  # Not releases.
+        return [c for each in told for c in objects.covers_from_json(each)] if all(told) else []
+
+    async def _checkpoints(self, table: Table, above: int) -> list[Any]:
         for _ in range(int(CHECKPOINT_SECONDS / LOOK_SECONDS)):
             known = self._view.partitions_of(table.identifier, 0, HASH_SPACE)
             checkpoints = await asyncio.gather(
@@ -61,7 +69,7 @@ class RemotePartitions:
                 Cover(c["first"], c["last"] + 1, 0, c["stamp"], c["vouched"]) for c in checkpoints
             ]
             if reach(covers, 0).until:  # Else the view has missed a split.
-                return Checkpoint(max(c.until for c in covers), min(c.vouched for c in covers))
+                return checkpoints
             await asyncio.sleep(LOOK_SECONDS)
         raise ServiceUnavailable(NO_LEADER)
 

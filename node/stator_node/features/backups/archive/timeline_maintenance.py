@@ -72,12 +72,14 @@ class TimelineMaintenance:
     def __init__(self, name: str, shared: TimelineContext) -> None:
         self.name = name
         self.latest = 0
+        self.watermark = 0  # of its segments
+        self.moved = 0  # all its partitions should come up to here
+        self.has_backlog = False
         self.lag_seconds = 0.0
         self.news = asyncio.Event()
         self.is_untidy = True
         self._shared = shared
         self._record = shared.record
-        self._watermark = self._moved = 0
         self._weight = self.kept.weight
         self._base: GrowingBase | None = None
         self._base_due = asyncio.Event()
@@ -99,11 +101,11 @@ class TimelineMaintenance:
         retained = [
             each.moment.stamp for each in self._shared.retained_points.waiting_on(self.name)
         ]
-        return CheckpointRequest(self._moved, max([self.kept.based, self.kept.earliest, *retained]))
+        return CheckpointRequest(self.moved, max([self.kept.based, self.kept.earliest, *retained]))
 
     def is_awaited(self) -> bool:
         """Whether somebody waits for the next report of its partitions."""
-        return self._watermark < self.checkpoint().at_once and self.lag_seconds < 2 * RETRY_SECONDS
+        return self.watermark < self.checkpoint().at_once and self.lag_seconds < 2 * RETRY_SECONDS
 
     def receive(self, reports: list[Progress]) -> None:
         """What its partitions say; some may be missing. Raises StorageFailed."""
@@ -111,13 +113,14 @@ class TimelineMaintenance:
         latest, watermark = reach(
             [Cover(p.first, p.last + 1, 0, p.latest, p.vouched) for p in reports], 0
         )
-        self._watermark = max(self._watermark, watermark)
+        self.watermark = max(self.watermark, watermark)
         if latest:
             self._received_at, self._has_read_window = now, False
         if kept.whole_from:
             self.latest = max(self.latest, latest)
         self.lag_seconds = max([now - self._received_at, *(each.lag_seconds for each in reports)])
-        self._moved = max([self._moved, *(each.moved for each in reports)])
+        self.has_backlog = any(each.lag_seconds for each in reports)
+        self.moved = max([self.moved, *(each.moved for each in reports)])
         self._weight += sum(each.size + each.segments * SEGMENT_WEIGHT for each in reports)
         if any(each.size for each in reports):
             self._record.change_line(self.name, has_changed=True)
@@ -167,7 +170,7 @@ class TimelineMaintenance:
             await self._read_window()
         for point in shared.retained_points.waiting_on(self.name):
             first = self.kept.whole_from
-            is_stored = first and self._watermark >= max(first, point.moment.stamp)
+            is_stored = first and self.watermark >= max(first, point.moment.stamp)
             if is_stored or self.table() is None:
                 if not await shared.retained_points.make_whole(point):
                     self._base_due.set()  # Later moments shall not need what is damaged.
@@ -184,9 +187,9 @@ class TimelineMaintenance:
     async def _read_window(self) -> None:
         if self._copied is not None and not self._has_read_window:
             window = await Reader(self._shared.archive).window(self._copied)
-            self._watermark = max(self._watermark, window.latest if window else 0)
+            self.watermark = max(self.watermark, window.latest if window else 0)
             if self._shared.clock.monotonic() - self._received_at > SILENT_SECONDS:
-                self.latest, self._has_read_window = self._watermark, True
+                self.latest, self._has_read_window = self.watermark, True
 
     def _age(self) -> None:
         """Let the window move on."""
@@ -196,11 +199,11 @@ class TimelineMaintenance:
             return
         aged = min(self._shared.now(), kept.aged + stamp_at(int(passed * AGING_RATE_MAX * 1000)))
         horizon = 0 if self._record.wary_seconds else aged - kept.days * DAY
-        earliest = max(kept.earliest, min(horizon, self._watermark))
+        earliest = max(kept.earliest, min(horizon, self.watermark))
         days = 0 if 0 < kept.ended < horizon else kept.days
         change = {"aged": aged, "earliest": earliest, "days": days, "weight": self._weight}
         self._record.change_line(self.name, **change)
-        self._moved = max(self._moved, self.latest)  # The store's window of an idle table, too.
+        self.moved = max(self.moved, self.latest)  # The store's window of an idle table, too.
         self.is_untidy |= (earliest, days) != (kept.earliest, kept.days)
 
     async def _copy(self) -> None:
@@ -277,8 +280,8 @@ class TimelineMaintenance:
             base.ended = max(base.ended, stamp)
         if self.kept.based and not await shared.claims.is_alone():
             # Only its own segments prove that the timeline has not gone on with another's changes.
-            self._moved = max(self._moved, base.ended)
-            while self._watermark < base.ended:  # noqa: ASYNC110  # The partitions do it.
+            self.moved = max(self.moved, base.ended)
+            while self.watermark < base.ended:  # noqa: ASYNC110  # The partitions do it.
                 await asyncio.sleep(RETRY_SECONDS)
         if self.table() is None:  # Its items may have been going meanwhile.
             return
@@ -290,6 +293,6 @@ class TimelineMaintenance:
             based=base.ended,
             base_bytes=sum(each.size for each in base.slices),
             weight=0,
-            has_changed=self._moved > base.began,
+            has_changed=self.moved > base.began,
         )
         self._base, self._weight = None, self._weight - weight

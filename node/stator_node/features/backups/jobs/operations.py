@@ -19,6 +19,7 @@ OPERATIONS = (
     "StatorListArchive",
     "StatorCreateBackup",
     "StatorRestore",
+    "StatorRestoreAll",
     "StatorCancelRestore",
     "StatorCancelExport",
     "StatorCancelImport",

@@ -19,6 +19,7 @@ from stator_core.errors import (
     IdempotentParameterMismatchException,
     TableNotFoundException,
 )
+from stator_core.features.backups.archive.pool_plan import SCRATCH
 from stator_core.features.backups.archive.timelines import Moment, NotRestorable
 from stator_core.features.backups.requests import overrides, recovery, restore
 from stator_core.features.backups.requests.members import source_table
@@ -38,8 +39,6 @@ from stator_node.pending import as_pending, wait
 logger = logging.getLogger(__name__)
 
 KIND = "rehearsal"
-# A scratch table is named by this and its own TableId, which no client can choose.
-SCRATCH = "stator-rehearsal-"
 WAITING_SECONDS_MAX = 300
 LOOK_SECONDS = 0.05
 PAGE_ITEMS = 1_000

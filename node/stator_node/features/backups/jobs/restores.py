@@ -18,10 +18,10 @@ from stator_core.errors import (
     TableNotFoundException,
 )
 from stator_core.features.backups.archive.timelines import Moment, NotRestorable
-from stator_core.features.backups.requests import backup, overrides, restore
+from stator_core.features.backups.requests import backup, overrides, restore, restore_all
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import description
-from stator_core.model.tables.table import Table
+from stator_core.model.tables.table import Table, from_json, to_json
 from stator_core.requests.references.resolver import is_foreign
 from stator_node.features.backups.archive.reader import Reader, State
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
@@ -71,8 +71,23 @@ class Restores:
         self, source: Source, body: Members, caller: Caller, token: str, shown_seconds: float = 0.0
     ) -> tuple[Job, Table]:
         """Raises DynamoDBError, StorageFailed."""
-        definition, table_id = self.check(source, body, caller), str(uuid.uuid4())
-        facts = {
+        facts = self._facts(source, body, self.check(source, body, caller), caller)
+        job = self._context.jobs.start(KIND, token, facts | {"shown_seconds": shown_seconds})
+        return job, self._begin(job)
+
+    def start_with_settings(self, source: Source, caller: Caller, name: str, more: Members) -> None:
+        """Under its own name, and as it was. A source without a timeline gives an empty table.
+
+        Raises StorageFailed.
+        """
+        body = {"TargetTableName": source.table.name}
+        facts = self._facts(source, body, overrides.definition(source.table, body), caller)
+        self._context.jobs.start(KIND, name, facts | more | {"settings": to_json(source.table)})
+
+    def _facts(self, source: Source, body: Members, definition: Members, caller: Caller) -> Members:
+        logger.info("table %s is restored from %s", body["TargetTableName"], source.table.name)
+        table_id = str(uuid.uuid4())
+        return {
             "table_id": table_id,
             "definition": definition,
             "caller": [caller.account, caller.region],
@@ -81,14 +96,11 @@ class Restores:
             "moment": list(source.moment),
             "pin": self._retain(source, f"{KIND}-{table_id}"),
             "remote_arn": source.remote_arn,
-            "shown_seconds": shown_seconds,
+            "shown_seconds": 0.0,
             "items_at_most": 0,
             "shares": [],  # of each: items, bytes, whether it is done
             "is_filled": False,
         }
-        job = self._context.jobs.start(KIND, token, facts)
-        logger.info("table %s is restored from %s", body["TargetTableName"], source.table.name)
-        return job, self._begin(job)
 
     def cancel(self, table_name: str) -> Job:
         """Raises DynamoDBError, StorageFailed."""
@@ -179,11 +191,26 @@ class Restores:
         if self.remote is not None and (arn := facts.get("remote_arn")):
             await self.remote.release(arn, _remote_point(job))
         await asyncio.sleep(shown_until - loop.time())
-        await (self._filling.finish if job.failure is None else self._filling.abandon)(job)
+        if job.failure is not None:
+            await self._filling.abandon(job)
+        elif "settings" in facts:
+            await self._finish_as(job, from_json(facts["settings"]))
+        else:
+            await self._filling.finish(job)
+
+    async def _finish_as(self, job: Job, source: Table) -> None:
+        now = self._context.clock.now
+        await self._filling.finish(job, lambda it: restore_all.with_settings(it, source, now()))
+        table = self._filling.table_of(job)
+        if source.recovery_days and table is not None and table.status != "DELETING":
+            await self._context.archive_manager.set_recovery(table, source.recovery_days)
 
     async def fill(self, job: Job, table: Table) -> None:
         """By the facts `moment`, `pin` and `shares`, which a rehearsal's job has too."""
         facts = job.facts
+        if not Moment(*facts["moment"]).line:
+            self._filling.divide(job, size=0)
+            return
         reader = await self._reader_of(job)
         async with in_turn(job, self._turns), reader.state(Moment(*facts["moment"])) as state:
             facts["items_at_most"] = state.items_at_most

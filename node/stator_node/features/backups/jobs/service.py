@@ -21,6 +21,7 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.archive.interface import ArchiveInterface
+from stator_node.features.backups.archive.pool_records import ControlRecords
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs import no_archive
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
@@ -30,6 +31,7 @@ from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.operations import OPERATIONS
 from stator_node.features.backups.jobs.other_regions import RemoteSources, SharedArchive
+from stator_node.features.backups.jobs.pool_restores import PoolRestores
 from stator_node.features.backups.jobs.rehearsals import Rehearsals
 from stator_node.features.backups.jobs.restores import Restores
 from stator_node.features.backups.jobs.stator_operations import StatorOperations
@@ -78,7 +80,8 @@ class BackupService:
         if archive_manager is not None and store is not None:
             if scratch is not None:
                 shutil.rmtree(scratch, ignore_errors=True)  # what a killed process has left
-            reader = Reader(store.archive, scratch, getattr(records, "scratch_cipher", None))
+            cipher = getattr(records, "scratch_cipher", None)
+            reader = Reader(store.archive, scratch, cipher, by_watermarks=True)
             self._register(
                 BackupContext(
                     catalog, lifecycle, archive_manager, store, reader, self.jobs, filling, clock
@@ -100,6 +103,11 @@ class BackupService:
         self._operations |= rehearsals.operations()
         self._chores.append(rehearsals.clear_away)
         self._chores.append(partial(context.filling.clear_orphans, context.jobs))
+
+    def restore_pools(self, records: ControlRecords) -> None:
+        """Answer StatorRestoreAll, if there is an archive. Call it before `run`."""
+        if self._restoring is not None:
+            self._operations |= PoolRestores(*self._restoring, records).operations()
 
     def join_regions(self, region: str, ask: AskRegion) -> RegionListener | None:
         """Restore from other Regions. Returns what answers theirs, if there is an archive."""

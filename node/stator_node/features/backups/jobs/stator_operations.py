@@ -175,8 +175,10 @@ def token_of(body: Members) -> str:
 
 
 def _running(job: Job) -> Members:
-    """`Id` is what cancels it: an ARN, or a table's name."""
-    if "shown" in job.facts:
+    """`Id` is what cancels it: an ARN, a table's name, or the owner of a pool."""
+    if "instant" in job.facts:
+        name, identifier = "*", job.name
+    elif "shown" in job.facts:
         name, identifier = table_name_of(job.facts["shown"]["TableArn"]), job.name
     else:
         name = identifier = job.facts.get("source") or job.facts["told"]["TargetTableName"]

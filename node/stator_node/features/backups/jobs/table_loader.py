@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -82,12 +82,12 @@ class TableLoader:
         """
         await with_retries(job, partial(self._sink.write, table, entries))
 
-    async def finish(self, job: Job) -> None:
-        """Return when the table is ACTIVE."""
+    async def finish(self, job: Job, amend: Callable[[Table], Table] = lambda it: it) -> None:
+        """Return when the table is ACTIVE. `amend` changes it as its filling ends."""
         while (table := self.table_of(job)) is not None and table.fill is not None:
             is_indexed = partial(self._sink.is_indexed, table)
             if table.is_being_filled and await with_retries(job, is_indexed):
-                self._lifecycle.save(table.changed(fill=replace(table.fill, is_done=True)))
+                self._lifecycle.save(amend(table).changed(fill=replace(table.fill, is_done=True)))
             await asyncio.sleep(LOOK_SECONDS)
 
     async def abandon(self, job: Job) -> None:

@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import uuid
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import takewhile
 
 from stator_core.errors import LimitExceededException
@@ -87,6 +87,17 @@ class TargetStore:
                 replicas.say(agreement, key, agreement.own, _setting(target), self.clock.now())
                 self.agree(key.table, agreement)
         self._write(key, target, activities)
+
+    def archived(self) -> dict[str, Members]:
+        """The targets as a client would have registered them: no object has spoken of them yet."""
+        anew = dict.fromkeys(("scaled_in", "scaled_out", "under_way", "wished"))
+        stored = (each for each in self._records.items() if each[0].startswith("target/"))
+        return {name: record | anew | {"is_owed": True} for name, record in stored}
+
+    def restore(self, archived: Mapping[str, Members]) -> None:
+        for target in map(targets.target_of, archived.values()):
+            if self.target(target.key) is None:
+                self.keep(target.key, target)
 
     def agree(self, name: str, agreement: Agreement) -> None:
         """Nothing may have been awaited since the agreement was read."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 from stator_core.errors import DynamoDBError, ValidationException
@@ -56,6 +56,18 @@ class Alarms:
         """The alarm of this name, as policies see it."""
         if (alarm := self._records.get(name)) is not None:
             yield Resource(alarm["AlarmArn"], tuple(alarm["Tags"].items()))
+
+    def archived(self) -> dict[str, Members]:
+        """Without their states, which follow from minutes that no other pool has."""
+        return {
+            name: {member: value for member, value in alarm.items() if member not in alarms.STATE}
+            for name, alarm in self._records.items()
+        }
+
+    def restore(self, archived: Mapping[str, Members]) -> None:
+        state = "INSUFFICIENT_DATA", "Unchecked: Restored from the archive", self._clock.now()
+        new = (each for each in archived.items() if each[0] not in self._records)
+        self._records.save({name: alarms.in_state(alarm, *state) for name, alarm in new})
 
     def put(self, body: Members, caller: Caller) -> Members:
         settings = alarms.settings_of(body)

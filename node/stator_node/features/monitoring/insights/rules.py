@@ -9,7 +9,7 @@ itself. It is a way to read what insights have counted, also before it was put.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -47,6 +47,12 @@ class InsightRules:
             "DisableInsightRules": partial(self._change, lambda it: it | {"state": DISABLED}),
         }
         return {f"{MONITORING}:{name}": operation for name, operation in operations.items()}
+
+    def archived(self) -> dict[str, Record]:
+        return dict(self._records)
+
+    def restore(self, archived: Mapping[str, Record]) -> None:
+        self._records.save({name: it for name, it in archived.items() if name not in self._records})
 
     def _put(self, body: Members, _: Caller) -> bytes:
         name, definition, state = rule_requests.parse_put(body, self._records)

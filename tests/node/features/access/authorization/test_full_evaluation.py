@@ -201,6 +201,15 @@ TARGET_OF_SCALING = {
     "ResourceId": "table/Users",
     "ScalableDimension": "dynamodb:table:ReadCapacityUnits",
 }
+WHOLE_POOL = [
+    *((name, f"{HEAD}*") for name in ("RestoreTableToPointInTime", "PutResourcePolicy")),
+    *((name, f"{HEAD}*") for name, _ in TARGET),
+    ("cloudwatch:PutMetricAlarm", "*"),
+    ("application-autoscaling:RegisterScalableTarget", "*"),
+    *((f"iam:Create{it}", "*") for it in ("User", "Group", "Role", "Policy", "AccessKey")),
+    *((f"iam:{it}", "*") for it in ("CreateOpenIDConnectProvider", "PutUserPolicy")),
+    ("iam:AttachUserPolicy", "*"),
+]
 ROWS = [
     *on_items("ann"),
     row("Scan", ON, T),
@@ -264,6 +273,7 @@ ROWS = [
     ("StatorCreateBackup", {**GONE, "BackupName": "one"}, [("CreateBackup", NOWHERE)]),
     ("StatorRestore", FROM_BACKUP, [("RestoreTableFromBackup", BACKUP), *TARGET]),
     row("StatorRestore", TO_POINT, "*", ("RestoreTableToPointInTime", T), *TARGET),
+    row("StatorRestoreAll", {}, "*", *WHOLE_POOL),
     ("StatorCancelExport", {"ExportArn": f"{T}/export/{ID}"}, [("ExportTableToPointInTime", T)]),
     ("StatorCancelImport", {"ImportArn": f"{T}/import/{ID}"}, [("DeleteTable", T)]),
     ("StatorCancelRehearsal", ON, [("StatorRehearse", T)]),
@@ -327,6 +337,11 @@ def test_a_request_is_served_with_its_needs_and_refused_without_one(
             f"User: arn:aws:iam::{OWNER}:user/ann is not authorized to perform: {action} on "
             f"resource: {resource} because no identity-based policy allows the {action} action"
         )
+
+
+def test_who_may_do_all_to_tables_cannot_bring_an_account_along(world: World) -> None:
+    world.grant(allow("dynamodb:*", "*"))
+    assert "iam:CreateUser on resource: *" in refusal(world.call, "StatorRestoreAll", {})
 
 
 OWN = only_keys("${aws:username}")

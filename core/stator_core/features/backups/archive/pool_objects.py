@@ -1,0 +1,85 @@
+"""The archive's objects about a whole pool, version 1, in the layout of `objects.py`.
+
+    records/OWNER/STAMP   a `PoolRecord`, which holds until the next
+    watermarks/OWNER      by timeline: the `Cover`s of the empty segments that idle partitions
+                          would write. One object speaks for them all
+
+Golden bytes in tests/core/features/backups/archive/test_pool_objects.py pin both: DO NOT CHANGE
+THEM, make a version 2. The readers raise NotRestorable.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import pairwise
+from typing import Final
+
+from stator_core.engine.partitions.archive_coverage import Cover
+from stator_core.features.backups.archive import objects
+from stator_core.model.tables import table
+from stator_core.model.tables.table import Table
+
+RECORDS: Final = "records/"
+
+
+@dataclass(frozen=True, slots=True)
+class PoolRecord:
+    """The control records at a stamp. `parts`: the features' JSON by kind, sealed where secret.
+
+    `stamp` 0: the pool has stored none, and `tables` are those that its timelines describe.
+    """
+
+    owner: str
+    stamp: int
+    tables: tuple[Table, ...]
+    parts: Mapping[str, bytes] = field(default_factory=dict)
+    account: str = ""  # its 12 digits
+    label: str = ""  # by which people know the pool
+
+
+def records_of(owner: str) -> str:
+    return f"{RECORDS}{owner}/"
+
+
+def record_name(owner: str, stamp: int) -> str:
+    return f"{records_of(owner)}{stamp:016x}"
+
+
+def watermark_name(owner: str) -> str:
+    return f"watermarks/{owner}"
+
+
+def stamps_in(names: Iterable[str]) -> list[int]:
+    """Of records, in order. Other files are passed over."""
+    ends = (name.rpartition("/")[2] for name in names)
+    return sorted(int(e, 16) for e in ends if len(e) == 16 and not e.strip("0123456789abcdef"))
+
+
+def outdated(stamps: Sequence[int], horizon: int) -> list[int]:
+    """Of sorted records: those that hold for no stamp from the horizon on. Never the newest."""
+    return [stamp for stamp, following in pairwise(stamps) if following <= horizon]
+
+
+def encode_record(record: PoolRecord) -> bytes:
+    tables = [table.to_json(each) for each in record.tables]
+    head = {"account": record.account, "label": record.label, "tables": tables}
+    parts = [(kind.encode(), content) for kind, content in sorted(record.parts.items())]
+    return objects.encode(record_name(record.owner, record.stamp), head, parts)
+
+
+def read_record(owner: str, stamp: int, stored: bytes) -> PoolRecord:
+    head, entries = objects.read(record_name(owner, stamp), stored)
+    tables = tuple(table.from_json(each) for each in head["tables"])
+    parts = {kind.decode(): content for kind, content in entries}
+    return PoolRecord(owner, stamp, tables, parts, head["account"], head["label"])
+
+
+def encode_watermark(owner: str, covers: Mapping[str, Sequence[Cover]]) -> bytes:
+    head = {timeline: objects.covers_to_json(its) for timeline, its in covers.items()}
+    return objects.encode(watermark_name(owner), head)
+
+
+def read_watermark(owner: str, stored: bytes) -> dict[str, list[Cover]]:
+    head, _ = objects.read(watermark_name(owner), stored)
+    return {timeline: objects.covers_from_json(its) for timeline, its in head.items()}

@@ -1,0 +1,167 @@
+"""Decides the instant of a whole pool's restore, and where each table's items come from.
+
+All changes of a transaction carry its commit time, in whichever table they are, and a window ends
+below every lock that was open. So one stamp within all windows tears no transaction. Invariant: a
+table that is not restored as of that stamp has a `message` that says so.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from stator_core.clock import milliseconds_of, stamp_at
+from stator_core.errors import InvalidRestoreTimeException
+from stator_core.features.backups.archive.pool_objects import PoolRecord
+from stator_core.features.backups.archive.timelines import Timeline, Window
+from stator_core.features.backups.requests.backup import Backup
+from stator_core.features.backups.requests.members import in_milliseconds, shown_time
+from stator_core.model.tables.table import Table
+
+SCRATCH: Final = "stator-rehearsal-"  # and its own TableId: a name that no client can choose
+# Releases stored no watermark. A table whose window ends this long before another's was idle.
+IDLE: Final = stamp_at(10_000)
+LATE: Final = stamp_at(60_000)
+EMPTY: Final = "it has neither point-in-time recovery nor a backup: it is made empty"
+NO_RECORD: Final = (
+    "The archive has no control records of that time: the account, alarms and scaling are not "
+    "restored, nor are tables without recovery or a backup."
+)
+
+Windows = Mapping[str, Sequence[Window]]  # by TableId
+
+
+class TablePlan(NamedTuple):
+    """The items are those of the timeline `line` at `stamp`. Without a timeline there are none."""
+
+    name: str
+    line: str = ""
+    stamp: int = 0
+    backup_arn: str | None = None
+    message: str | None = None
+
+
+class PoolPlan(NamedTuple):
+    """`record`: the stamp of the `PoolRecord` that has the settings."""
+
+    owner: str
+    record: int
+    instant: int
+    tables: list[TablePlan]
+    warnings: list[str]
+
+
+def stamp_of(seconds: float) -> int:
+    """The end of that millisecond."""
+    return stamp_at(in_milliseconds(seconds) + 1) - 1
+
+
+def seconds_of(stamp: int) -> float:
+    return milliseconds_of(stamp) / 1000
+
+
+def is_lasting(table: Table) -> bool:
+    """Whether a pool's record has it."""
+    is_passing = table.status == "DELETING" or table.is_being_filled
+    return not (is_passing or table.is_witness or table.name == SCRATCH + table.table_id)
+
+
+def record_at(stamps: Sequence[int], asked: int | None) -> int:
+    """Of sorted records: the one that holds then, or the newest. 0: none."""
+    return max((each for each in stamps if asked is None or each <= asked), default=0)
+
+
+def without_record(
+    owner: str, timelines: Iterable[Timeline], backups: Iterable[Backup], asked: int | None
+) -> PoolRecord:
+    """What timelines and backups tell of a pool. Of a name, the table that was made last."""
+    ordered = sorted(backups, key=lambda each: each.pin.moment.stamp)
+    at_deletion = (each.pin for each in ordered if each.is_system)
+    gone = {pin.table.table_id for pin in at_deletion if asked is None or pin.moment.stamp <= asked}
+    tables = [each.pin.table for each in ordered if not each.is_system]
+    tables += (
+        each.table.changed(archive_line=each.name, recovery_days=each.days)
+        for each in sorted(timelines, key=lambda each: each.earliest)
+        if each.days
+    )
+    by_name = {
+        each.name: each
+        for each in sorted(tables, key=lambda each: each.created)
+        if asked is None or each.created <= seconds_of(asked)
+    }
+    lasting = (it for it in by_name.values() if is_lasting(it) and it.table_id not in gone)
+    return PoolRecord(owner, 0, tuple(lasting))
+
+
+def plan(
+    record: PoolRecord, windows: Windows, backups: Sequence[Backup], asked: int | None
+) -> PoolPlan:
+    """`asked` None: the latest instant. Raises InvalidRestoreTimeException."""
+    ends = sorted(
+        (window.latest, table.name)
+        for table in record.tables
+        for window in windows.get(table.table_id, ())
+        if window.line == table.archive_line
+    )
+    warnings = [] if record.stamp else [NO_RECORD]
+    if not record.stamp:
+        ends = [each for each in ends if each[0] >= ends[-1][0] - IDLE]
+    if not ends:
+        instant = asked or max([record.stamp, *(each.pin.moment.stamp for each in backups)])
+    elif asked is None:
+        instant, name = ends[0]
+        if ends[-1][0] - instant > LATE:
+            warnings.append(
+                f"The archive of table {name} ends at {_time(instant)}, so all are restored as of "
+                f"then. Table {ends[-1][1]} alone could be restored up to {_time(ends[-1][0])}."
+            )
+    elif milliseconds_of(asked) > milliseconds_of(ends[0][0]):
+        raise InvalidRestoreTimeException(
+            f"The pool can be restored up to {_time(ends[0][0])}, where the archive of table "
+            f"{ends[0][1]} ends, and not as of {_time(asked)}"
+        )
+    else:
+        instant = min(asked, ends[0][0])
+    tables = [
+        _of_table(table, windows.get(table.table_id, ()), backups, instant, asked is None)
+        for table in sorted(record.tables, key=lambda each: each.name)
+    ]
+    if shared := [each.name for each in record.tables if each.replication is not None]:
+        warnings.append(f"These come back without their replicas: {', '.join(sorted(shared))}.")
+    return PoolPlan(record.owner, record.stamp, instant, tables, warnings)
+
+
+def _of_table(
+    table: Table,
+    windows: Sequence[Window],
+    backups: Sequence[Backup],
+    instant: int,
+    is_latest: bool,
+) -> TablePlan:
+    """As of the instant; else its last state before, or its first after."""
+    name = table.name
+    found = [TablePlan(name, w.line, min(max(instant, w.earliest), w.latest)) for w in windows]
+    if exact := next((each for each in found if each.stamp == instant), None):
+        return exact
+    found += (
+        TablePlan(name, *each.pin.moment, each.arn)
+        for each in backups
+        if each.pin.table.table_id == table.table_id
+    )
+    if not found:
+        return TablePlan(name, message=EMPTY)
+    earlier = [each for each in found if each.stamp <= instant or (is_latest and not windows)]
+    chosen = max(earlier, key=_stamp) if earlier else min(found, key=_stamp)
+    edge = "its recovery ends at" if earlier else "its recovery begins at"
+    source = "it comes from its backup of" if chosen.backup_arn else edge
+    return chosen._replace(
+        message=f"{source} {_time(chosen.stamp)}: transactions with other tables may be torn"
+    )
+
+
+def _stamp(plan: TablePlan) -> int:
+    return plan.stamp
+
+
+def _time(stamp: int) -> str:
+    return shown_time(seconds_of(stamp))

@@ -1,0 +1,76 @@
+"""StatorRestoreAll: its members, and the settings that a restore of one table leaves out."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, replace
+
+from stator_core.features.backups.requests.members import Members, invalid
+from stator_core.model.tables.description import stream_label
+from stator_core.model.tables.table import ResourcePolicy, Table, TimeToLive
+from stator_core.requests.members.shapes import BOOLEAN, DOUBLE, STRING, Structure, check
+
+SHAPE = Structure(
+    "StatorRestoreAll",
+    {"Owner": STRING, "RestoreDateTime": DOUBLE, "DryRun": BOOLEAN, "Cancel": BOOLEAN},
+)
+OWNER_PATTERN = "^[0-9a-f]{32}$"
+
+
+@dataclass(frozen=True, slots=True)
+class RestoreAll:
+    """`owner` None: the only other pool of the archive. `seconds` None: the latest instant."""
+
+    owner: str | None
+    seconds: float | None
+    is_dry_run: bool
+    cancels: bool
+
+
+def parse(body: Members) -> RestoreAll:
+    check(body, SHAPE)
+    owner, flags = body.get("Owner"), (bool(body.get("DryRun")), bool(body.get("Cancel")))
+    if owner is not None and not re.fullmatch(OWNER_PATTERN, owner):
+        raise invalid("Owner has 32 hexadecimal digits, as `stator archive list` shows it")
+    if all(flags):
+        raise invalid("Give either DryRun or Cancel")
+    return RestoreAll(owner, body.get("RestoreDateTime"), *flags)
+
+
+def with_settings(filled: Table, source: Table, now: float) -> Table:
+    """Once it has its items, so that its stream does not show them, and before it is served."""
+    label = None if source.stream_view is None else stream_label(now)
+    had = {each.name: each for each in source.global_indexes}
+    indexes = tuple(
+        replace(each, warm_throughput=had[each.name].warm_throughput)
+        for each in filled.global_indexes
+    )
+    identifiers = {had[each.name].identifier: each.identifier for each in indexes}
+    identifiers[source.identifier] = filled.identifier
+    expires_by = source.expires_by
+    return filled.changed(
+        global_indexes=indexes,
+        warm_throughput=source.warm_throughput,
+        stream=source.stream if label else None,
+        latest_stream_label=label,
+        stream_tags=source.stream_tags if label else (),
+        time_to_live=None if expires_by is None else TimeToLive(expires_by, "ENABLED", now),
+        table_class=source.table_class,
+        deletion_protection=source.deletion_protection,
+        tags=source.tags,
+        policies=_policies(source, label),
+        insights=tuple(
+            replace(each, identifier=identifiers[each.identifier], since=int(now * 1000))
+            for each in source.insights
+            if each.identifier in identifiers
+        ),
+    )
+
+
+def _policies(source: Table, label: str | None) -> tuple[ResourcePolicy, ...]:
+    """The stream is a new one, and its policy names it."""
+    own = [each for each in source.policies if each.stream_label is None]
+    old = source.latest_stream_label
+    if label is None or old is None or (policy := source.policy_of(old)) is None:
+        return tuple(own)
+    return (replace(policy, document=policy.document.replace(old, label), stream_label=label), *own)

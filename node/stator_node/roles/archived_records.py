@@ -1,0 +1,25 @@
+"""What a feature offers to the archive, so that a restore of the whole pool brings it back."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+ByName = Mapping[str, dict[str, Any]]  # JSON
+
+
+@dataclass(frozen=True, slots=True)
+class ArchivedRecords:
+    """One kind of records. Its name in `ControlRole.archived`, and its JSON, are stored.
+
+    `offer` is called every second, and a new answer is written to the object store: it leaves out
+    what changes by itself. `restore` adds those whose names are free, durably and with effect at
+    once. It is safe to do twice, and raises StorageFailed.
+    """
+
+    offer: Callable[[], ByName]
+    restore: Callable[[ByName], None]
+    count: Callable[[ByName], Mapping[str, int]]  # for people: by a plural noun
+    conflicts: Callable[[ByName], list[str]] = lambda _: []  # the names that forbid a restore
+    is_secret: bool = False  # the pool key seals them

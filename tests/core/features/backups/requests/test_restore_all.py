@@ -1,0 +1,41 @@
+"""The settings that a table gets back when its whole pool is restored."""
+
+import itertools
+from dataclasses import replace
+
+from stator_core.features.backups.requests import overrides, restore_all
+from stator_core.model.tables.table import Insight, ResourcePolicy
+from stator_core.requests.tables import create_table
+from support.one_node import table_body
+from support.table_bodies import index
+
+
+def made(body, first, now):
+    return create_table.parse(body).table(itertools.count(first), "id", now, "eu-west-2", "1" * 12)
+
+
+def test_what_named_the_old_stream_and_indexes_names_the_new():
+    stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+    body = table_body(GlobalSecondaryIndexes=[index("kept", "b"), index("going", "b")])
+    source = made(body | {"StreamSpecification": stream}, 1, 1000.0)
+    (kept, going), old = source.global_indexes, source.latest_stream_label
+    source = source.changed(
+        global_indexes=(replace(kept, warm_throughput=(9, 9)), replace(going, status="DELETING")),
+        insights=tuple(Insight(each, "THROTTLED_KEYS", 0) for each in (1, 2, 3)),
+        policies=(
+            ResourcePolicy("of a stream before", "1", "1970"),
+            ResourcePolicy(f"stream/{old}", "2", old),
+            ResourcePolicy("own", "3"),
+        ),
+        stream_tags=(("a", "b"),),
+        table_class="STANDARD_INFREQUENT_ACCESS",
+    )
+    filled = made(overrides.definition(source, {"TargetTableName": "Music"}), 11, 2000.0)
+
+    table = restore_all.with_settings(filled, source, 3000.0)
+    new = table.latest_stream_label
+    assert (table.stream_view, table.stream_tags, new > old) == ("KEYS_ONLY", (("a", "b"),), True)
+    assert table.policies == (ResourcePolicy(f"stream/{new}", "2", new), ResourcePolicy("own", "3"))
+    assert [each.identifier for each in table.insights] == [11, 12]
+    assert [(it.name, it.warm_throughput) for it in table.global_indexes] == [("kept", (9, 9))]
+    assert table.table_class == source.table_class
