@@ -154,7 +154,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/replicas/scrubbing.py": "on running pods: test_scrub",
     "node/engine/replicas/snapshots.py": "on running pods: test_host",
     "node/engine/storage_node/control_requests.py": "asked over the wire: test_node_requests",
-    "node/engine/storage_node/counter_requests.py": "supervisor/test_record_check",
     "node/engine/storage_node/item_requests.py": "likewise: test_partition_requests",
     "node/engine/storage_node/member_requests.py": "likewise: test_node_requests",
     "node/engine/storage_node/range_requests.py": "likewise: test_splits, test_merges",

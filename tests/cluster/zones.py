@@ -33,6 +33,11 @@ LAG_MAX = 50  # entries; under load nobody has all of them
 Status = dict[str, Any]
 
 
+def _all_partitions(status: Status) -> list[Status]:
+    """With the system partition, which a release lacks."""
+    return [*status["partitions"], *filter(None, [status.get("system")])]
+
+
 class Zones(Stator):
     """The cluster. `folder` is the test's own; the data lies in `folder/data`."""
 
@@ -98,7 +103,7 @@ class Zones(Stator):
 
         def look() -> Status | None:
             status = self.wait_until_whole()
-            held = {m["node_id"] for each in status["partitions"] for m in each["replicas"]}
+            held = {m["node_id"] for each in _all_partitions(status) for m in each["replicas"]}
             return None if node_id in held else status
 
         found: Status = wait_for(look, f"partitions without {node_id}", HEAL_SECONDS)
@@ -123,7 +128,7 @@ class Zones(Stator):
                 partition["leader"] is not None
                 and [m["role"] for m in partition["replicas"]] == ["VOTER"] * len(ZONES)
                 and all(m["lag"] is not None and m["lag"] <= LAG_MAX for m in partition["replicas"])
-                for partition in status["partitions"]
+                for partition in _all_partitions(status)
             )
             return status if whole else None
 

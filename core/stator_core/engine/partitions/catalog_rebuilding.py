@@ -1,8 +1,8 @@
-"""Rebuilds the catalog from partitions' reports, for a supervisor whose record is lost.
+"""Rebuilds the catalog from partitions' reports, where a release's record was lost.
 
 In: what storage pods say of their replicas, and of which other nodes they know. Out: the tables,
 identifiers and partition ids that nothing has or had, and, before that, why to go on listening.
-Called by `node/stator_node/engine/supervisor/record_recovery.py`. The same input gives the same
+Called by `node/stator_node/engine/supervisor/old_record.py`. The same input gives the same
 answer, in whatever order pods are listed.
 
 Invariants: what cannot be told is not made up: no deletion is inferred from what is missing, and no

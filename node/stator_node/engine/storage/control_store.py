@@ -1,8 +1,8 @@
-"""The supervisor's store, which reopens the database after a failed write.
+"""The store in a supervisor's folder, which reopens the database after a failed write.
 
 RocksDB refuses every write after a failed one. One process has `group_commit.py` for the way back,
-and a pod ends; the supervisor writes seldom, each time with a sync, and tries again by itself. Made
-by `supervisor.py` and `local_zones.py`.
+and a pod ends; the supervisor writes seldom, and tries again by itself. Made by `supervisor.py` and
+`local_zones.py`.
 """
 
 from __future__ import annotations

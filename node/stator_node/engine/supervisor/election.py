@@ -73,7 +73,7 @@ class Election:
         self._pool_key = pool_key
         self._around = around
         self._name = self._view.links.hello.sender_id
-        self._began = self._clock.monotonic()
+        self._began = 0.0
         self._created_at = -ELECTING_SECONDS
         self._opened: int | None = None  # the revision of the account that the pool key opens
         self._renewals: int | None = None  # of the lease, at the last look
@@ -82,6 +82,7 @@ class Election:
 
     async def lead(self) -> Leadership:
         """Raises RecordRefused; and LogDamaged, Damaged or ValueError for what cannot be read."""
+        self._began = self._clock.monotonic()
         while True:
             await self._view.poll()
             self._view.meet_listed()

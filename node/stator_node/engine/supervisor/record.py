@@ -1,6 +1,6 @@
 """The supervisor's durable record, under one key of its control store.
 
-In: the record, from `supervisor.py` and `membership.py`, and from `record_recovery.py`, which
+In: the record, from `supervisor.py` and `membership.py`, and from `old_record.py`, which
 begins it anew. Out: the operation that stores it, and what is stored. Invariant: it is there before
 anybody hears of it.
 """

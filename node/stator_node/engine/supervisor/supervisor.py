@@ -157,7 +157,7 @@ class Supervisor:
     async def let_go(self, table: Table) -> None:
         """Have the partitions of a table in DELETING thrown away, once no lock needs them.
 
-        They know of their end first, so a lost record can be rebuilt (`record_recovery.py`).
+        They know of their end first, so a lost record can be rebuilt (`old_record.py`).
         """
         record = self._record
         if table.identifier not in record.leaving:
