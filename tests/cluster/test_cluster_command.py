@@ -65,6 +65,7 @@ def test_status_shows_nodes_partitions_leaders_and_lag(zones: Zones) -> None:
     assert words[:3] == [TABLE, "1", "0" * 16]
     assert words[3] in ZONES
     assert all(f"{zone} (" in lines[8] for zone in ZONES)
+    assert lines[10].startswith("Control store: epoch 1, led by zone-")
 
 
 def test_status_is_json_for_programs(zones: Zones) -> None:
@@ -78,6 +79,7 @@ def test_status_is_json_for_programs(zones: Zones) -> None:
     assert partition["range"] == ["0" * 17, "1" + "0" * 16]
     assert [member["role"] for member in partition["replicas"]] == ["VOTER"] * 3
     assert all(member["lag"] is not None for member in partition["replicas"])
+    assert {member["zone"] for member in status["system"]["replicas"]} == set(ZONES)
 
 
 def test_transfer_has_the_named_node_lead(zones: Zones) -> None:

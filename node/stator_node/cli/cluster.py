@@ -182,8 +182,8 @@ ACTIONS = {
 def status_tables(status: Any, place: str = "ADDRESS") -> str:
     """Nodes, partitions, and why nothing more is done. `place`: what nodes' addresses are."""
     reasons = "".join(f"{reason}\n" for reason in status["reasons"])
-    parts = [f"Cluster {status['cluster_id']}\n", _nodes(status, place), _system(status)]
-    parts += [partition_tables(status), reasons]
+    parts = [f"Cluster {status['cluster_id']}\n", _nodes(status, place)]
+    parts += [partition_tables(status), _system(status), reasons]
     return "\n".join(part for part in parts if part)
 
 
@@ -194,6 +194,8 @@ def _nodes(status: Any, place: str) -> str:
         if node["rebuilding"]:
             replicas += f" (+{node['rebuilding']} being made)"
         state = node["state"]
+        if state == "DRAINING" and node.get("holds_control_store"):
+            replicas += " (+ the control store)"
         if state in ("SUSPECT", "DEAD") and node["silent_seconds"] is not None:
             state += f" {node['silent_seconds']:.0f} s"
         nodes.append(

@@ -25,11 +25,11 @@ Report = dict[str, Any]
 
 
 def nodes_of(view: ClusterView, states: dict[str, NodeState], now: float) -> list[Report]:
-    """A line for each node, by zone. `now` is monotonic."""
+    """A line for each node, by zone. It counts the replicas of tables. `now` is monotonic."""
     fresh = {node.node_id for node in view.fresh()}
     lines = []
     for node in sorted(view.nodes.values(), key=lambda each: (each.zone, each.node_id)):
-        replicas = [each.said for each in node.replicas.values()]
+        replicas = [each.said for key, each in node.replicas.items() if key != SYSTEM_PARTITION]
         silent = None if node.heard_at is None else round(now - node.heard_at, 1)
         leads = [each for each in replicas if each["leads"] and node.node_id in fresh]
         lines.append(
@@ -42,6 +42,7 @@ def nodes_of(view: ClusterView, states: dict[str, NodeState], now: float) -> lis
                 "silent_seconds": silent,
                 "leads": len(leads),
                 "replicas": len(replicas),
+                "holds_control_store": SYSTEM_PARTITION in node.replicas,
                 "rebuilding": len(node.report.get("rebuilding", ())),
                 "size_bytes": sum(each["size_bytes"] for each in replicas),
                 "free_bytes": node.report.get("free_bytes", 0),

@@ -7,7 +7,7 @@ that has just started lets nobody take a pod down.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from stator_core.engine.placement.types import Configuration, NodeState
@@ -59,22 +59,25 @@ def pool_facts(
     node: `named`, how many partitions it is a member of; `needed`, how many of them would have no
     majority of good copies without it.
     `tables`: the names of all tables and global indexes that are to be whole. Hashes of one that no
-    partition is seen to hold count as a partition without a leader. The system partition must be
-    whole like any other, but is not in the total.
+    partition is seen to hold count as a partition without a leader. The system partition is not
+    in the total, and counts only where no other does: it too must be whole before a pod goes.
     """
     states = {node["node_id"]: node["state"] for node in nodes}
     members = {each["node_id"] for line in partitions for each in line["replicas"]}
     unmet = [_unmet(node_id) for node_id in sorted(members - states.keys())]
-    leaderless = sum(line["leader"] is None for line in partitions)
-    lacking = sum(is_lacking(line, states) for line in partitions)
+    of_tables = [line for line in partitions if line["table"] != SYSTEM_NAME]
     unseen = len(_uncovered(partitions, tables))
+
+    def count(is_so: Callable[[StatusRow], bool]) -> int:
+        return sum(map(is_so, of_tables)) + unseen or int(any(map(is_so, partitions)))
+
     return {
         "cluster_id": cluster_id,
         "nodes": [_counted(each, partitions, states) for each in (*nodes, *unmet)],
         "partitions": {
-            "total": sum(line["table"] != SYSTEM_NAME for line in partitions) + unseen,
-            "leaderless": leaderless + unseen,
-            "lacking": lacking + unseen,
+            "total": len(of_tables) + unseen,
+            "leaderless": count(lambda line: line["leader"] is None),
+            "lacking": count(lambda line: is_lacking(line, states)),
         },
         "reasons": reasons,
     }
