@@ -131,6 +131,22 @@ def test_another_leads_within_ten_seconds_and_the_old_one_changes_nothing(fault)
         assert users_at(pool) == ["after", "before"]
 
 
+@pytest.mark.long
+def test_one_whose_disk_is_full_lets_the_next_lead():
+    with pool_of(supervisors=3) as pool:
+        done(pool, "iam:CreateUser", UserName="before")
+        old = pool.leader.node
+        full, well = (pool.world.nodes[name] for name in pool.supervisors if name != old.name)
+        full.disk.fill()
+        old.kill()
+        well.freeze()
+        pool.run(6.0)
+        well.thaw()
+        done(pool, "iam:CreateUser", UserName="after")
+        assert pool.leader.node is well
+        assert pool.leader.leadership.epoch > 2, "the other had claimed one"
+
+
 def _write_if_let(old):
     if old.leadership.why_away() is None:
         old.leadership.store.write([("meta", b"stale", b"write")], sync=True)

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from stator_core.engine.system import creation
-from stator_core.engine.system.head import Head
+from stator_core.engine.system.head import LEASE_SECONDS, Head
 from stator_core.engine.system.records import SYSTEM_IDENTIFIER, Section
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
@@ -24,7 +24,7 @@ from stator_node.engine.supervisor import first_replicas, old_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.old_record import NotYet, RecordRefused
 from stator_node.engine.system import folder_copy
-from stator_node.engine.system.client import SystemClient
+from stator_node.engine.system.client import StoreAway, SystemClient
 from stator_node.engine.system.epochs import SupervisorLinks
 from stator_node.engine.system.folder_copy import FolderCopy, FolderState
 from stator_node.engine.system.leadership import Leadership, ReplicatedLeadership
@@ -73,7 +73,7 @@ class Election:
         self._pool_key = pool_key
         self._around = around
         self._name = self._view.links.hello.sender_id
-        self._began = 0.0
+        self._began = self._rests_until = 0.0
         self._created_at = -ELECTING_SECONDS
         self._opened: int | None = None  # the revision of the account that the pool key opens
         self._renewals: int | None = None  # of the lease, at the last look
@@ -100,6 +100,8 @@ class Election:
 
     async def _look(self) -> Leadership | None:
         view = self._view
+        if self._clock.monotonic() < self._rests_until:
+            return None
         if not view.epoch and not self._is_begun():
             return await self._begin()
         if not view.leaders_of(SYSTEM_IDENTIFIER):
@@ -122,7 +124,15 @@ class Election:
             await self._prepare_move()
         epoch = max(head.epoch, view.epoch) + 1
         head = await self._client.claim(self._name, head.epoch, epoch, at_once=at_once)
-        return await self._take_over(head) if head.supervisor == self._name else None
+        if head.supervisor != self._name:
+            return None
+        try:
+            return await self._take_over(head)
+        except (PoolKeyRefused, StorageFailed) as error:
+            if not isinstance(error, StoreAway):  # The fault is here: let another try.
+                self._rests_until = self._clock.monotonic() + LEASE_SECONDS
+                await self._client.lease(head.epoch, releases=True)
+            raise
 
     async def _check_key(self) -> None:
         """One that cannot open the account must not take the lease. Raises PoolKeyRefused."""

@@ -22,7 +22,7 @@ from stator_core.model.formats.entry_format import StoredWrite
 from stator_node.engine.commit.raft_commit import size_of
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system.client import AWAY, StoreAway, SystemClient
-from stator_node.interfaces import Cursor, Family, ItemStore, Operation
+from stator_node.interfaces import Cursor, Family, ItemStore, Operation, StorageFailed
 from stator_node.pending import rest
 
 logger = logging.getLogger(__name__)
@@ -31,6 +31,8 @@ RENEW_SECONDS: Final = 0.5
 AGAIN_SECONDS: Final = 0.1
 WAIT_SECONDS: Final = 4.0  # for a batch
 BATCH_BYTES: Final = 1024 * 1024  # beyond it the next write begins another
+WRITE_BYTES_MAX: Final = 14 * 1024 * 1024  # with a full batch it still fits into a frame
+DELETIONS_MAX: Final = 1_000  # in one write
 BATCHES_OFFERED_MAX: Final = 8  # with more in the queue, what can wait is not taken
 REPLACED: Final = "another supervisor leads"
 
@@ -87,10 +89,12 @@ class ReplicatedStore:
             raise StoreAway(why)
         assert all(family == "meta" for family, _, _ in operations)
         writes = [stored_write(name, record, self._pool_key) for _, name, record in operations]
+        if (size := size_of(writes)) > WRITE_BYTES_MAX:
+            raise StorageFailed(f"a write of {size} bytes; the limit is {WRITE_BYTES_MAX}")
         self._copy.write(operations, sync=False)
         batch = self._open_batch()
         batch.writes += writes
-        batch.size += size_of(writes)
+        batch.size += size
         if sync:
             self._needed = batch
             self.synced_writes += 1
@@ -104,7 +108,9 @@ class ReplicatedStore:
 
     def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
         """Key by key: the system partition has them in another order."""
-        self.write([(family, key, None) for key, _ in self.cursor(family, start, end)], sync=False)
+        keys = [key for key, _ in self.cursor(family, start, end)]
+        for at in range(0, len(keys), DELETIONS_MAX):
+            self.write([(family, key, None) for key in keys[at : at + DELETIONS_MAX]], sync=False)
 
     def sync(self) -> None:
         self.write((), sync=True)

@@ -58,7 +58,7 @@ class Access(Feature):
         self.account = account = AccountStore(*parts, directory=self.directory)
         self.directory = account.directory
         if role.view is not None:
-            account.keep_secret()
+            role.run(account.keep_secret)
         role.operations |= account.operations()
         role.requests[OperationCode.ACCOUNT] = account.tell
         role.archived["account"] = archived_account(account)

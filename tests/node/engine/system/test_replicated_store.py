@@ -26,8 +26,10 @@ from stator_node.engine.system.client import StoreAway
 from stator_node.engine.system.confirmed_objects import ConfirmedStore
 from stator_node.engine.system.epochs import SupervisorLinks
 from stator_node.engine.system.leadership import Unconfirmed
+from stator_node.engine.system.replicated_store import WRITE_BYTES_MAX
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address
+from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import as_pending, wait
 from support import virtual_hosts
@@ -126,6 +128,18 @@ def test_the_next_leader_has_every_section_and_nothing_of_its_own_folder(monkeyp
         held = dict(second.store.cursor("meta", b"", b"\xff"))
         assert held.keys() == {b"copy", *names[20:]}
         assert {held[name] for name in names[20:]} == {b"value"}
+
+    story(tell)
+
+
+def test_a_write_that_no_frame_could_carry_is_refused_and_holds_up_no_other():
+    async def tell(nodes):
+        leadership = await nodes.lead()
+        with pytest.raises(StorageFailed, match="the limit is"):
+            put(leadership, b"huge", bytes(WRITE_BYTES_MAX))
+        put(leadership, b"small")
+        await leadership.confirm()
+        assert leadership.store.get_from("meta", b"huge") is None
 
     story(tell)
 

@@ -56,6 +56,13 @@ def test_a_voter_that_is_away_or_behind_is_lacking(third: dict[str, Any]) -> Non
     assert is_lacking(partition(replica("n1"), replica("n2"), third), STATES)
 
 
+def test_the_system_partition_must_be_whole_too_but_is_not_in_the_total() -> None:
+    short = partition(replica("n1"), replica("n2"), replica("n4"))
+    system = short | {"table": "stator:system"}
+    assert counts(partition(), system) == {"total": 1, "leaderless": 0, "lacking": 1}
+    assert counts(short, system) == {"total": 1, "leaderless": 0, "lacking": 1}
+
+
 def test_a_partition_without_a_leader_is_lacking() -> None:
     assert is_lacking(partition() | {"leader": None}, STATES)
     assert counts(partition() | {"leader": None}) == {"total": 1, "leaderless": 1, "lacking": 1}

@@ -48,6 +48,7 @@ from stator_node.interfaces import Caller, Clock, ItemStore, StorageFailed
 logger = logging.getLogger(__name__)
 
 USES_SECONDS: Final = 300.0  # between two savings of when keys were used
+AGAIN_SECONDS: Final = 1.0
 CHANGES_KEPT_MAX: Final = 4_096  # A gateway that is further behind gets the whole account.
 _SECRET, _DECLARED, _ROLE_IDS, _USES = "secret", "declared", "role-ids", "uses/"
 
@@ -102,10 +103,13 @@ class AccountStore:
             self._publish()
         return self.problems()
 
-    def keep_secret(self) -> None:
+    async def keep_secret(self) -> None:
         """Also while nothing else is stored: sessions must outlive this supervisor."""
-        with suppress(StorageFailed):  # It has been told, and the first change stores it too.
-            self._save({})
+        while _SECRET not in self._records:
+            try:
+                self._save({})
+            except StorageFailed:  # It has been told.
+                await asyncio.sleep(AGAIN_SECONDS)
 
     def problems(self) -> list[Problem]:
         """What of the declaration does not hold. IAM's requests may free a name."""
