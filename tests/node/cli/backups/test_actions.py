@@ -84,3 +84,35 @@ def test_each_kind_of_job_is_cancelled_by_its_operation(target, asked):
 
     code = ArchiveCommand(commands.parse(["archive", "cancel", target]), call).run()
     assert (code, calls[1:]) == ((0, [asked]) if asked else (1, []))
+
+
+def pool_restore(status, of_second, **more):
+    tables = [
+        {"TableName": name, "Source": "RECOVERY", "RestoreDateTime": 0, "Status": its, "Items": 5}
+        for name, its in (("Ann", "COMPLETED"), ("Bob", of_second))
+    ]
+    planned = {"Owner": "ab", "RestoreDateTime": 0, "Tables": tables, "Records": {}, "Warnings": []}
+    return {"Restore": planned | {"Status": status, "Percent": 60, "Items": 10, "Bytes": 0} | more}
+
+
+def test_a_pool_s_restore_shows_its_progress_and_which_table_has_failed(capsys):
+    running = [pool_restore("IN_PROGRESS", "IN_PROGRESS")] * 12
+    failed = pool_restore("FAILED", "FAILED", Message="not restored: Bob")
+    code, asked = run("archive restore --all", [THERE, *running, Unanswered("away"), failed])
+
+    out, err = capsys.readouterr()
+    assert (code, len({token for _, token in asked})) == (1, 1)
+    assert "60%, 10 items, 0 B, 1 of 2 tables" in err
+    assert out.splitlines()[2].split() == ["Bob", "recovery", "1970-01-01T00:00:00Z", "FAILED", "5"]
+    assert "run this again" in out
+
+
+def test_a_pool_s_restore_is_cancelled_by_its_owner():
+    job, asked = {"Kind": "pool-restore", "Id": "ab", "TableName": "*"}, []
+
+    def call(operation, members):
+        asked.append((operation, members))
+        return THERE | {"Jobs": [job], "Restore": {}}
+
+    assert ArchiveCommand(commands.parse(["archive", "cancel", "ab"]), call).run() == 0
+    assert asked[-1] == ("StatorRestoreAll", {"Owner": "ab", "Cancel": True})

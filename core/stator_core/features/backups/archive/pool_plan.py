@@ -23,6 +23,10 @@ SCRATCH: Final = "stator-rehearsal-"  # and its own TableId: a name that no clie
 IDLE: Final = stamp_at(10_000)
 LATE: Final = stamp_at(60_000)
 EMPTY: Final = "it has neither point-in-time recovery nor a backup: it is made empty"
+UNARCHIVED: Final = (
+    "its recovery had no first copy yet, or was switched off since, and it has no backup: it is "
+    "made empty"
+)
 NO_RECORD: Final = (
     "The archive has no control records of that time: the account, alarms and scaling are not "
     "restored, nor are tables without recovery or a backup."
@@ -149,7 +153,7 @@ def _of_table(
         if each.pin.table.table_id == table.table_id
     )
     if not found:
-        return TablePlan(name, message=EMPTY)
+        return TablePlan(name, message=UNARCHIVED if table.recovery_days else EMPTY)
     earlier = [each for each in found if each.stamp <= instant or (is_latest and not windows)]
     chosen = max(earlier, key=_stamp) if earlier else min(found, key=_stamp)
     edge = "its recovery ends at" if earlier else "its recovery begins at"

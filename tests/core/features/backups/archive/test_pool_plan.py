@@ -76,6 +76,12 @@ def test_a_table_without_the_instant_has_its_nearest_state(window, backups, aske
     assert times(plan) == [(asked or 100, False), expected]
 
 
+def test_an_empty_table_is_told_why():
+    record = PoolRecord("o", 1, (table("a"), table("b", recovery_days=7)))
+    messages = [each.message for each in pool_plan.plan(record, {}, (), None).tables]
+    assert messages == [pool_plan.EMPTY, pool_plan.UNARCHIVED]
+
+
 def test_a_timeline_that_was_given_up_holds_no_other_table_back():
     windows = {"a": [Window("a", 0, at(100), 35)], "b": [Window("before", 0, at(20), 35)]}
     plan = pool_plan.plan(PoolRecord("o", 1, (table("a"), table("b"))), windows, (), None)
