@@ -9,9 +9,13 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor, as_completed, wait
+from subprocess import PIPE
 from typing import Any
 
 COMMAND_SECONDS = 60.0
+SECOND_ANSWER_SECONDS = 1.0
 # What Secrets are called where kinds are named; a report must not hold one by mistake.
 _SECRETS = frozenset({"secret", "secrets", "all"})
 
@@ -29,18 +33,14 @@ class Kubectl:
 
     def __call__(self, *words: str) -> str:
         """What it prints. Raises KubectlFailed."""
+        return _output(self._start(*words), words[0])
+
+    def _start(self, *words: str) -> subprocess.Popen[str]:
         command = [self._program, *self._options, *words]
         try:
-            done = subprocess.run(
-                command, capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False
-            )
+            return subprocess.Popen(command, stdout=PIPE, stderr=PIPE, text=True)
         except OSError as error:
             raise KubectlFailed(f"{self._program} cannot be run: {error.strerror}") from None
-        except subprocess.TimeoutExpired:
-            raise KubectlFailed(f"kubectl {words[0]} did not end in time") from None
-        if done.returncode:
-            raise KubectlFailed(done.stderr.strip() or f"kubectl {words[0]} failed")
-        return done.stdout
 
     def items(self, kinds: str, *words: str) -> list[dict[str, Any]]:
         """The objects of these kinds, `kind,kind`. Raises KubectlFailed."""
@@ -53,6 +53,29 @@ class Kubectl:
         """What a command in a container prints. Raises KubectlFailed."""
         return self("exec", pod, f"--container={container}", "--", *command)
 
+    def execute_in_each(self, pods: Sequence[str], container: str, *command: str) -> dict[str, str]:
+        """What it prints, by pod. Once it has succeeded in one, the others are hardly waited for:
+        their machine may be lost. Raises KubectlFailed where it succeeds in none.
+        """
+        running = {
+            pod: self._start("exec", pod, f"--container={container}", "--", *command)
+            for pod in pods
+        }
+        with ThreadPoolExecutor(len(pods)) as threads:
+            outputs = {threads.submit(_output, each, "exec"): pod for pod, each in running.items()}
+            try:
+                if any(each.exception() is None for each in as_completed(outputs)):
+                    wait(outputs, SECOND_ANSWER_SECONDS)
+            finally:
+                for each in running.values():
+                    each.kill()
+        printed = {pod: each.result() for each, pod in outputs.items() if not each.exception()}
+        if not printed:
+            raise KubectlFailed(
+                "; ".join(f"{pod}: {it.exception()}" for it, pod in outputs.items())
+            )
+        return printed
+
     def namespace(self) -> str:
         """The namespace that is meant."""
         for option in self._options:
@@ -60,3 +83,16 @@ class Kubectl:
                 return option.partition("=")[2]
         shown = self("config", "view", "--minify", "--output=jsonpath={..namespace}")
         return shown.strip() or "default"
+
+
+def _output(process: subprocess.Popen[str], verb: str) -> str:
+    """What it has printed at its end. Raises KubectlFailed."""
+    with process:
+        try:
+            printed, complaint = process.communicate(timeout=COMMAND_SECONDS)
+        except subprocess.TimeoutExpired:
+            process.kill()
+            raise KubectlFailed(f"kubectl {verb} did not end in time") from None
+    if process.returncode:
+        raise KubectlFailed(complaint.strip() or f"kubectl {verb} failed")
+    return printed

@@ -32,6 +32,7 @@ class PoolView:
     pods: tuple[Object, ...]
     cluster: Object | None = None
     reason: str = ""
+    leader: str | None = None  # the supervisor's pod
 
     @property
     def name(self) -> str:
@@ -76,6 +77,7 @@ class PoolView:
             "namespace": self.pool["metadata"]["namespace"],
             "conditions": self.pool.get("status", {}).get("conditions", []),
             "pods": [_pod_of(each) for each in self.pods],
+            "supervisor": self.leader,
             "cluster": self.cluster,
             "reason": self.reason or None,
         }
@@ -128,7 +130,8 @@ def _pods(view: PoolView) -> str:
     for each in view.pods:
         pod = _pod_of(each)
         ready = "yes" if pod["ready"] else "no"
-        cells = (pod["name"], pod["component"], ready, f"{pod['restarts']}", pod["node"] or "none")
+        component = pod["component"] + (" (leads)" if pod["name"] == view.leader else "")
+        cells = (pod["name"], component, ready, f"{pod['restarts']}", pod["node"] or "none")
         rows.append(cells)
     return aligned(rows) if view.pods else "It has no pods.\n"
 

@@ -50,25 +50,40 @@ def find_pool(kubectl: Kubectl, name: str | None) -> PoolView:
 
 
 def with_cluster(kubectl: Kubectl, view: PoolView) -> PoolView:
-    """The pool with what its supervisor says, or why it says nothing."""
+    """The pool with what its leading supervisor says, or why none says anything."""
     try:
-        answer = ask(kubectl, view, "status")
+        leader, answer = _status(kubectl, view)
     except KubectlFailed as error:
         return replace(view, reason=str(error))
-    return replace(view, cluster=answer).with_pod_names()
+    return replace(view, cluster=answer, leader=leader).with_pod_names()
 
 
 def ask(kubectl: Kubectl, view: PoolView, *words: str) -> Any:
-    """What `stator cluster` says in the pool's supervisor. Raises KubectlFailed."""
+    """What `stator cluster` says in the pool's leading supervisor. Raises KubectlFailed."""
+    names, options = _supervisors(view)
+    leader = view.leader or (names[0] if len(names) == 1 else _status(kubectl, view)[0])
+    return json.loads(kubectl.execute(leader, SUPERVISOR, "stator", "cluster", *words, *options))
+
+
+def _status(kubectl: Kubectl, view: PoolView) -> tuple[str, Object]:
+    """The pod that leads, and what it says. A deposed one may answer, with an older epoch."""
+    names, options = _supervisors(view)
+    printed = kubectl.execute_in_each(names, SUPERVISOR, "stator", "cluster", "status", *options)
+    answers = [(pod, json.loads(text)) for pod, text in printed.items()]
+    return max(answers, key=lambda each: (each[1].get("system") or {}).get("epoch", 0))
+
+
+def _supervisors(view: PoolView) -> tuple[list[str], list[str]]:
+    """Their pods, and the options of `stator cluster` there. Raises KubectlFailed."""
     pods = view.pods_of(SUPERVISOR)
     if not pods:
         raise KubectlFailed(f"pool {view.name} has no supervisor pod")
-    command = ("stator", "cluster", *words, f"--folder={_folder(pods[0])}", "--output=json")
-    return json.loads(kubectl.execute(pods[0]["metadata"]["name"], SUPERVISOR, *command))
+    names = [each["metadata"]["name"] for each in pods]
+    return names, [f"--folder={_folder(pods[0])}", "--output=json"]
 
 
 def _folder(pod: Object) -> str:
-    """Where the supervisor has its record, by its own command line."""
+    """Where the supervisor has its folder, by its own command line."""
     for container in pod["spec"]["containers"]:
         for word in container.get("args", ()):
             if word.startswith("--folder="):

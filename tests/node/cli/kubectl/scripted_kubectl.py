@@ -13,13 +13,15 @@ from typing import Any
 
 PROGRAM = """\
 #!{python}
-import json, sys
+import json, sys, time
 told = json.load(open({told!r}))
 words = sys.argv[1:]
 with open({calls!r}, "a") as calls:
     calls.write(json.dumps(words) + "\\n")
 for beginning, answer in told:
     if [word for word in words if word in beginning] == beginning:
+        if answer is None:
+            time.sleep(600)
         sys.stdout.write(answer)
         sys.exit(0)
 sys.stderr.write("refused: " + " ".join(words) + "\\n")
@@ -28,7 +30,7 @@ sys.exit(1)
 
 
 class ScriptedKubectl:
-    """`tell` it what to answer to a call that has all these words, in their order."""
+    """`tell` it what to answer to a call that has all these words, in order. None: it hangs."""
 
     def __init__(self, folder: Path) -> None:
         self._told = folder / "told.json"
@@ -38,10 +40,10 @@ class ScriptedKubectl:
         text = PROGRAM.format(python=sys.executable, told=f"{self._told}", calls=f"{self._calls}")
         self.program.write_text(text)
         self.program.chmod(0o755)
-        self._answers: list[tuple[list[str], str]] = []
+        self._answers: list[tuple[list[str], str | None]] = []
         self._told.write_text("[]")
 
-    def tell(self, words: list[str], answer: str) -> None:
+    def tell(self, words: list[str], answer: str | None) -> None:
         self._answers.append((words, answer))
         self._told.write_text(json.dumps(self._answers))
 

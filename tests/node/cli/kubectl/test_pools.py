@@ -64,6 +64,20 @@ def test_the_supervisor_is_asked_in_its_pod_with_its_own_folder(
     ]
 
 
+def test_the_leader_is_found_among_a_lost_a_deposed_and_a_waiting_supervisor(tmp_path) -> None:
+    told = ScriptedKubectl(tmp_path)
+    told.tell_items("storagepools.stator.dev", sample.pool("one"))
+    names = ("lost", "deposed", "leads", "stands-by")
+    told.tell_items("pods", *(sample.pod(name, "supervisor", "10.0.0.9", "one") for name in names))
+    told.tell(["exec", "lost"], None)
+    for epoch, name in enumerate(("deposed", "leads"), 1):
+        told.tell(["exec", name], json.dumps({"system": {"epoch": epoch}}))
+    kubectl = Kubectl((), str(told.program))
+
+    assert ask(kubectl, find_pool(kubectl, None), "drain", "n") == {"system": {"epoch": 2}}
+    assert [each[1] for each in told.calls() if "drain" in each] == ["leads"]
+
+
 def test_a_silent_supervisor_is_a_reason(kubectl: Kubectl) -> None:
     view = with_cluster(kubectl, find_pool(kubectl, "one"))
 
