@@ -10,8 +10,8 @@ image:
   pullSecrets: []
 
 operator:
-  # One works, by a Lease; others wait for it.
-  replicas: 1
+  # One works, by a Lease; others wait for it in other zones. Tables change only while one works.
+  replicas: 2
   # The namespaces that are served. Empty: all of the cluster.
   namespaces: []
   resyncSeconds: 60

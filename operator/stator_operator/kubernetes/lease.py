@@ -10,7 +10,7 @@ LEASE_SECONDS, by their own clocks: no two machines' clocks are compared. The wr
 the object's version, so of two that take it at one time one fails. `may_work` is asked before every
 write of the operator, so one that was frozen does not finish what it was at when it wakes.
 
-Kubernetes: "Leases"; the times are those of client-go's leader election.
+Kubernetes: "Leases".
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ from stator_operator.kubernetes.kinds import Object
 
 logger = logging.getLogger(__name__)
 
-LEASE_SECONDS = 15
-RENEW_SECONDS_MAX = 10.0
-ROUND_SECONDS = 2.0
+# Clients change tables through the operator, so another takes over within 12 s of a machine's loss.
+LEASE_SECONDS = 11
+RENEW_SECONDS_MAX = 9.0
+ROUND_SECONDS = 1.0
 
 
 class LeaseLost(Exception):
@@ -178,10 +179,13 @@ class LeaseHolder:
         """Give it up, so that another need not wait. To be called when all work has ended."""
         if self._held is None:
             return
-        body, self._held = copy.deepcopy(self._held), None
-        body["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1}
+        self._held = None
         try:
-            await self._api.replace(body)
+            # Read anew: a renewal that was broken off may have been written.
+            body = await self._api.get("Lease", self._namespace, self._name)
+            if body is not None and body["spec"].get("holderIdentity") == self._identity:
+                body["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1}
+                await self._api.replace(body)
         except ApiError as error:
             logger.info("the Lease was not given up, and will run out: %s", error)
 

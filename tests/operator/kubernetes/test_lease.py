@@ -141,7 +141,9 @@ def test_a_lease_that_is_given_up_is_taken_at_once() -> None:
     async def scene(server: FakeApi, first: LeaseHolder, second: LeaseHolder) -> None:
         await first.acquire()
         waiting = asyncio.ensure_future(second.acquire())
+        server.put(*server.of("Lease"))  # A renewal whose answer was not waited for.
         await first.release()
+        assert held_by(server) != "first"
         await waiting
         assert held_by(server) == "second"
 
