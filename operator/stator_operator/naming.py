@@ -22,6 +22,8 @@ FENCED_ANNOTATION: Final = f"{GROUP_LABEL}/fenced"
 REPLACE_ANNOTATION: Final = f"{GROUP_LABEL}/replace"
 # What the operator notes on a claim: `pool_observation.Departure`.
 DEPARTURE_ANNOTATION: Final = f"{GROUP_LABEL}/departure"
+# And that the account on its volume may be sealed by the pool key in the Secret of this name.
+POOL_KEY_ANNOTATION: Final = f"{GROUP_LABEL}/pool-key"
 # What the operator notes on a gateway's pod: `access_key_propagation.py`.
 ACCESS_KEYS_VERSION_ANNOTATION: Final = f"{GROUP_LABEL}/access-keys-version"
 NAME_LABEL: Final = "app.kubernetes.io/name"
@@ -74,7 +76,7 @@ def region_service_name(pool: str) -> str:
 
 
 def supervisor_name(pool: str) -> str:
-    """The StatefulSet of the pod that steers, and its Service."""
+    """The supervisors' Deployment or StatefulSet, and their Service."""
     return f"{pool}-{SUPERVISOR}"
 
 
@@ -91,6 +93,11 @@ def authority_secret_name(pool: str) -> str:
 def access_keys_secret_name(pool: str) -> str:
     """The Secret of the access keys that a pool's gateways take."""
     return f"{pool}-access-keys"
+
+
+def pool_key_secret_name(pool: str) -> str:
+    """The Secret of the key that seals a pool's account."""
+    return f"{pool}-pool-key"
 
 
 def certificate_names(pool: str, namespace: str) -> tuple[str, ...]:
@@ -110,7 +117,7 @@ def peer_name(pool: str, namespace: str) -> str:
 
 
 def supervisor_pod_name(pool: str) -> str:
-    """The pod that steers."""
+    """The supervisor that has a volume, until its record has moved."""
     return f"{supervisor_name(pool)}-0"
 
 

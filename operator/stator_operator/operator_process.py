@@ -33,11 +33,12 @@ from stator_operator.kubernetes.lease import LeaseHolder, LeaseLost
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.watch_freshness import WatchFreshness
 from stator_operator.kubernetes.watches import OWN_OBJECTS, Watch, its_pool, itself, watch
-from stator_operator.kubernetes.work_queue import Reconcile, WorkQueue
+from stator_operator.kubernetes.work_queue import Key, Reconcile, WorkQueue
 from stator_operator.metrics import Metrics
 from stator_operator.operator_settings import OperatorSettings
 from stator_operator.partitions.publishing import PartitionPublisher
 from stator_operator.pools.apply import Writer
+from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import CHILD_KINDS, Observer
 from stator_operator.pools.reconcile import PoolReconcile
 from stator_operator.pools.supervisor_client import SupervisorClient
@@ -83,7 +84,8 @@ class _Parts:
             self.lease_api, settings.own_namespace, settings.lease_name, settings.identity, _wall
         )
         self.api = KubernetesApi(Connection(), self.lease.may_work)
-        self.supervisors = SupervisorClient(self.lease.may_work)
+        self.supervisor_client = SupervisorClient(self.lease.may_work)
+        self.supervisors = Leaders(self.supervisor_client, self._wake_pool)
         self.observer = Observer(self.api, self.supervisors)
         self.table_observer = TableObserver(self.api, self.supervisors, self.observer)
         poster = EventPoster(self.api, settings.identity, _wall)
@@ -104,7 +106,9 @@ class _Parts:
         adoption = TableAdoption(self.api, self.supervisors, self.table_observer, self.metrics)
         spreader = AccessKeyPropagator(self.api, self.metrics)
         doings = (ChangeListener(taker).once, adoption.once, publisher.once, spreader.once)
-        self.each_pool = EachPool(self.api, settings.namespaces, (*doings, access.once))
+        self.each_pool = EachPool(
+            self.api, settings.namespaces, (*doings, access.once, self.supervisors.follow)
+        )
         self.resync = Resync(
             self.api,
             tuple(reconciles),
@@ -113,6 +117,9 @@ class _Parts:
             self.freshness,
             settings.resync_seconds,
         )
+
+    def _wake_pool(self, namespace: str, name: str) -> None:
+        self.queue.wake(Key("StoragePool", namespace, name))
 
     def _reconciles(self, status_writer: StatusWriter) -> dict[str, Reconcile]:
         """By kind. Each has its watches in `_watches`."""
@@ -137,7 +144,7 @@ class _Parts:
 
     async def close(self) -> None:
         await self.health_server.stop()
-        await self.supervisors.close()
+        await self.supervisor_client.close()
         await self.api.close()
         await self.lease_api.close()
 

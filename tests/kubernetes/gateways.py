@@ -9,7 +9,7 @@ from __future__ import annotations
 import base64
 import socket
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -20,6 +20,7 @@ from stator_node.api.access_key_forms import parse_file
 from support.blackbox import boto3_client, surely, wait_for, wait_until_active
 from support.history_clients import ApiClient, Boto3ApiClient, GrpcApiClient
 from support.history_load import Load, judged_load
+from support.service_clients import client_of
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl
@@ -48,6 +49,10 @@ class Gateway:
         made = boto3_client(f"http://{self.http}", *self.key)
         yield made
         made.close()
+
+    def iam(self) -> AbstractContextManager[Any]:
+        key, secret = self.key
+        return closing(client_of("iam", f"http://{self.http}", "query", key=key, secret=secret))
 
     @contextmanager
     def under_load(self, folder: Path, seed: int) -> Iterator[Load]:
@@ -99,13 +104,17 @@ def access_keys(kubectl: Kubectl, pool: str, namespace: str) -> list[tuple[str, 
 
 def create_table(client: Any, name: str = TABLE, **members: Any) -> None:
     """Make a table, at the first try: so a pool that is Ready has promised."""
+    ask_for_table(client, name, **members)
+    wait_until_active(client, name)
+
+
+def ask_for_table(client: Any, name: str, **members: Any) -> None:
     client.create_table(
         TableName=name,
         AttributeDefinitions=[{"AttributeName": "pk", "AttributeType": "S"}],
         KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
         **{"BillingMode": "PAY_PER_REQUEST"} | members,
     )
-    wait_until_active(client, name)
 
 
 def flood_a_small_table(client: Any, name: str) -> dict[str, Any] | None:

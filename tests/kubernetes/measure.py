@@ -78,7 +78,7 @@ def values(pod_annotations: dict[str, str]) -> dict[str, Any]:
     repository, _, tag = STATOR.rpartition(":")
     return {
         "image": {"repository": repository, "tag": tag},
-        "operator": {"namespaces": [NAMESPACE], "podAnnotations": pod_annotations},
+        "operator": {"replicas": 1, "namespaces": [NAMESPACE], "podAnnotations": pod_annotations},
         "pool": {
             "spec": {
                 "volume": {"size": "1Gi", "storageClassName": STORAGE_CLASS},
@@ -284,8 +284,8 @@ class Measured:
 
     def _pods(self) -> dict[str, str]:
         """One pod of each kind: its name by what it is."""
-        found = {}
-        for component in ("operator", "supervisor", "storage", "gateway"):
+        found = {"supervisor": self.pool.supervisor()}
+        for component in ("operator", "storage", "gateway"):
             selector = f"--selector=app.kubernetes.io/component={component}"
             for each in self.kubectl.items("pods", selector, OWN)[:1]:
                 found[component] = each["metadata"]["name"]

@@ -130,6 +130,14 @@ class Pool:
         found: str = wait_for(look, f"a leader of {table}", LIFE_SECONDS)
         return found
 
+    def supervisor(self) -> str:
+        """The pod that leads, once another stands by."""
+        self.wait_until("StandbyReady")
+        conditions = self.kubectl.get("storagepool", self.name, self.own)["status"]["conditions"]
+        return next(
+            each["message"] for each in conditions if each["type"] == "StandbyReady"
+        ).split()[1]
+
     def departures(self) -> set[str]:
         """What claims are marked with on their pods' way out."""
         return {

@@ -23,6 +23,7 @@ SKEW = 'stator_replication_clock_skew_seconds{namespace="a",region="us-east-1"}'
 WEEK_MINUTES = 7 * 24 * 60
 MINUTES = {"StatorCertificateEnds": 119, "StatorTableCostDoubled": WEEK_MINUTES + 120}
 READY = f'stator_operator_condition{{{POOL},type="Ready"}}'
+STANDBY = f'stator_operator_condition{{{POOL},type="StandbyReady"}}'
 REPLICATED = f'stator_operator_condition{{{POOL},type="FullyReplicated"}}'
 
 
@@ -111,6 +112,10 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
     "StatorPoolNotReady": ({READY: "1x20 0x40"}, {READY: "0x5 1x55"}),
     "StatorReplicasLacking": ({REPLICATED: "0x60"}, {REPLICATED: "-1x60"}),
     "StatorSupervisorSilent": ({REPLICATED: "-1x60"}, {REPLICATED: "0x60"}),
+    "StatorNoStandby": (
+        {STANDBY: "0x60", REPLICATED: "1x60"},
+        {STANDBY: "0x60", REPLICATED: "-1x60"},
+    ),
     "StatorNotAccepted": (
         {f'stator_operator_condition{{{POOL},type="Accepted"}}': "0x60"},
         {f'stator_operator_condition{{{POOL},type="Accepted"}}': "1x60"},

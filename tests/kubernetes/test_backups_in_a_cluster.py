@@ -1,9 +1,10 @@
-"""A namespace is lost with its volumes, and its table comes back from a real S3 server."""
+"""A namespace is lost with its volumes, and its pool comes back from a real S3 server."""
 
 import io
 import json
 import secrets
 import time
+from dataclasses import replace
 
 import pytest
 
@@ -19,7 +20,9 @@ from support.s3_server import BUCKET, CREDENTIALS, REGION, S3Server
 from testbed.nodes import GATEWAY
 
 KEYS = secrets.token_hex(32)
+POOL_KEY = secrets.token_hex(32)
 ROUNDING_SECONDS = 0.01
+READ_ONLY = "arn:aws:iam::aws:policy/AmazonDynamoDBReadOnlyAccess"
 
 
 @pytest.fixture
@@ -43,6 +46,7 @@ def pools(own_cluster, stator_image, tmp_path):
         put_secret(made[0], "keys", {"keys": KEYS})
         for pool in made:
             put_secret(pool, "store", CREDENTIALS)
+            put_secret(pool, "default-pool-key", {"keys": POOL_KEY})
             pool.make(archive=archive)
         with (
             OperatorProcess(kubectl, lost, tmp_path, stator_image, name="lost") as first,
@@ -109,6 +113,10 @@ def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypat
 
     with lost.gateway() as gateway, gateway.client() as client:
         create_table(client)
+        with gateway.iam() as iam:
+            iam.create_user(UserName="shop")
+            iam.attach_user_policy(UserName="shop", PolicyArn=READ_ONLY)
+            key = iam.create_access_key(UserName="shop")["AccessKey"]
         (table,) = lost.kubectl.items("tables", lost.own)
         patch = '--patch={"spec": {"pointInTimeRecovery": {}}}'
         lost.kubectl("patch", "table", table["metadata"]["name"], "--type=merge", patch, lost.own)
@@ -130,13 +138,15 @@ def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypat
 
     new.wait_until("Archiving")
     (backup,) = listed_backups(new)
+    apply(new, "Restore", "all", all=True, pool=POOL)
+    until_all(new, "rst", "Succeeded")
     source = {"backupArn": backup["BackupArn"]}
     apply(new, "Restore", "backup", source=source, tableName="Earlier", pool=POOL)
-    apply(new, "Restore", "latest", source={"tableName": TABLE}, tableName=TABLE, pool=POOL)
     until_all(new, "rst", "Succeeded")
     until_all(new, "tables", "Ready")
     assert len(new.kubectl.items("tables", new.own)) == 2
-    with new.client() as client:
+    user = key["AccessKeyId"], key["SecretAccessKey"]
+    with new.gateway() as gateway, replace(gateway, key=user).client() as client:
         restored = items(client, TABLE)
         assert items(client, "Earlier").keys() & {"before", "after"} == {"before"}
     load.abandon()

@@ -24,7 +24,7 @@ from stator_operator.metrics import Metrics
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.objects.supervisor import supervisor_set
+from stator_operator.objects.supervisor import supervisor_deployment
 from stator_operator.operator_settings import parse
 from support.small_table import SmallTable
 from testbed.chart import (
@@ -233,7 +233,7 @@ def test_the_first_pools_spec_is_the_one_in_the_values(render: Any) -> None:
 
 
 def test_a_budget_is_for_more_than_one_operator(render: Any) -> None:
-    assert of_kind(render(values()), "PodDisruptionBudget") == []
+    assert of_kind(render(values(operator={"replicas": 1})), "PodDisruptionBudget") == []
     budget = the_one(render(EVERYTHING), "PodDisruptionBudget")
 
     labels = the_one(render(EVERYTHING), "Deployment")["spec"]["template"]["metadata"]["labels"]
@@ -382,7 +382,7 @@ def test_pods_of_pools_are_found_by_what_the_operator_gives_them(render: Any) ->
     monitor = the_one(render(EVERYTHING), "PodMonitor", "-pools")["spec"]
     pool = a_pool()
     storage = stateful_set(pool, pool.zones[0], 1)
-    for workload in (storage, gateway_deployment(pool), supervisor_set(pool)):
+    for workload in (storage, gateway_deployment(pool), supervisor_deployment(pool)):
         template = workload["spec"]["template"]
         labels = template["metadata"]["labels"]
         assert monitor["selector"]["matchLabels"].items() <= labels.items()

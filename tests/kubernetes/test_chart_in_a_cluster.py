@@ -36,7 +36,7 @@ from testbed.kubectl import Kubectl
 from testbed.prometheus import prometheus, targets_of
 
 SMALL = {"requests": {"cpu": "20m", "memory": "64Mi"}}
-SPREAD_SECONDS = 20  # `secrets_hurried` comes by each of five pods in less than half of it
+SPREAD_SECONDS = 20  # `secrets_hurried` comes by each of six pods in less than half of it
 KEYS_SECONDS = 15  # well before kubelets look by themselves, every 30 to 45
 READY_SECONDS = 240.0
 STORAGE = "--selector=app.kubernetes.io/component=storage"
@@ -55,6 +55,7 @@ class Release:
         self.values: Object = {
             "image": {"repository": repository, "tag": tag},
             "operator": {
+                "replicas": 1,
                 "secretSpreadSeconds": SPREAD_SECONDS,
                 "settledSeconds": SETTLED_SECONDS,
                 "resyncSeconds": 5,
@@ -264,6 +265,7 @@ def test_no_pod_and_no_event_says_a_secret(release: Release, client: Any) -> Non
     ]
 
     assert secret not in "".join(said)
+    assert release.secret("default-pool-key")["keys"].decode().strip() not in "".join(said)
     assert "PRIVATE KEY" not in "".join(said)
 
 
@@ -298,7 +300,8 @@ def test_people_look_and_steer_by_the_plugin(release: Release, client: Any, tmp_
     (pool,) = json.loads(release.plugin("status", "--output=json"))
     nodes = {each["pod"]: each["node_id"] for each in pool["cluster"]["nodes"]}
     assert set(nodes) == {f"default-{zone}-0" for zone in ZONES}
-    assert "default-zone-1-0" in release.plugin("status")
+    assert pool["supervisor"] in release.pods("--selector=app.kubernetes.io/component=supervisor")
+    assert "supervisor (leads)" in release.plugin("status")
 
     switch_insights_on(client, TABLE)
     surely(client.get_item, TableName=TABLE, Key={"pk": {"S": "hot"}}, ConsistentRead=True)

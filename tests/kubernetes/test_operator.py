@@ -26,7 +26,7 @@ from testbed.kubectl import Kubectl, KubectlFailed
 
 IMAGE = "localhost/stator:test"
 KINDS = "statefulsets,deployments,services,poddisruptionbudgets,networkpolicies"
-CHILDREN = 13
+CHILDREN = 14
 MEMORY_BYTES_MAX = 150 << 20
 
 
@@ -255,12 +255,12 @@ def events(kubectl: Kubectl, namespace: str, reason: str) -> list[dict[str, Any]
 
 @pytest.fixture
 def fixed_class(kubectl: Kubectl, namespace: str) -> Iterator[str]:
-    """A class whose volumes cannot grow, and four volumes that are bound to a pool's claims."""
+    """A class whose volumes cannot grow, and three volumes that are bound to a pool's claims."""
     head = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass"}
     name = f"fixed-{namespace}"
     provisioner = "kubernetes.io/no-provisioner"
     kubectl.apply({**head, "metadata": {"name": name}, "provisioner": provisioner})
-    for claim in ("one-a-0", "one-b-0", "one-c-0", "one-supervisor-0"):
+    for claim in ("one-a-0", "one-b-0", "one-c-0"):
         volume = {
             "apiVersion": "v1",
             "kind": "PersistentVolume",
@@ -504,7 +504,7 @@ def test_a_definition_that_is_deleted_takes_no_volumes_along(tmp_path: Path) -> 
         define_resources(kubectl)
         with OperatorProcess(kubectl, "ours", tmp_path, IMAGE) as running:
             kubectl.apply(pool(), namespace="ours")
-            until(lambda: len(claims(kubectl)) == 4, "all claims are there")
+            until(lambda: len(claims(kubectl)) == 3, "all claims are there")
             first = kubectl.get("storagepool", "one", "--namespace=ours")["metadata"]["uid"]
             before = claims(kubectl)
 

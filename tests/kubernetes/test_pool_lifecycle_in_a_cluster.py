@@ -12,13 +12,14 @@ import os
 import shlex
 import time
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import pytest
+from botocore.exceptions import ClientError
 
 from gateways import (
     GRPC_PORT,
@@ -28,6 +29,7 @@ from gateways import (
     AnyCluster,
     Gateway,
     access_keys,
+    ask_for_table,
     create_table,
 )
 from operators import OperatorProcess, define_resources
@@ -35,7 +37,7 @@ from pools import LIFE_SECONDS, POOL, ZONES, Pool, is_serving
 from stator_operator import naming
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import FOLDER
-from support.blackbox import surely, wait_for
+from support.blackbox import surely, wait_for, wait_until_active
 from support.history_load import Load
 from testbed.cluster import MACHINE_CLASS, STORAGE_CLASS, Cluster
 from testbed.kubectl import KubectlFailed
@@ -46,6 +48,9 @@ GONE_SECONDS = 120.0
 # How long the API server is away; `STATOR_AWAY_SECONDS=600` is the ten minutes of the promise.
 AWAY_SECONDS = float(os.environ.get("STATOR_AWAY_SECONDS", "30"))
 PAUSE_SECONDS_MAX = 10.0
+TAKEOVER_SECONDS_MAX = 15.0
+# Whether the operator at work is lost with the supervisor's machine. It needs idle processors.
+LOSES_OPERATOR = "STATOR_LOSE_OPERATOR" in os.environ
 # Each of three pods waits until all has been whole for a while, more so where operators change.
 ROLLED_SECONDS = 420.0
 MEMORY_BYTES_MAX = 150 << 20
@@ -123,6 +128,10 @@ def test_pods_stand_in_their_zones_and_a_gateway_is_told_its_own(pool: Pool) -> 
     zones, pods = zones_of_nodes(pool), pool.storage("pods")
     found = {name: zones[each["spec"]["nodeName"]] for name, each in pods.items()}
     assert found == {pool.pod(zone): zone for zone in ZONES}
+
+    supervisors = pool.of_component(naming.SUPERVISOR).values()
+    assert len({zones[each["spec"]["nodeName"]] for each in supervisors}) == len(supervisors) == 2
+    assert pool.of_component(naming.SUPERVISOR, "pvc") == {}
 
     (gateway,) = pool.of_component(naming.GATEWAY).values()
     # The environment of its process has it from this label.
@@ -234,8 +243,7 @@ def test_pods_are_killed_and_ended_one_after_the_other(pool: Pool, tmp_path: Pat
             delete(pool, pool.pod(zone), *shlex.split(words))
             pool.wait_until_ready(pool.pod(zone))
             pool.wait_until_well()
-        # Nobody steers: items are served all the same.
-        delete(pool, f"{naming.supervisor_name(POOL)}-0")
+        delete(pool, pool.supervisor())
         load.wait_for_success(60, MORE)
 
 
@@ -454,36 +462,51 @@ def serves_at(address: str) -> bool | None:
 
 
 def test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another(
-    own_pool: Pool, stator_image: str, tmp_path: Path
+    living: Living, own_pool: Pool, stator_image: str, tmp_path: Path
 ) -> None:
     """Its volumes are lost with it. As the playbook says: its Node object is deleted, once.
 
-    It is the supervisor's machine, so nobody knows any more which tables there are, but the pods.
+    It is the leading supervisor's machine, and another leads while its pod still looks well.
     Not the only gateway's, which would be missed until Kubernetes has cleared away.
     """
     pool, cluster, before = own_pool, own_pool.cluster, own_pool.uids("pvc")
     assert isinstance(cluster, Cluster)
-    steering, record = naming.supervisor_pod_name(POOL), record_of(pool)
+    steering = pool.supervisor()
     machine = pool.of_component(naming.SUPERVISOR)[steering]["spec"]["nodeName"]
     (lost,) = [each for each in cluster.nodes if each.name == machine]
     move_gateway_from(pool, machine)
     pod = pool.pod(lost.zone)
-    with under_load(pool, tmp_path, seed=11) as load:
-        cluster.lose_node(lost)
+    with under_load(pool, tmp_path, seed=11) as load, pool.gateway() as gateway:
+        with (
+            gateway.client() as client,
+            gateway.iam() as iam,
+            operators(living, tmp_path, stator_image) as lose,
+        ):
+            iam.create_user(UserName="before")
+            began = time.monotonic()
+            lose()
+            cluster.lose_node(lost)
+            until_made(lambda: iam.create_user(UserName="after"), "EntityAlreadyExists")
+            user_seconds = time.monotonic() - began
+            until_made(lambda: ask_for_table(client, "After"), "ResourceInUseException")
+            seconds = time.monotonic() - began
+            print(
+                f"the leader lost: a user after {user_seconds:.1f} s, a table after {seconds:.1f} s"
+            )
+            assert seconds < TAKEOVER_SECONDS_MAX
+            assert {each["UserName"] for each in iam.list_users()["Users"]} == {"before", "after"}
         pool.kubectl.wait("condition=Ready=Unknown", f"node/{lost.name}")
         pool.kubectl("delete", "node", lost.name)
         other = cluster.add_node(lost.zone)
         load.wait_for_success(60, MORE)
         cluster.wait_until_ready(other)
         other.tag(stator_image, f"{stator_image}-next")
-        wait_for(lambda: record_of(pool) != record or None, "another record", LIFE_SECONDS)
         wait_until_another(pool, f"data-{pod}", before)
         pool.wait_until_ready(pod)
         pool.wait_until_well()
-        assert "is rebuilt from what 2 pods hold" in pool.kubectl("logs", steering, pool.own)
+        assert pool.supervisor() != steering
         with pool.client() as client:
-            assert TABLE in client.list_tables()["TableNames"]
-            create_table(client, "After")
+            wait_until_active(client, "After")
             client.delete_table(TableName="After")
         cut(pool)
         load.wait_for_success(60, MORE)
@@ -493,10 +516,26 @@ def test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another(
     assert {name for name in before if after[name] != before[name]} == {f"data-{pod}"}
 
 
-def record_of(pool: Pool) -> str:
-    """The uid of the supervisor's claim; empty while it has none."""
-    claims = pool.of_component(naming.SUPERVISOR, "pvc").values()
-    return next((str(each["metadata"]["uid"]) for each in claims), "")
+@contextmanager
+def operators(living: Living, folder: Path, image: str) -> Iterator[Callable[[], None]]:
+    """What kills the operator at work while another waits for its Lease, if that is wanted."""
+    if not LOSES_OPERATOR:
+        yield lambda: None
+        return
+    pool = living.pool
+    with OperatorProcess(pool.kubectl, pool.namespace, folder, image, name="two") as second:
+        second.wait_until_says("is at work: waiting")
+        yield living.operator.kill
+    living.operator.start()
+
+
+def until_made(make: Callable[[], object], exists: str) -> None:
+    """Repeat it after a 5xx, as an SDK does. `exists`: the error where that had made it."""
+    try:
+        surely(make)
+    except ClientError as error:
+        if error.response["Error"]["Code"] != exists:
+            raise
 
 
 def move_gateway_from(pool: Pool, machine: str) -> None:
@@ -524,7 +563,7 @@ def cut(pool: Pool) -> None:
         words = ("partitions", f"--field-selector=spec.tableName={TABLE}", pool.own)
         return len(pool.kubectl.items(*words))
 
-    before, steering = count(), naming.supervisor_pod_name(POOL)
+    before, steering = count(), pool.supervisor()
     words = ("stator", "cluster", "split", TABLE, "--folder", FOLDER)
     print(pool.kubectl("exec", steering, pool.own, "--", *words))
     wait_for(lambda: count() == before + 1 or None, "a partition more", 60)

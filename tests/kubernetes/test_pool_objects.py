@@ -25,7 +25,7 @@ from testbed.kubectl import Kubectl
 
 WAIT_SECONDS = 60.0
 ZONES = 3
-SUPERVISORS = 1
+SUPERVISORS = 2
 
 
 @pytest.fixture(scope="module")
@@ -71,6 +71,7 @@ def test_controllers_make_pods_that_a_restricted_namespace_lets_in(
 ) -> None:
     full = full_pool()
     full["spec"]["suspend"] = False
+    del full["spec"]["image"]  # With its own, a pool begins with one supervisor.
     del full["spec"]["encryption"]["kmsSocketName"]  # a hostPath, which needs `privileged`
     kubectl("create", "serviceaccount", full["spec"]["serviceAccountName"], f"-n{namespace}")
     wanted = put(kubectl, full, namespace)
@@ -80,11 +81,8 @@ def test_controllers_make_pods_that_a_restricted_namespace_lets_in(
     until(lambda: len(kubectl.items("pods", f"--namespace={namespace}")) == count)
 
     claims = kubectl.items("persistentvolumeclaims", f"--namespace={namespace}")
-    assert len(claims) == ZONES * wanted.pods_per_zone + SUPERVISORS
-    assert {each["spec"]["resources"]["requests"]["storage"] for each in claims} == {
-        "10Gi",
-        "1Gi",
-    }
+    assert len(claims) == ZONES * wanted.pods_per_zone
+    assert {each["spec"]["resources"]["requests"]["storage"] for each in claims} == {"10Gi"}
     assert all("ownerReferences" not in each["metadata"] for each in claims)
 
 
@@ -118,7 +116,7 @@ def test_an_operator_that_finds_nothing_new_writes_nothing(
     services = kubectl.items("services", f"--namespace={namespace}")
     apply_plan(kubectl, wanted)
 
-    assert len(before) == 14
+    assert len(before) == 15
     assert versions() == before
     assert services == kubectl.items("services", f"--namespace={namespace}")
 
@@ -151,9 +149,9 @@ def test_a_set_is_replaced_for_larger_volumes_and_its_pods_stay(
 def test_all_of_a_pool_goes_with_it_but_the_volumes(kubectl: Kubectl, namespace: str) -> None:
     apply_plan(kubectl, put(kubectl, pool(), namespace))
     own = (f"--namespace={namespace}",)
-    until(lambda: len(kubectl.items("persistentvolumeclaims", *own)) == ZONES + SUPERVISORS)
+    until(lambda: len(kubectl.items("persistentvolumeclaims", *own)) == ZONES)
 
     kubectl("delete", "storagepool", "one", *own)
 
     until(lambda: kubectl.items("statefulsets,services,deployments", *own) == [])
-    assert len(kubectl.items("persistentvolumeclaims", *own)) == ZONES + SUPERVISORS
+    assert len(kubectl.items("persistentvolumeclaims", *own)) == ZONES

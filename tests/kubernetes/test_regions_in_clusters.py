@@ -195,7 +195,10 @@ def regions(clusters, network, stator_image, tmp_path):
             stack.callback(each.client.close)
         yield made
         for each, operator in zip(made, operators, strict=True):
-            print(operator.says()[-5_000:], each.kubectl("logs", "default-supervisor-0"))
+            print(
+                operator.says()[-5_000:],
+                each.kubectl("logs", "deployment/default-supervisor", "--all-pods"),
+            )
         assert not any("the reconcile failed" in each.says() for each in operators)
         # The first cluster stays for other tests, and finalizers need the operator.
         made[0].kubectl("delete", "storagepools,globaltables,tables", "--all")

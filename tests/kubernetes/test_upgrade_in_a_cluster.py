@@ -31,14 +31,17 @@ POOL = {
     "resources": SMALL,
     "gateway": {"replicas": 1, "resources": SMALL},
 }
-ROLES = sorted(["operator", "supervisor", "gateway", *["storage"] * len(ZONES)])
+RELEASED_ROLES = sorted(["operator", "supervisor", "gateway", *["storage"] * len(ZONES)])
+ROLES = sorted([*RELEASED_ROLES, "operator", "supervisor"])
+OLD_CLAIM = "data-default-supervisor-0"
 ROLLED_SECONDS = 400
 
 
 class Installation:
     """The chart in a namespace of its own."""
 
-    def __init__(self, cluster, helm, namespace):
+    def __init__(self, cluster, helm, namespace, release):
+        self.release = release
         self.cluster, self.kubectl, self.helm = cluster, cluster.kubectl, helm
         self.namespace, self.own = namespace, f"--namespace={namespace}"
 
@@ -63,17 +66,19 @@ class Installation:
                 found.append((role, pod["spec"]["containers"][0]["image"], ready))
         return sorted(found)
 
-    def wait_until_all_run(self, image, *, serving_min):
+    def wait_until_all_run(self, image, roles, *, serving_min):
         def look():
             pods = self.pods()
             assert sum(ready for role, _, ready in pods if role == "storage") >= serving_min, pods
-            return pods == [(role, image, True) for role in ROLES] or None
+            has_moved = roles == RELEASED_ROLES or OLD_CLAIM not in self.volumes()
+            return (has_moved and pods == [(role, image, True) for role in roles]) or None
 
         wait_for(look, f"every pod runs {image}", ROLLED_SECONDS)
         self.kubectl.wait("condition=Ready", "storagepool/default", self.own, seconds=120)
 
     def volumes(self):
-        return {each["metadata"]["uid"] for each in self.kubectl.items("pvc", self.own)}
+        claims = self.kubectl.items("pvc", self.own)
+        return {each["metadata"]["name"]: each["metadata"]["uid"] for each in claims}
 
 
 @pytest.fixture(params=releases.RELEASES)
@@ -85,9 +90,9 @@ def installed(request, running_cluster, stator_image, helm3, tmp_path):
     kubectl = running_cluster.kubectl
     with running_cluster.entered(), kubectl.namespace("upgrade") as namespace:
         helm = Helm(helm3, tmp_path, running_cluster.kubeconfig)
-        made = Installation(running_cluster, helm, namespace)
+        made = Installation(running_cluster, helm, namespace, request.param)
         made.apply("install", tree / "charts" / "stator", image)
-        made.wait_until_all_run(image, serving_min=0)
+        made.wait_until_all_run(image, RELEASED_ROLES, serving_min=0)
         yield made
         # Without the operator these would hold up their namespace.
         kubectl("delete", "tables", "--all", made.own)
@@ -98,6 +103,7 @@ def installed(request, running_cluster, stator_image, helm3, tmp_path):
 @pytest.mark.timeout(2 * ROLLED_SECONDS, func_only=True)
 def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image, tmp_path):
     volumes = installed.volumes()
+    del volumes[OLD_CLAIM]
     (pool,) = installed.kubectl.items("storagepools", installed.own)
     is_enforcing = pool["spec"].get("enforceCapacity", False)
     with gateway_of(installed.cluster, "default", installed.namespace) as gateway:
@@ -105,11 +111,15 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
             wait_for_supervisor(client)
             create_table(client)
             surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "before"}})
+        users = [] if installed.release == "e30f333" else ["before"]  # The first has no IAM.
+        with gateway.iam() as iam:
+            for user in users:
+                iam.create_user(UserName=user)
 
         with gateway.under_load(tmp_path, seed=1) as load:
             load.wait_for_success(60, MORE)
             installed.apply("upgrade", CHART, stator_image, settledSeconds=SETTLED_SECONDS)
-            installed.wait_until_all_run(stator_image, serving_min=len(ZONES) - 1)
+            installed.wait_until_all_run(stator_image, ROLES, serving_min=len(ZONES) - 1)
             load.wait_for_success(60, MORE)
         print(f"at most {load.longest_pause(load.began):.1f} s without an acknowledged write")
 
@@ -122,6 +132,8 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
             wait_for_supervisor(client)
             is_throttled = flood_a_small_table(client, "After") is not None
             assert is_throttled == is_enforcing, "an upgrade throttles nobody who was not"
+        with gateway.iam() as iam:
+            assert [each["UserName"] for each in surely(iam.list_users)["Users"]] == users
     installed.kubectl.wait("condition=Ready", "tables", "--all", installed.own, seconds=60)
     assert len(installed.kubectl.items("tables", installed.own)) == 2
     assert installed.volumes() == volumes

@@ -26,6 +26,7 @@ from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
 from stator_operator.pools.apply import Writer
+from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.reconcile import PoolReconcile
 from stator_operator.pools.supervisor_client import Members, SupervisorAddress, SupervisorAway
@@ -53,18 +54,24 @@ def settle(api: FakeApi) -> None:
         if found.get("status") != status:
             api.put({**found, "status": status})
         for number in range(found["spec"]["replicas"]):
-            _make_pod(api, found, number, revision)
+            _make_pod(api, found, f"{number}", revision)
         name, number = found["metadata"]["name"], found["spec"]["replicas"]
         while api.objects.pop(("pods", found["metadata"]["namespace"], f"{name}-{number}"), None):
             number += 1
     for found in api.of("Deployment"):
+        name, namespace = found["metadata"]["name"], found["metadata"]["namespace"]
         for number in range(found["spec"]["replicas"]):
-            _make_pod(api, found, number, "")
+            _make_pod(api, found, f"x{number}", "")
+        number = found["spec"]["replicas"]
+        while api.objects.pop(("pods", namespace, f"{name}-x{number}"), None):
+            number += 1
+    if ("statefulsets", KEY.namespace, "default-supervisor") not in api.objects:
+        api.objects.pop(("pods", KEY.namespace, "default-supervisor-0"), None)
 
 
-def _make_pod(api: FakeApi, found: Object, number: int, revision: str) -> None:
+def _make_pod(api: FakeApi, found: Object, ending: str, revision: str) -> None:
     namespace = found["metadata"]["namespace"]
-    name = f"{found['metadata']['name']}-{number}"
+    name = f"{found['metadata']['name']}-{ending}"
     for claim in found["spec"].get("volumeClaimTemplates", ()):
         claim_name = f"{claim['metadata']['name']}-{name}"
         if ("persistentvolumeclaims", namespace, claim_name) not in api.objects:
@@ -78,7 +85,7 @@ def _make_pod(api: FakeApi, found: Object, number: int, revision: str) -> None:
             "labels": {**labels, "controller-revision-hash": revision},
         }
         ready = {"type": "Ready", "status": "True"}
-        status = {"conditions": [ready], "podIP": "10.0.0.1"}
+        status = {"conditions": [ready], "podIP": f"10.0.0.{ending.replace('x', '1')}"}
         spec = found["spec"]["template"]["spec"]
         made = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
         api.put({**made, "spec": spec, "status": status})
@@ -86,11 +93,12 @@ def _make_pod(api: FakeApi, found: Object, number: int, revision: str) -> None:
 
 @dataclass
 class FakeSupervisor:
-    """Answers GET /v1/pool. `lacking` None: it is away."""
+    """Answers GET /v1/pool. `lacking` None: it is away. `epoch` None: it is of a release."""
 
     cluster_id: str = "u-1"
     lacking: int | None = 0
     gateways: int = 2
+    epoch: int | None = 1
 
     async def ask(
         self,
@@ -109,6 +117,7 @@ class FakeSupervisor:
             "partitions": {"lacking": self.lacking},
             "nodes": [_node(f"default-{zone}-0", zone) for zone in BODY["spec"]["zones"]],
             "gateways": self.gateways,
+            **({} if self.epoch is None else {"control": {"epoch": self.epoch, "supervisor": "s"}}),
         }
 
 
@@ -183,7 +192,7 @@ class Operators:
         metrics = Metrics()
         poster = EventPoster(api, f"operator-{self.begun}", lambda: NOON)
         self.reconcile = PoolReconcile(
-            Observer(api, self.supervisor),
+            Observer(api, Leaders(self.supervisor)),
             Writer(api, Applied(), metrics, self.supervisor),
             StatusWriter(api, poster, metrics),
             SETTINGS,

@@ -38,6 +38,7 @@ from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
 from stator_operator.pools.apply import Writer
+from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.supervisor_client import (
     Members,
@@ -150,7 +151,10 @@ class Kept:
         metrics = Metrics()
         poster = EventPoster(self.api, "operator", lambda: NOON)
         observer = TableObserver(
-            self.api, self.supervisor, Observer(self.api, self.supervisor), remembered_seconds=0.0
+            self.api,
+            self.supervisor,
+            Observer(self.api, Leaders(self.supervisor)),
+            remembered_seconds=0.0,
         )
         writer = TableWriter(Writer(self.api, Applied(), metrics, self.supervisor), self.supervisor)
         status_writer = StatusWriter(self.api, poster, metrics)

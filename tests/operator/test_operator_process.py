@@ -125,7 +125,7 @@ def test_it_makes_a_pool_and_ends_when_it_is_told_to(tmp_path: Path) -> None:
                 await running.until_it_says("holds the Lease ours/stator-operator as one")
                 await ready.wait()
                 settle(server)
-                assert len(server.of("StatefulSet")) == 4
+                assert len(server.of("StatefulSet")) == 3
 
                 running.child.send_signal(signal.SIGTERM)
                 assert await running.ended() == 0, running.said

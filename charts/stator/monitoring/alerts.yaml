@@ -59,8 +59,20 @@ groups:
         annotations:
           summary: Nobody knows how the partitions of pool {{ $labels.namespace }}/{{ $labels.name }} are.
           description: >-
-            Its supervisor does not answer the operator. Items are served; tables are not changed,
+            No supervisor answers the operator. Items are served; tables are not changed,
             replicas are not moved or made anew, pods are not restarted for a new template.
+      - alert: StatorNoStandby
+        expr: >-
+          max by (namespace, name)
+          (stator_operator_condition{kind="StoragePool", type="StandbyReady"}) == 0
+          unless max by (namespace, name)
+          (stator_operator_condition{kind="StoragePool", type="FullyReplicated"}) == -1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Pool {{ $labels.namespace }}/{{ $labels.name }} has no second supervisor.
+          description: If the leader's machine is lost, tables and users cannot be changed for minutes.
       - alert: StatorNotAccepted
         expr: max by (kind, namespace, name) (stator_operator_condition{type="Accepted"}) == 0
         for: 5m

@@ -262,8 +262,9 @@ def add_pool_key(parser: argparse.ArgumentParser) -> None:
         "--pool-key",
         type=Path,
         metavar="FILE",
+        default=os.environ.get("STATOR_POOL_KEY_FILE") or None,
         help="seals users' secrets, so that storage nodes cannot read them: keys of 32 bytes, one "
-        "a line, the newest first. All supervisors and gateways need it",
+        "a line, the newest first. All supervisors and gateways need it (STATOR_POOL_KEY_FILE)",
     )
 
 

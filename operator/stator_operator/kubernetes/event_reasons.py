@@ -33,6 +33,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "IssuerUnusable": "Warning",
     "NoRoom": "Warning",
     "PodRefuses": "Warning",
+    "PoolKeyMissing": "Warning",
     "SupervisorRefuses": "Warning",
     "NameInUse": "Warning",
     "PoolUnknown": "Warning",
@@ -48,10 +49,14 @@ EVENTS: Final[dict[str, EventType]] = {
     "LeadersLacking": "Warning",
     "PodsNotReady": "Warning",
     "ReplicasLacking": "Warning",
+    "NoLeader": "Warning",
+    "NoStandby": "Warning",
     # It goes on.
     "Accepted": "Normal",
     "AllPodsServe": "Normal",
     "AllReplicas": "Normal",
+    "SupervisorStandsBy": "Normal",
+    "RecordMoves": "Normal",
     "PodsStart": "Normal",
     "PodRestarts": "Normal",
     "RestartsWait": "Normal",
@@ -147,7 +152,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "Disabled": "Normal",
 }
 # At the beginning nothing serves yet: that is expected.
-_NO_NEWS_AT_FIRST: Final = frozenset({"Ready", "FullyReplicated"})
+_NO_NEWS_AT_FIRST: Final = frozenset({"Ready", "FullyReplicated", "StandbyReady"})
 
 
 @dataclass(frozen=True, slots=True)

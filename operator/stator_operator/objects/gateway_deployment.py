@@ -19,6 +19,7 @@ from stator_operator.objects.pod import (
     secret_volume,
     spread_over,
 )
+from stator_operator.objects.pool_key import with_pool_key
 from stator_operator.objects.region import REGION_PORT, with_region
 from stator_operator.objects.secrets import ACCESS_KEYS_KEY
 from stator_operator.objects.stateful_set import FRAMES_PORT, seeds
@@ -71,7 +72,7 @@ def gateway_deployment(pool: Pool) -> Object:
     gateway["env"].append({"name": "STATOR_ZONE", "valueFrom": {"fieldRef": zone}})
     mount = {"name": ACCESS_KEYS_KEY, "mountPath": ACCESS_KEYS_PATH, "readOnly": True}
     gateway["volumeMounts"].append(mount)
-    spec = with_region(pool, pod_spec(pool, [gateway], GRACE_SECONDS))
+    spec = with_pool_key(pool, with_region(pool, pod_spec(pool, [gateway], GRACE_SECONDS)))
     keys = naming.access_keys_secret_name(pool.name)
     spec["volumes"].append(secret_volume(ACCESS_KEYS_KEY, keys))
     if pool.gateway_tls_secret is not None:

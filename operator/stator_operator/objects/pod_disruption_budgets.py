@@ -1,4 +1,4 @@
-"""A pool's PodDisruptionBudgets: one storage pod at a time over all zones, and one gateway.
+"""A pool's PodDisruptionBudgets: one storage pod of all zones at a time, one of each other kind.
 
 Two storage pods in different zones may hold two replicas of one partition, so a budget for each
 zone would allow what must not happen. Kubernetes counts pods that are ready, and a pod is ready
@@ -29,6 +29,11 @@ def storage_budget(pool: Pool, staying: int) -> Object:
 
 def gateway_budget(pool: Pool) -> Object:
     return _budget(pool, naming.gateway_name(pool.name), naming.GATEWAY, {"maxUnavailable": 1})
+
+
+def supervisor_budget(pool: Pool) -> Object:
+    name = naming.supervisor_name(pool.name)
+    return _budget(pool, name, naming.SUPERVISOR, {"maxUnavailable": 1})
 
 
 def _budget(pool: Pool, name: str, component: str, bound: Object) -> Object:

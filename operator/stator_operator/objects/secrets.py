@@ -1,6 +1,6 @@
 """The Secrets of a pool as objects. What is in them comes from `pools/secrets.py`.
 
-Invariant: the pool's certificates are its children and go with it; access keys are people's, and
+Invariant: the pool's certificates are its children and go with it; access keys and the pool key
 stay as volumes do.
 """
 
@@ -17,6 +17,7 @@ Object = dict[str, Any]
 
 SECURITY = "security"
 ACCESS_KEYS_KEY = "access-keys"
+POOL_KEY_ENTRY = "keys"
 
 
 def authority_secret(pool: Pool, data: dict[str, bytes], annotations: dict[str, str]) -> Object:
@@ -36,6 +37,13 @@ def access_keys_secret(pool: Pool, text: str) -> Object:
     own = metadata(pool, naming.access_keys_secret_name(pool.name), SECURITY)
     del own["ownerReferences"]
     return _secret(own, "Opaque", {ACCESS_KEYS_KEY: text.encode()})
+
+
+def pool_key_secret(pool: Pool, text: bytes) -> Object:
+    """What seals the account."""
+    own = metadata(pool, naming.pool_key_secret_name(pool.name), SECURITY)
+    del own["ownerReferences"]
+    return _secret(own, "Opaque", {POOL_KEY_ENTRY: text})
 
 
 def key_secret(key: Object, name: str, entries: dict[str, str]) -> Object:

@@ -1,8 +1,8 @@
-"""The StatefulSet, Service and NetworkPolicy of a pool's supervisor.
+"""The Deployment, Service and NetworkPolicy of a pool's supervisors.
 
-In: a `Pool`. Out: the objects. What it must remember is on a small volume; while it is away, items
-are read and written all the same, so it is one pod and has no budget. Two of it never run at one
-time: a StatefulSet starts a pod again only when the one before is known to be gone.
+In: a `Pool`. Out: the objects. Two pods stand in different zones, and one of them leads. What they
+must remember is on the storage pods, so their folders are scratch copies. The StatefulSet is for a
+record that has not moved there yet (`pools/supervisors.py`).
 """
 
 from __future__ import annotations
@@ -14,7 +14,15 @@ from stator_operator.objects.archive import with_archive
 from stator_operator.objects.encryption import with_encryption
 from stator_operator.objects.metadata import metadata
 from stator_operator.objects.network_policies import from_components, from_operator, policy
-from stator_operator.objects.pod import HEALTH_PORT, container, host_flag, pod_spec, pod_template
+from stator_operator.objects.pod import (
+    HEALTH_PORT,
+    container,
+    host_flag,
+    pod_spec,
+    pod_template,
+    spread_over,
+)
+from stator_operator.objects.pool_key import with_pool_key
 from stator_operator.objects.region import with_region
 from stator_operator.objects.services import frames_port
 from stator_operator.objects.stateful_set import (
@@ -30,17 +38,67 @@ from stator_operator.resources.storage_pool import Pool
 Object = dict[str, Any]
 
 OPERATOR_PORT = 8_004  # JSON over HTTP; the operator alone connects there
+SUPERVISORS = 2
 VOLUME_SIZE = "1Gi"
 RESOURCES = {"requests": {"cpu": "100m", "memory": "256Mi"}}
 GRACE_SECONDS = 30
 PRICES_PATH = "/etc/stator/prices"
 
 
+def supervisor_deployment(pool: Pool) -> Object:
+    """The Deployment of the supervisors."""
+    own = metadata(pool, naming.supervisor_name(pool.name), naming.SUPERVISOR)
+    selector = naming.selector(pool.name, naming.SUPERVISOR)
+    spec = _pod(pool)
+    spec["volumes"].append({"name": DATA, "emptyDir": {}})
+    spec["topologySpreadConstraints"] = [
+        {
+            **spread_over(pool.zone_key, selector),
+            "whenUnsatisfiable": "DoNotSchedule",
+            # Pods of the last template, and zones that are lost or drained, do not count.
+            "matchLabelKeys": ["pod-template-hash"],
+            "nodeTaintsPolicy": "Honor",
+        }
+    ]
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": own,
+        "spec": {
+            "replicas": 0 if pool.is_suspended else SUPERVISORS,
+            "revisionHistoryLimit": 3,
+            "strategy": {"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}},
+            "selector": {"matchLabels": selector},
+            "template": pod_template(pool, own["labels"], spec),
+        },
+    }
+
+
 def supervisor_set(pool: Pool) -> Object:
-    """The StatefulSet of the supervisor."""
+    """The StatefulSet of one supervisor with a volume."""
     name = naming.supervisor_name(pool.name)
     own = metadata(pool, name, naming.SUPERVISOR)
     selector = naming.selector(pool.name, naming.SUPERVISOR)
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "StatefulSet",
+        "metadata": own,
+        "spec": {
+            "replicas": 0 if pool.is_suspended else 1,
+            "serviceName": name,
+            "revisionHistoryLimit": 3,
+            "persistentVolumeClaimRetentionPolicy": {
+                "whenDeleted": "Retain",
+                "whenScaled": "Retain",
+            },
+            "selector": {"matchLabels": selector},
+            "template": pod_template(pool, own["labels"], _pod(pool)),
+            "volumeClaimTemplates": [volume_claim(pool, VOLUME_SIZE, selector)],
+        },
+    }
+
+
+def _pod(pool: Pool) -> Object:
     arguments = [
         "supervisor",
         f"--folder={FOLDER}",
@@ -59,26 +117,10 @@ def supervisor_set(pool: Pool) -> Object:
     supervisor["resources"] = RESOURCES
     supervisor["volumeMounts"].append({"name": DATA, "mountPath": DATA_PATH})
     spec = with_region(pool, with_archive(pool, pod_spec(pool, [supervisor], GRACE_SECONDS)))
-    spec = with_encryption(pool, spec)
+    spec = with_pool_key(pool, with_encryption(pool, spec))
     if pool.prices_config_map is not None:
         _mount_prices(spec, pool.prices_config_map)
-    return {
-        "apiVersion": "apps/v1",
-        "kind": "StatefulSet",
-        "metadata": own,
-        "spec": {
-            "replicas": 0 if pool.is_suspended else 1,
-            "serviceName": name,
-            "revisionHistoryLimit": 3,
-            "persistentVolumeClaimRetentionPolicy": {
-                "whenDeleted": "Retain",
-                "whenScaled": "Retain",
-            },
-            "selector": {"matchLabels": selector},
-            "template": pod_template(pool, own["labels"], spec),
-            "volumeClaimTemplates": [volume_claim(pool, VOLUME_SIZE, selector)],
-        },
-    }
+    return spec
 
 
 def _mount_prices(spec: Object, config_map: str) -> None:
@@ -90,13 +132,14 @@ def _mount_prices(spec: Object, config_map: str) -> None:
 
 
 def supervisor_service(pool: Pool) -> Object:
-    """Where gateways find it. One that is not ready yet need not be found."""
+    """Where gateways find the leader. Only it listens, so they need not wait for Kubernetes."""
     return {
         "apiVersion": "v1",
         "kind": "Service",
         "metadata": metadata(pool, naming.supervisor_name(pool.name), naming.SUPERVISOR),
         "spec": {
             "clusterIP": "None",
+            "publishNotReadyAddresses": True,
             "selector": naming.selector(pool.name, naming.SUPERVISOR),
             "ports": [frames_port()],
         },

@@ -43,6 +43,15 @@ class MarkClaim:
 
 
 @dataclass(frozen=True, slots=True)
+class NotePoolKey:
+    """Note on a claim (annotation `stator.dev/pool-key`) that its pool has a key in this Secret."""
+
+    name: str
+    uid: str
+    secret: str
+
+
+@dataclass(frozen=True, slots=True)
 class DeleteClaim:
     """Delete a claim, this very one, and its volume with it as its class says."""
 
@@ -56,6 +65,14 @@ class OrphanSet:
 
     The size in its template cannot be changed, and new pods must get volumes of the new size.
     """
+
+    name: str
+    uid: str
+
+
+@dataclass(frozen=True, slots=True)
+class DeleteSet:
+    """Delete a StatefulSet with its pods."""
 
     name: str
     uid: str
@@ -95,7 +112,9 @@ class GiveUpNode:
 
 
 # What is done to objects of Kubernetes, and what to the nodes that run in them.
-ObjectAction = Apply | GrowClaim | MarkClaim | DeleteClaim | OrphanSet | RestartPod
+ObjectAction = (
+    Apply | GrowClaim | MarkClaim | NotePoolKey | DeleteClaim | OrphanSet | DeleteSet | RestartPod
+)
 NodeAction = DrainNode | KeepNode | GiveUpNode
 Action = ObjectAction | NodeAction
 
@@ -104,6 +123,7 @@ class Reason(StrEnum):
     """Why something that is wanted is not done now. A closed list: people and alerts know it."""
 
     # These end by themselves.
+    RECORD_MOVES = "RecordMoves"
     RESTARTS_WAIT = "RestartsWait"
     REPLACEMENT_WAITS = "ReplacementWaits"
     SCALE_IN_WAITS = "ScaleInWaits"
@@ -123,6 +143,7 @@ class Reason(StrEnum):
     NAME_TAKEN = "NameTaken"
     NO_ROOM = "NoRoom"
     POD_REFUSES = "PodRefuses"
+    POOL_KEY_MISSING = "PoolKeyMissing"
     ROLE_LACKS_RULE = "RoleLacksRule"
     SECRET_TAKEN = "SecretTaken"
     SERVICE_ACCOUNT_MISSING = "ServiceAccountMissing"
@@ -133,6 +154,7 @@ class Reason(StrEnum):
 
 PASSING = frozenset(
     {
+        Reason.RECORD_MOVES,
         Reason.RESTARTS_WAIT,
         Reason.REPLACEMENT_WAITS,
         Reason.SCALE_IN_WAITS,

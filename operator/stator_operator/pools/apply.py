@@ -32,11 +32,13 @@ from stator_operator.pools.actions import (
     Action,
     Apply,
     DeleteClaim,
+    DeleteSet,
     DrainNode,
     GiveUpNode,
     GrowClaim,
     KeepNode,
     MarkClaim,
+    NotePoolKey,
     ObjectAction,
     OrphanSet,
     Reason,
@@ -117,13 +119,14 @@ class Writer:
                 return await self._apply(key, action, present, retemplated)
             case GrowClaim():
                 return await self._grow(key, action, present)
-            case OrphanSet(name, uid):
+            case OrphanSet(name, uid) | DeleteSet(name, uid):
                 self.metrics.wrote("StatefulSet")
-                await self.api.delete("StatefulSet", key.namespace, name, uid, orphan=True)
+                orphan = isinstance(action, OrphanSet)
+                await self.api.delete("StatefulSet", key.namespace, name, uid, orphan=orphan)
                 return None
             case RestartPod():
                 return await self._restart(key, action)
-            case MarkClaim():
+            case MarkClaim() | NotePoolKey():
                 return await self._mark(key, action)
             case DeleteClaim(name, uid):
                 self.metrics.wrote("PersistentVolumeClaim")
@@ -180,8 +183,12 @@ class Writer:
             return _cannot_grow(action, claim, refused)
         return None
 
-    async def _mark(self, key: Key, action: MarkClaim) -> Waiting | None:
-        annotations = {naming.DEPARTURE_ANNOTATION: action.departure.value or None}
+    async def _mark(self, key: Key, action: MarkClaim | NotePoolKey) -> Waiting | None:
+        annotations = (
+            {naming.DEPARTURE_ANNOTATION: action.departure.value or None}
+            if isinstance(action, MarkClaim)
+            else {naming.POOL_KEY_ANNOTATION: action.secret}
+        )
         patch = {"metadata": {"uid": action.uid, "annotations": annotations}}
         self.metrics.wrote("PersistentVolumeClaim")
         # Of that name and another uid: it is not the one that was meant.

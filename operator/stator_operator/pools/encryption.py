@@ -30,7 +30,7 @@ def _encrypted(pool: Pool, observed: ObservedPool, keys: ObservedKeys | None) ->
 
 
 def _available(observed: ObservedPool, keys: ObservedKeys | None) -> Condition:
-    pods = [each for each in (observed.supervisor_pod, *observed.pods) if each is not None]
+    pods = (*observed.supervisors.all_pods, *observed.pods)
     away = [f"pod {each.name}: {each.refusal}" for each in pods if LOCKED in each.refusal][:3]
     if away := [*(keys.away if keys else ()), *away]:
         return Condition("KeysAvailable", False, "KeyAway", "; ".join(away))

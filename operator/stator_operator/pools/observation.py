@@ -79,6 +79,7 @@ class ObservedClaim:
     is_ending: bool = False
     uid: str = ""
     departure: Departure = Departure.NONE
+    notes_pool_key: bool = False  # stator.dev/pool-key
 
     @property
     def pod_name(self) -> str:
@@ -129,6 +130,27 @@ class ObservedKeys:
 
 
 @dataclass(frozen=True, slots=True)
+class ObservedSupervisors:
+    """A pool's supervisors. `pods` are the Deployment's; the next three are of the StatefulSet.
+
+    `leader`: the pod that has answered. `epoch`: 0 while the record is on its volume; None where
+    nobody has answered, or a supervisor of an earlier release.
+    """
+
+    has_deployment: bool = False
+    pods: tuple[ObservedPod, ...] = ()
+    set_uid: str | None = None
+    pod_with_volume: ObservedPod | None = None
+    claim: ObservedClaim | None = None
+    leader: str | None = None
+    epoch: int | None = None
+
+    @property
+    def all_pods(self) -> tuple[ObservedPod, ...]:
+        return self.pods if self.pod_with_volume is None else (self.pod_with_volume, *self.pods)
+
+
+@dataclass(frozen=True, slots=True)
 class ObservedPool:
     """What is there; `pods` and `claims` are storage pods' alone.
 
@@ -143,8 +165,7 @@ class ObservedPool:
     lacking: int | None = None
     whole_seconds: float = 0.0  # how long nothing has been lacking
     nodes: tuple[ObservedNode, ...] | None = None
-    supervisor_pod: ObservedPod | None = None
-    supervisor_claim: ObservedClaim | None = None
+    supervisors: ObservedSupervisors = ObservedSupervisors()
     gateways: int = 0
     linked_gateways: int | None = None
     archive: ObservedArchive | None = None

@@ -20,13 +20,13 @@ from stator_operator.certificates.supervisor_tls import (
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
+from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.secrets import secret_names
 from stator_operator.pools.supervisor_client import (
     Members,
     SupervisorAddress,
     SupervisorAway,
     SupervisorRefused,
-    Supervisors,
     supervisor_address,
 )
 
@@ -66,12 +66,13 @@ class Observer:
     """What is looked with. One for the process; `operator_process.py` makes it."""
 
     api: KubernetesApi
-    supervisors: Supervisors
+    supervisors: Leaders
 
     async def pool(self, key: Key) -> PoolObservation | None:
         """The pool; None: there is none. Raises ApiError."""
         body = await self.pool_itself(key)
         if body is None:
+            self.supervisors.forget((key.namespace, key.name))
             return None
         labels = f"{naming.NAME_LABEL}=stator,{naming.POOL_LABEL}={key.name}"
         lists = await asyncio.gather(
@@ -90,9 +91,17 @@ class Observer:
         is_missing = bool(account) and not await self.api.get(
             "ServiceAccount", key.namespace, account
         )
-        pod = children.get(("Pod", naming.supervisor_pod_name(key.name)))
-        supervisor = await self._address(pod, secrets)
+        wanted = naming.selector(key.name, naming.SUPERVISOR).items()
+        pods = [
+            each
+            for (kind, _), each in children.items()
+            if kind == "Pod" and wanted <= each["metadata"]["labels"].items()
+        ]
+        supervisor = await self._leader(key.namespace, key.name, pods, secrets)
         facts = await self._facts(supervisor)
+        if supervisor is not None and not self.supervisors.leads(supervisor):  # not any more
+            supervisor = await self._leader(key.namespace, key.name, pods, secrets)
+            facts = await self._facts(supervisor)
         return PoolObservation(body, children, secrets, supervisor, facts, is_missing)
 
     async def pool_itself(self, key: Key) -> Object | None:
@@ -117,26 +126,21 @@ class Observer:
         return {each: body for each, body in zip(missing, found, strict=True) if body is not None}
 
     async def supervisor(self, namespace: str, pool: str) -> SupervisorAddress | None:
-        """Where a pool's supervisor answers; None: it does not run. Raises ApiError."""
-        pod = await self.api.get("Pod", namespace, naming.supervisor_pod_name(pool))
-        return await self._address(pod, {})
+        """Where a pool's leading supervisor answers; None: none does. Raises ApiError."""
+        labels = ",".join(map("=".join, naming.selector(pool, naming.SUPERVISOR).items()))
+        return await self._leader(
+            namespace, pool, await self.api.items("Pod", namespace, labels), {}
+        )
 
-    async def _address(
-        self, pod: Object | None, secrets: dict[str, Object]
+    async def _leader(
+        self, namespace: str, pool: str, pods: list[Object], secrets: dict[str, Object]
     ) -> SupervisorAddress | None:
-        """Where it answers, and what is to be shown to it. Raises ApiError."""
-        name = None if pod is None else identity_secret_name(pod)
-        if pod is None or name is None:
-            return supervisor_address(pod)
-        namespace = pod["metadata"]["namespace"]
-        secret = secrets.get(name) or await self.api.get("Secret", namespace, name)
-        if secret is None:
-            return None  # The pod has not begun either: it waits for the same Secret.
-        try:
-            return supervisor_address(pod, identity_of(secret))
-        except IdentityRefused as error:
-            logger.info("the supervisor of %s cannot be asked: %s", namespace, error)
-            return None
+        """Which of these pods to ask, and what is to be shown to it. Raises ApiError."""
+        names = {name for each in pods if (name := identity_secret_name(each))} - set(secrets)
+        read = await self.named(namespace, [("Secret", name) for name in names], {})
+        secrets = secrets | {name: each for (_, name), each in read.items()}
+        addresses = [address for each in pods if (address := _address(each, secrets))]
+        return await self.supervisors.find((namespace, pool), addresses)
 
     async def _facts(self, address: SupervisorAddress | None) -> Members | None:
         if address is None:
@@ -146,3 +150,16 @@ class Observer:
         except (SupervisorAway, SupervisorRefused) as error:
             logger.info("nothing is known of %s: %s", address.name, error)
             return None
+
+
+def _address(pod: Object, secrets: dict[str, Object]) -> SupervisorAddress | None:
+    name = identity_secret_name(pod)
+    if name is None:
+        return supervisor_address(pod)
+    if name not in secrets:
+        return None  # The pod has not begun either: it waits for the same Secret.
+    try:
+        return supervisor_address(pod, identity_of(secrets[name]))
+    except IdentityRefused as error:
+        logger.info("supervisor %s cannot be asked: %s", pod["metadata"]["name"], error)
+        return None

@@ -3,7 +3,7 @@
 In: a `Pool` and an `ObservedPool`. Out: actions that may all be carried out now, in this order, and
 the reasons why others must wait. Called again and again; whoever carries the actions out may stop
 between any two of them. Invariants: those of the parts, `sets.py`, `scale_in.py`,
-`replacement.py`, `supervisor_replacement.py` and `restarts.py`; a replacement goes before
+`replacement.py`, `supervisors.py` and `restarts.py`; a replacement goes before
 a restart, and never both; what belongs to somebody else, and a pool in maintenance, is left alone.
 """
 
@@ -15,12 +15,15 @@ from typing import Any
 from stator_operator import naming
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.network_policies import gateway_policy, storage_policy
-from stator_operator.objects.pod_disruption_budgets import gateway_budget, storage_budget
+from stator_operator.objects.pod_disruption_budgets import (
+    gateway_budget,
+    storage_budget,
+    supervisor_budget,
+)
 from stator_operator.objects.services import gateway_service, region_service, storage_service
 from stator_operator.objects.supervisor import (
     supervisor_policy,
     supervisor_service,
-    supervisor_set,
 )
 from stator_operator.pools.actions import Apply, Draft, Plan, Reason
 from stator_operator.pools.disruption import pods_to_stay
@@ -29,7 +32,7 @@ from stator_operator.pools.replacement import plan_replacement, plan_successions
 from stator_operator.pools.restarts import plan_restart
 from stator_operator.pools.scale_in import plan_scale_in
 from stator_operator.pools.sets import is_foreign, plan_set
-from stator_operator.pools.supervisor_replacement import plan_supervisor_replacement
+from stator_operator.pools.supervisors import plan_supervisors
 from stator_operator.resources.storage_pool import Pool
 
 Object = dict[str, Any]
@@ -49,13 +52,12 @@ def plan(pool: Pool, observed: ObservedPool) -> Plan:
         if not is_foreign(pool, observed.set_of(zone)):
             plan_scale_in(pool, zone, observed, draft)
         plan_set(pool, zone, observed, draft)
+    is_busy = plan_supervisors(pool, observed, draft)
     if not pool.is_suspended:
-        is_busy = plan_supervisor_replacement(pool, observed, draft)
         if not is_busy and not plan_replacement(pool, observed, draft):
             plan_restart(pool, observed, draft)
         plan_successions(pool, observed, draft)
-        steering = () if observed.supervisor_pod is None else (observed.supervisor_pod,)
-        for pod in (*observed.pods, *steering):
+        for pod in (*observed.pods, *observed.supervisors.all_pods):
             _say_what_is_asked(pod, draft)
     return draft.plan()
 
@@ -67,7 +69,7 @@ def common_children(pool: Pool, staying: int) -> Iterator[Object]:
     yield storage_policy(pool)
     yield supervisor_service(pool)
     yield supervisor_policy(pool)
-    yield supervisor_set(pool)
+    yield supervisor_budget(pool)
     yield gateway_service(pool)
     yield gateway_budget(pool)
     yield gateway_policy(pool)

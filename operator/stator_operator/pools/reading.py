@@ -25,6 +25,7 @@ from stator_operator.pools.observation import (
     ObservedPod,
     ObservedPool,
     ObservedSet,
+    ObservedSupervisors,
 )
 from stator_operator.pools.pod_reading import is_started, lost_seconds, refusal_of
 from stator_operator.resources.storage_pool import Pool
@@ -36,17 +37,20 @@ REVISION_LABEL = "controller-revision-hash"  # Kubernetes' own, on a StatefulSet
 
 def observed_pool(
     pool: Pool,
-    sets: Collection[Object],
+    workloads: Collection[Object],
     pods: Collection[Object],
     claims: Collection[Object],
     facts: dict[str, Any] | None,
     whole_seconds: float,
     now: datetime,
+    leader: str | None = None,
 ) -> ObservedPool:
-    """What is there. `sets`: under the names of the pool's zones, whosever they are.
+    """What is there. `workloads`: with the StatefulSets under its zones' names, whosever they are.
 
-    `now`: the time of day, as the API's times are.
+    `now`: the time of day, as the API's times are. `leader`: the pod that was asked for `facts`.
     """
+    sets = [each for each in workloads if each["kind"] == "StatefulSet"]
+    own_facts = facts if facts is not None and facts.get("cluster_id") == pool.cluster_id else None
     by_zone = {
         zone: found
         for zone in pool.zones
@@ -65,9 +69,10 @@ def observed_pool(
         lacking=None if unsettled else lacking_of(pool, facts),
         whole_seconds=whole_seconds,
         nodes=_nodes(pool, facts),
-        supervisor_pod=_supervisor_pod(pool, pods, now),
-        supervisor_claim=next(
-            (_observed_claim(each) for each in claims if _is_supervisor(pool, each)), None
+        supervisors=replace(
+            _supervisors(pool, (*workloads, *pods, *claims), now),
+            leader=None if own_facts is None else leader,
+            epoch=(own_facts or {}).get("control", {}).get("epoch"),
         ),
         gateways=sum(
             _observed_pod(each, None, now).serves for each in pods if _is_gateway(pool, each)
@@ -193,15 +198,6 @@ def _is_gateway(pool: Pool, pod: Object) -> bool:
     return naming.selector(pool.name, naming.GATEWAY).items() <= labels.items()
 
 
-def _is_supervisor(pool: Pool, body: Object) -> bool:
-    """Whether it is the pod that steers, or its claim, by labels and name."""
-    labels = body["metadata"].get("labels", {})
-    wanted = naming.selector(pool.name, naming.SUPERVISOR)
-    full: str = body["metadata"]["name"]
-    is_ours = all(labels.get(name) == value for name, value in wanted.items())
-    return is_ours and full.removeprefix(f"{DATA}-") == naming.supervisor_pod_name(pool.name)
-
-
 def _observed_set(pool: Pool, zone: str, found: Object) -> ObservedSet:
     labels = found["metadata"].get("labels", {})
     ours = {**naming.selector(pool.name, naming.STORAGE), naming.ZONE_LABEL: zone}
@@ -247,10 +243,29 @@ def _observed_pod(pod: Object, found: Object | None, now: datetime) -> ObservedP
     )
 
 
-def _supervisor_pod(pool: Pool, pods: Collection[Object], now: datetime) -> ObservedPod | None:
-    """The pod that steers. It has no data that anybody could be kept from: it is never fenced."""
-    found = [_observed_pod(each, None, now) for each in pods if _is_supervisor(pool, each)]
-    return replace(found[0], is_fenced=False) if found else None
+def _supervisors(pool: Pool, objects: Iterable[Object], now: datetime) -> ObservedSupervisors:
+    """By labels and names. A supervisor has no data to keep anybody from: it is never fenced."""
+    wanted = naming.selector(pool.name, naming.SUPERVISOR).items()
+    own = {
+        (each["kind"], each["metadata"]["name"]): each
+        for each in objects
+        if wanted <= each["metadata"].get("labels", {}).items()
+    }
+    pods = {
+        name: replace(_observed_pod(each, None, now), is_fenced=False)
+        for (kind, name), each in own.items()
+        if kind == "Pod"
+    }
+    name, pod_name = naming.supervisor_name(pool.name), naming.supervisor_pod_name(pool.name)
+    found = own.get(("StatefulSet", name))
+    claim = own.get(("PersistentVolumeClaim", f"{DATA}-{pod_name}"))
+    return ObservedSupervisors(
+        has_deployment=("Deployment", name) in own,
+        pods=tuple(each for each in pods.values() if each.name != pod_name),
+        set_uid=None if found is None else found["metadata"]["uid"],
+        pod_with_volume=pods.get(pod_name),
+        claim=None if claim is None else _observed_claim(claim),
+    )
 
 
 def _observed_claim(claim: Object) -> ObservedClaim:
@@ -261,6 +276,7 @@ def _observed_claim(claim: Object) -> ObservedClaim:
         is_ending=_is_ending(claim),
         uid=claim["metadata"]["uid"],
         departure=_departure(claim),
+        notes_pool_key=naming.POOL_KEY_ANNOTATION in claim["metadata"].get("annotations", {}),
     )
 
 

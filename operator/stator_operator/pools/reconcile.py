@@ -36,7 +36,7 @@ from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 # While something is under way, what the supervisor knows is asked for this often.
 AGAIN_SECONDS = 5.0
 NO_ZONES_SECONDS = 30.0
-AWAITED = ("Ready", "FullyReplicated", "Archiving", "Encrypted", "KeysAvailable")
+AWAITED = ("Ready", "FullyReplicated", "StandbyReady", "Archiving", "Encrypted", "KeysAvailable")
 
 
 @dataclass(slots=True)
@@ -71,15 +71,16 @@ class PoolReconcile:
         pool = self._pool(found)
         observed = observed_pool(
             pool,
-            found.of_kind("StatefulSet"),
+            [*found.of_kind("StatefulSet"), *found.of_kind("Deployment")],
             found.of_kind("Pod"),
             found.of_kind("PersistentVolumeClaim"),
             found.facts,
             self._whole_seconds(pool, found),
             self.wall(),
+            None if found.supervisor is None else found.supervisor.pod,
         )
         wanted = _without_account(pool) if found.lacks_service_account else plan(pool, observed)
-        secrets = plan_secrets(pool, found.secrets, self.wall().timestamp())
+        secrets = plan_secrets(pool, found.secrets, self.wall().timestamp(), observed.claims)
         end = certificate_end(pool.name, found.secrets)
         self.status_writer.metrics.certificate_ends(key.namespace, key.name, end)
         done, retemplated = await self._carry_out(key, wanted, secrets, found)

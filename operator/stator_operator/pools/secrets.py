@@ -1,15 +1,16 @@
-"""The Secrets of a pool: its authorities, what its pods show each other, its access keys.
+"""The Secrets of a pool: its authorities, what its pods show each other, its access keys, its key.
 
 In: a pool, the Secrets that there are, the time. Out: objects to apply or create, and reasons to
 wait; the decisions are `certificate_plan.py`'s. Called by the reconcile of pools, whose resync is
 often enough: no step is urgent.
 It has no input or output but chance, which keys are made of. Invariants: a Secret that is not this
-pool's is left alone; access keys that are there are never changed, since people keep theirs there;
-no key and no secret is ever in a message.
+pool's is left alone; access keys and a pool key that are there are never changed; a pool that had a
+pool key gets no other; no key and no secret is ever in a message.
 
     POOL-authority    the authorities' keys: ID.crt, ID.key. The operator's alone: no pod has it.
     POOL-tls          tls.crt, tls.key, ca.crt: storage, gateway and supervisor pods mount it.
     POOL-access-keys  access-keys: lines of `id secret`, which gateways take up when they change.
+    POOL-pool-key     keys: lines of keys that seal the account. Gateways and supervisors mount it.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from __future__ import annotations
 import base64
 import binascii
 import secrets
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
@@ -28,11 +29,14 @@ from stator_operator.certificates.x509 import KeyPair, Unreadable
 from stator_operator.objects.cert_manager import cert_manager_certificate
 from stator_operator.objects.secrets import (
     ACCESS_KEYS_KEY,
+    POOL_KEY_ENTRY,
     access_keys_secret,
     authority_secret,
+    pool_key_secret,
     tls_secret,
 )
-from stator_operator.pools.actions import Apply, Reason, Waiting
+from stator_operator.pools.actions import Apply, NotePoolKey, Reason, Waiting
+from stator_operator.pools.observation import ObservedClaim
 from stator_operator.resources.certificate_plan import (
     AddAuthority,
     ForgetAuthorities,
@@ -55,6 +59,7 @@ ACCESS_KEY_ID_PREFIX = "STATOR"
 _ID_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 _ID_CHARACTERS = 14  # with the prefix 20, as AWS' have
 _SECRET_BYTES = 30  # 40 characters, as AWS' have
+_POOL_KEY_BYTES = 32
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,11 +73,13 @@ class Create:
 class SecretsPlan:
     """What to do now, and why not more."""
 
-    actions: tuple[Apply | Create, ...] = ()
+    actions: tuple[Apply | Create | NotePoolKey, ...] = ()
     waiting: tuple[Waiting, ...] = ()
 
 
-def plan_secrets(pool: Pool, found: dict[str, Object], now: float) -> SecretsPlan:
+def plan_secrets(
+    pool: Pool, found: dict[str, Object], now: float, claims: Sequence[ObservedClaim] = ()
+) -> SecretsPlan:
     """What the pool's Secrets need. `found`: those that there are, by name; `now`: epoch s."""
     actions: list[Apply | Create] = []
     waiting: list[Waiting] = []
@@ -87,15 +94,17 @@ def plan_secrets(pool: Pool, found: dict[str, Object], now: float) -> SecretsPla
             _plan_certificates(pool, found, now, actions)
         else:
             waiting.append(taken)
-    return SecretsPlan(tuple(actions), tuple(waiting))
+    key = _plan_pool_key(pool, found.get(naming.pool_key_secret_name(pool.name)), claims)
+    return SecretsPlan((*actions, *key.actions), (*key.waiting, *waiting))
 
 
-def own_secret_names(pool: str) -> tuple[str, str, str]:
+def own_secret_names(pool: str) -> tuple[str, ...]:
     """The Secrets that are made for a pool of this name, in the order in which they are made."""
     return (
         naming.authority_secret_name(pool),
         naming.tls_secret_name(pool),
         naming.access_keys_secret_name(pool),
+        naming.pool_key_secret_name(pool),
     )
 
 
@@ -148,6 +157,29 @@ def _plan_access_keys(
                 " lines of `access_key_id secret_access_key` there, or delete it to get a new key",
             )
         )
+
+
+# ----------------------------------------------------------------------------------- the pool key
+
+
+def _plan_pool_key(
+    pool: Pool, secret: Object | None, claims: Sequence[ObservedClaim]
+) -> SecretsPlan:
+    """That a pool had one is noted on its claims, which last as long as what it has sealed."""
+    name = naming.pool_key_secret_name(pool.name)
+    if secret is None and not any(each.notes_pool_key for each in claims):
+        key = base64.b64encode(secrets.token_bytes(_POOL_KEY_BYTES))
+        return SecretsPlan((Create(pool_key_secret(pool, key + b"\n")),))
+    if secret is None or not _has_lines(_data(secret).get(POOL_KEY_ENTRY, b"")):
+        text = (
+            f"Secret {name} is not there or has no key in `{POOL_KEY_ENTRY}`, so no gateway or"
+            " supervisor can start, and no other key is made: put it back from your copy. If it is"
+            " gone for good, put a new one there (`openssl rand -base64 32`), and the supervisors'"
+            " log says how to give up the users, roles, keys and policies that the old one sealed"
+        )
+        return SecretsPlan(waiting=(Waiting(Reason.POOL_KEY_MISSING, text),))
+    unnoted = [each for each in claims if not each.notes_pool_key]
+    return SecretsPlan(tuple(NotePoolKey(each.name, each.uid, name) for each in unnoted))
 
 
 # ----------------------------------------------------------------------------------- certificates

@@ -14,15 +14,22 @@ from stator_operator.pools.actions import (
     ASKED_FOR,
     PASSING,
     DeleteClaim,
+    DeleteSet,
     GrowClaim,
     MarkClaim,
     OrphanSet,
     Plan,
+    Reason,
     RestartPod,
     Waiting,
 )
 from stator_operator.pools.encryption import encryption_conditions
-from stator_operator.pools.observation import Departure, ObservedArchive, ObservedPool
+from stator_operator.pools.observation import (
+    Departure,
+    ObservedArchive,
+    ObservedPool,
+    ObservedSupervisors,
+)
 from stator_operator.resources.storage_pool import Archive, Pool
 
 Object = dict[str, Any]
@@ -38,6 +45,7 @@ def pool_status(pool: Pool, observed: ObservedPool, plan: Plan, before: Object, 
         _replicated(observed),
         _ready(pool, observed, before),
         _suspended(pool, observed),
+        *_standby(pool, observed.supervisors),
         *(() if pool.archive is None else (_archiving(pool.archive, observed.archive),)),
         *encryption_conditions(pool, observed),
     )
@@ -71,6 +79,19 @@ def _zone(pool: Pool, observed: ObservedPool, zone: str) -> Object:
     }
 
 
+def _standby(pool: Pool, found: ObservedSupervisors) -> tuple[Condition, ...]:
+    """Whether a supervisor is ready to take over. It is not said of a pool that is to have none."""
+    if pool.is_suspended or not found.has_deployment:
+        return ()
+    if found.leader is None:
+        text = "no supervisor leads: they need the storage pods of two zones, and the pool key"
+        return (Condition("StandbyReady", False, "NoLeader", text),)
+    if not any(each.serves and each.name != found.leader for each in found.pods):
+        text = f"pod {found.leader} leads, and no other supervisor is ready"
+        return (Condition("StandbyReady", False, "NoStandby", text),)
+    return (Condition("StandbyReady", True, "SupervisorStandsBy", f"pod {found.leader} leads"),)
+
+
 def _accepted(plan: Plan) -> Condition:
     """Whether what is wanted can be."""
     refused = [each for each in plan.waiting if each.reason not in PASSING | ASKED_FOR]
@@ -82,7 +103,7 @@ def _accepted(plan: Plan) -> Condition:
 def _progressing(pool: Pool, observed: ObservedPool, plan: Plan) -> Condition:
     """Whether something is being changed."""
     emptied = {each.name for each in observed.claims if each.departure is Departure.EMPTY}
-    doing = _doing(pool, plan, emptied)
+    doing = _doing(pool, plan, emptied, observed.supervisors)
     if doing is not None:
         return Condition("Progressing", True, *doing)
     waits = [each for each in plan.waiting if each.reason in PASSING]
@@ -99,10 +120,18 @@ def _progressing(pool: Pool, observed: ObservedPool, plan: Plan) -> Condition:
     return Condition("Progressing", False, "AsWanted")
 
 
-def _doing(pool: Pool, plan: Plan, emptied: set[str]) -> tuple[str, str] | None:
+def _doing(
+    pool: Pool, plan: Plan, emptied: set[str], supervisors: ObservedSupervisors
+) -> tuple[str, str] | None:
     """What is done at this moment, the most telling of it. `emptied`: claims that hold nothing."""
     for action in plan.actions:
         match action:
+            case DeleteSet(name):
+                return Reason.RECORD_MOVES, f"StatefulSet {name} is needed no more"
+            case DeleteClaim(name, uid) if (
+                supervisors.epoch and supervisors.claim and uid == supervisors.claim.uid
+            ):
+                return Reason.RECORD_MOVES, f"claim {name} is needed no more"
             case DeleteClaim(name):
                 return ("PodsLeave" if name in emptied else "VolumeReplaced"), f"claim {name}"
             case GrowClaim() | OrphanSet():
@@ -179,15 +208,14 @@ def _ready(pool: Pool, observed: ObservedPool, before: Object) -> Condition:
 
 def _unmet(pool: Pool, observed: ObservedPool) -> str | None:
     """Why no table can be made though pods serve. They meet by names, which DNS may tell late."""
-    name = naming.supervisor_pod_name(pool.name)
     if observed.nodes is None:
-        return f"pod {name} does not answer"
+        return "no supervisor answers"
     for zone in pool.zones:
         if not any(each.is_heard and each.zone == zone for each in observed.nodes):
-            return f"pod {name} has heard no storage pod of zone {zone}"
+            return f"the supervisor has heard no storage pod of zone {zone}"
     # The supervisor of an older image does not count its gateways.
     if observed.linked_gateways is not None and observed.linked_gateways < pool.gateways:
-        return f"{observed.linked_gateways} of {pool.gateways} gateways have found pod {name}"
+        return f"{observed.linked_gateways} of {pool.gateways} gateways have found the supervisor"
     return None
 
 

@@ -50,6 +50,8 @@ class SupervisorAddress:
     name: str
     port: int = OPERATOR_PORT
     identity: Identity | None = None  # what is shown there; None: both speak plainly
+    pool: tuple[str, str] = ("", "")  # namespace, name
+    pod: str = ""
 
 
 def supervisor_address(
@@ -62,8 +64,11 @@ def supervisor_address(
     if not host:
         return None
     metadata = pod["metadata"]
-    service = naming.supervisor_name(metadata["labels"][naming.POOL_LABEL])
-    return SupervisorAddress(host, f"{service}.{metadata['namespace']}.svc", identity=identity)
+    namespace, pool = metadata["namespace"], metadata["labels"][naming.POOL_LABEL]
+    name = f"{naming.supervisor_name(pool)}.{namespace}.svc"
+    return SupervisorAddress(
+        host, name, OPERATOR_PORT, identity, (namespace, pool), metadata["name"]
+    )
 
 
 def path_of(collection: str, name: str) -> str:

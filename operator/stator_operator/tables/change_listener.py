@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from stator_operator.pools.leaders import LeaderChanged
 from stator_operator.tables.change_handler import ChangeHandler, RequestingPool
 from stator_operator.tables.change_plan import change_request_of
 
@@ -33,7 +34,10 @@ class ChangeListener:
         if supervisor is None:
             return AWAY_SECONDS
         path = f"/v1/asks?wait={WAIT_SECONDS}"
-        said = await taker.supervisors.ask(supervisor, "GET", path, seconds=ANSWER_SECONDS_MAX)
+        try:
+            said = await taker.supervisors.ask(supervisor, "GET", path, seconds=ANSWER_SECONDS_MAX)
+        except LeaderChanged:
+            return 0.0
         for members in said["asks"]:
             await taker.take_up(
                 RequestingPool(namespace, pool, supervisor), change_request_of(members)

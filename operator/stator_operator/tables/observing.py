@@ -100,7 +100,8 @@ class TableObserver:
         name, now = (table.namespace, table.pool), asyncio.get_running_loop().time()
         known = self._pools.get(name)
         if known is not None and table.storage is None:
-            if known.supervisor is not None and now - known.read_at < self.remembered_seconds:
+            is_fresh = now - known.read_at < self.remembered_seconds
+            if is_fresh and known.supervisor and self.observer.supervisors.leads(known.supervisor):
                 return known
         body, supervisor = await self.api.get("StoragePool", *name), None
         if body is not None:

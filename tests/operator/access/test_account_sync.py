@@ -26,6 +26,7 @@ from stator_operator.kubernetes.events import EventPoster
 from stator_operator.kubernetes.kinds import KINDS
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.metrics import Metrics
+from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 from support import virtual_time
@@ -58,7 +59,7 @@ class Scene:
         api.issuer = lambda: asyncio.sleep(0, ({"issuer": "https://k8s.example"}, {"keys": []}))
         wall = lambda begun=loop.time(): NOON + timedelta(seconds=loop.time() - begun)  # noqa: B008
         writer = StatusWriter(api, EventPoster(api, "operator", wall), Metrics())
-        archive_manager = AccountSync(Observer(api, self), writer, wall)
+        archive_manager = AccountSync(Observer(api, Leaders(self)), writer, wall)
 
         async def watch():
             told = 0
@@ -78,7 +79,7 @@ class Scene:
         with pytest.raises(asyncio.CancelledError):
             await self.operator
 
-    async def ask(self, address, method, path, members):
+    async def ask(self, address, method, path, members, *, seconds):
         if self.trouble:
             raise self.trouble
         request = OperatorRequest(method, ("access",), {}, json.loads(json.dumps(members)))

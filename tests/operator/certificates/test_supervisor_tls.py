@@ -22,7 +22,7 @@ from stator_operator.certificates.supervisor_tls import (
     identity_of,
     identity_secret_name,
 )
-from stator_operator.objects.supervisor import supervisor_set
+from stator_operator.objects.supervisor import supervisor_deployment
 from stator_operator.pools.secrets import plan_secrets
 from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
@@ -112,13 +112,13 @@ def test_anybody_else_gets_no_answer(
 
 def test_a_pod_says_where_its_certificate_comes_from() -> None:
     for issuer, name in (("Operator", "default-tls"), ("None", None)):
-        made = supervisor_set(a_pool(SETTINGS, tls={"issuedBy": issuer}))
+        made = supervisor_deployment(a_pool(SETTINGS, tls={"issuedBy": issuer}))
         assert identity_secret_name(made["spec"]["template"]) == name
 
 
 def test_an_address_carries_what_is_shown_there() -> None:
     pod = {
-        "metadata": {"namespace": "music", "labels": {"stator.dev/pool": "default"}},
+        "metadata": {"name": "pod", "namespace": "music", "labels": {"stator.dev/pool": "default"}},
         "status": {"podIP": "10.0.0.9"},
     }
     identity = identity_of(tls_secret())

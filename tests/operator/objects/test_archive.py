@@ -6,12 +6,14 @@ from sample_backups import ARCHIVE
 from sample_pool import a_pool
 from stator_node.cli.commands import parse
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.objects.supervisor import supervisor_set
+from stator_operator.objects.supervisor import supervisor_deployment
 
 FULL = ARCHIVE | {"endpoint": "http://127.0.0.1:9", "region": "r", "credentialsSecretName": "store"}
 
 
-@pytest.mark.parametrize("make", [supervisor_set, lambda pool: stateful_set(pool, "zone-1", 1)])
+@pytest.mark.parametrize(
+    "make", [supervisor_deployment, lambda pool: stateful_set(pool, "zone-1", 1)]
+)
 def test_the_command_finds_the_secrets_where_they_are_mounted_and_starts_without_them(make):
     spec = make(a_pool(archive=FULL))["spec"]["template"]["spec"]
     (container,) = spec["containers"]

@@ -17,12 +17,16 @@ from sample_pool import a_pool
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.pod import CA_BUNDLE_PATH, TRUST_VARIABLES
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.objects.supervisor import supervisor_set
+from stator_operator.objects.supervisor import supervisor_deployment
 from stator_operator.pools.plan import common_children
 from support.blackbox import ROOT
 from support.certificates import Authority
 
-WORKLOADS = [gateway_deployment, supervisor_set, lambda pool: stateful_set(pool, "zone-1", 1)]
+WORKLOADS = [
+    gateway_deployment,
+    supervisor_deployment,
+    lambda pool: stateful_set(pool, "zone-1", 1),
+]
 FROM_SECRET = {"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}
 
 
@@ -81,9 +85,10 @@ TEMPLATES = """
 import json
 from sample_pool import a_pool
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.pools.plan import common_children
+from stator_operator.objects.gateway_deployment import gateway_deployment
+from stator_operator.objects.supervisor import supervisor_set
 pool = a_pool(telemetry={"otlpEndpoint": "http://collector"})
-made = [stateful_set(pool, "zone-1", 1), *common_children(pool, 2)]
+made = [stateful_set(pool, "zone-1", 1), gateway_deployment(pool), supervisor_set(pool)]
 print(json.dumps([each["spec"].get("template") for each in made]))
 """
 
@@ -94,7 +99,18 @@ def test_a_pool_that_says_none_of_it_has_the_pods_of_the_last_release():
         variables = os.environ | releases.environment(release, ROOT / "tests/operator")
         return json.loads(subprocess.check_output([sys.executable, "-c", TEMPLATES], env=variables))
 
-    assert templates(None) == templates("5cc1aab")
+    assert without_pool_key(templates(None)) == templates("5cc1aab")
+
+
+def without_pool_key(made):
+    """No flag names it: a release would refuse that."""
+    if isinstance(made, dict):
+        return {name: without_pool_key(each) for name, each in made.items()}
+    if not isinstance(made, list):
+        return made
+    names = ("pool-key", "STATOR_POOL_KEY_FILE")
+    kept = (each for each in made if not (isinstance(each, dict) and each.get("name") in names))
+    return [without_pool_key(each) for each in kept]
 
 
 FETCH = """

@@ -26,6 +26,7 @@ from stator_operator.objects.pod_disruption_budgets import gateway_budget, stora
 from stator_operator.objects.services import gateway_service, storage_service
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.objects.supervisor import (
+    supervisor_deployment,
     supervisor_policy,
     supervisor_service,
     supervisor_set,
@@ -37,7 +38,8 @@ POOL = a_pool()
 
 
 def children(pool: Pool) -> list[dict[str, Any]]:
-    return [*common_children(pool, 2), *(stateful_set(pool, zone, 1) for zone in pool.zones)]
+    sets = [stateful_set(pool, zone, 1) for zone in pool.zones]
+    return [*common_children(pool, 2), supervisor_deployment(pool), *sets]
 
 
 def workloads(pool: Pool) -> list[dict[str, Any]]:
@@ -172,7 +174,7 @@ def test_storage_pods_admit_their_pool_alone() -> None:
 def test_a_supervisor_admits_the_operator_at_a_port_that_nobody_else_reaches() -> None:
     gateways, operator, _ = supervisor_policy(POOL)["spec"]["ingress"]
     (port,) = operator["ports"]
-    container = supervisor_set(POOL)["spec"]["template"]["spec"]["containers"][0]
+    container = supervisor_deployment(POOL)["spec"]["template"]["spec"]["containers"][0]
 
     assert f"--operator-port={port['port']}" in container["args"]
     assert operator["from"][0]["namespaceSelector"]["matchLabels"] == {
@@ -277,7 +279,7 @@ def test_gateways_alone_have_the_access_keys() -> None:
 )
 def test_an_audit_is_arguments_of_the_gateways_and_nothing_else(audit, settings) -> None:
     switched_on = children(a_pool(audit=audit))
-    (gateways,) = [each for each in switched_on if each["kind"] == "Deployment"]
+    gateways = next(each for each in switched_on if each["kind"] == "Deployment")
     arguments = gateways["spec"]["template"]["spec"]["containers"][0]["args"]
 
     assert parse(arguments).audit == settings
@@ -290,7 +292,7 @@ def test_deduplicating_retries_is_one_argument_of_the_gateways_and_nothing_else(
         return children(a_pool(gateway={"replicas": 1, "resources": {}, **more}))
 
     switched_on = made(deduplicateRetries=True)
-    (gateways,) = [each for each in switched_on if each["kind"] == "Deployment"]
+    gateways = next(each for each in switched_on if each["kind"] == "Deployment")
     arguments = gateways["spec"]["template"]["spec"]["containers"][0]["args"]
 
     assert parse(arguments).deduplicate_retries
@@ -312,13 +314,29 @@ def test_telemetry_is_the_environment_of_every_pod_and_nothing_else(given, ratio
     assert pushing == workloads(POOL)
 
 
+def test_the_pool_key_reaches_gateways_and_supervisors_and_no_storage_pod(monkeypatch) -> None:
+    for each in (*workloads(POOL), supervisor_set(POOL)):
+        spec = each["spec"]["template"]["spec"]
+        (container,) = spec["containers"]
+        if container["name"] == "storage":
+            assert "pool-key" not in json.dumps(each)
+            continue
+        with monkeypatch.context() as pod:
+            for variable in container["env"]:
+                pod.setenv(variable["name"], variable.get("value", ""))
+            file = parse(container["args"]).pool_key
+        (mount,) = [it for it in container["volumeMounts"] if it["mountPath"] == str(file.parent)]
+        (volume,) = [it for it in spec["volumes"] if it["name"] == mount["name"]]
+        assert (volume["secret"]["secretName"], file.name) == ("default-pool-key", "keys")
+
+
 def test_prices_reach_the_supervisor_alone_which_starts_without_them_too() -> None:
     (changed,) = [
         it for it in children(a_pool(pricesConfigMapName="own")) if it not in children(a_pool())
     ]
     spec = changed["spec"]["template"]["spec"]
     (container,) = spec["containers"]
-    mount, volume = container["volumeMounts"][-1], spec["volumes"][-1]
+    mount, volume = container["volumeMounts"][-1], spec["volumes"][-2]
 
     assert str(parse(container["args"]).prices) == f"{mount['mountPath']}/prices.toml"
     assert volume == {"name": mount["name"], "configMap": {"name": "own", "optional": True}}
@@ -360,14 +378,14 @@ def test_a_pool_without_tls_mounts_no_certificate() -> None:
 
 
 def test_the_supervisor_starts_by_a_command_that_stator_takes() -> None:
-    steering = supervisor_set(POOL)["spec"]
+    steering = supervisor_deployment(POOL)["spec"]
     (container,) = steering["template"]["spec"]["containers"]
 
     settings = parse(container["args"])
     assert isinstance(settings, SupervisorSettings)
     assert settings.seeds == (("default-storage.music.svc", 8002),)
     assert settings.port == supervisor_service(POOL)["spec"]["ports"][0]["port"]
-    assert steering["replicas"] == 1
+    assert steering["replicas"] == 2
 
 
 def test_storage_pods_find_each_other_by_name_while_nobody_steers() -> None:
@@ -412,7 +430,7 @@ def test_a_suspended_pool_has_neither_gateways_nor_a_supervisor() -> None:
     asleep = a_pool(suspend=True)
 
     assert gateway_deployment(asleep)["spec"]["replicas"] == 0
-    assert supervisor_set(asleep)["spec"]["replicas"] == 0
+    assert supervisor_deployment(asleep)["spec"]["replicas"] == 0
 
 
 def test_storage_pods_start_and_drain_by_commands_that_stator_takes() -> None:
@@ -447,7 +465,7 @@ def test_encryption_reaches_the_pods_that_have_a_volume_and_changes_nothing_else
     )
     changed = [each for each in children(pool) if each not in children(POOL)]
 
-    assert [each["kind"] for each in changed] == ["StatefulSet"] * 4
+    assert [each["kind"] for each in changed] == ["Deployment", *["StatefulSet"] * 3]
     for each in changed:
         spec = each["spec"]["template"]["spec"]
         (container,) = spec["containers"]

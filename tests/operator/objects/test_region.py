@@ -7,7 +7,7 @@ from sample_regions import EU, REGION
 from stator_node.cli.commands import parse
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.objects.supervisor import supervisor_set
+from stator_operator.objects.supervisor import supervisor_deployment
 from stator_operator.pools.plan import common_children
 
 
@@ -15,7 +15,7 @@ def storage(pool):
     return stateful_set(pool, "zone-1", 1)
 
 
-@pytest.mark.parametrize("make", [supervisor_set, gateway_deployment, storage])
+@pytest.mark.parametrize("make", [supervisor_deployment, gateway_deployment, storage])
 def test_every_command_knows_its_region_and_finds_the_certificate(make):
     spec = make(a_pool(region=REGION))["spec"]["template"]["spec"]
     (container,) = spec["containers"]

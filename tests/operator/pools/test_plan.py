@@ -95,7 +95,7 @@ def test_a_new_pool_gets_all_its_objects_at_once() -> None:
     pool = a_pool()
 
     assert applied_sets(pool, ObservedPool()) == {f"default-{zone}": 1 for zone in pool.zones}
-    assert len(plan(pool, ObservedPool()).actions) == 10 + 3
+    assert len(plan(pool, ObservedPool()).actions) == 11 + 3
 
 
 def test_a_pool_that_is_as_it_should_be_is_only_confirmed() -> None:

@@ -70,12 +70,13 @@ def test_the_pod_that_steers_and_its_claim_are_no_storage() -> None:
     pod["metadata"]["annotations"] = {naming.FENCED_ANNOTATION: "true"}
     size = {"resources": {"requests": {"storage": "1Gi"}}}
     claim = {"metadata": {"name": f"data-{name}", "uid": "c", "labels": labels}, "spec": size}
+    pod["kind"], claim["kind"] = "Pod", "PersistentVolumeClaim"
     world = observed_pool(POOL, [a_set()], [pod], [claim], WHOLE, 60.0, NOON)
 
     assert world.pods == world.claims == ()
-    assert world.supervisor_pod is not None
-    assert (world.supervisor_pod.name, world.supervisor_pod.is_fenced) == (name, False)
-    assert world.supervisor_claim == ObservedClaim(f"data-{name}", "", "1Gi", uid="c")
+    (found,) = world.supervisors.all_pods
+    assert (found.name, found.is_fenced, world.supervisors.pods) == (name, False, ())
+    assert world.supervisors.claim == ObservedClaim(f"data-{name}", "", "1Gi", uid="c")
 
 
 def test_a_pod_of_an_older_template_is_not_up_to_date() -> None:

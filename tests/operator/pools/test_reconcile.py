@@ -17,11 +17,11 @@ from support import virtual_hosts
 
 LARGER = {**BODY["spec"]["volume"], "size": "20Gi"}
 CHILDREN = {
-    "Deployment": 1,
+    "Deployment": 2,
     "NetworkPolicy": 3,
-    "PodDisruptionBudget": 2,
+    "PodDisruptionBudget": 3,
     "Service": 3,
-    "StatefulSet": 4,
+    "StatefulSet": 3,
 }
 
 
@@ -110,13 +110,13 @@ def test_an_edited_child_is_put_back_and_a_deleted_one_made_again() -> None:
     "kind,plural,name",
     [
         ("StatefulSet", "statefulsets", "default-zone-2"),
-        ("StatefulSet", "statefulsets", "default-supervisor"),
+        ("Deployment", "deployments", "default-supervisor"),
         ("Service", "services", "default-gateway"),
         ("PodDisruptionBudget", "poddisruptionbudgets", "default-storage"),
     ],
 )
 def test_what_is_somebody_elses_is_left_alone_and_said(kind: str, plural: str, name: str) -> None:
-    version = {"StatefulSet": "apps/v1", "Service": "v1", "PodDisruptionBudget": "policy/v1"}[kind]
+    version = {"Service": "v1", "PodDisruptionBudget": "policy/v1"}.get(kind, "apps/v1")
     theirs = {
         "apiVersion": version,
         "kind": kind,
@@ -160,7 +160,7 @@ def test_what_the_api_server_does_not_take_is_said_and_the_rest_is_made() -> Non
         status, reason, message = condition(server, "Accepted")
         assert (status, reason) == ("False", "ObjectRefused")
         assert "no Deployment default-gateway: spec.template.spec.tolerations[0]" in message
-        assert len(server.of("StatefulSet")) == 4
+        assert len(server.of("StatefulSet")) == 3
         assert ("Warning", "ObjectRefused") in events(server)
 
     play(scene)
@@ -184,7 +184,7 @@ def test_a_role_that_lets_nothing_be_made_of_a_kind_is_said_and_the_rest_is_made
         assert (status, reason) == ("False", "RoleLacksRule")
         assert 'cannot create resource "secrets"' in message
         assert "access/served.yaml" in message
-        assert len(server.of("StatefulSet")) == 4
+        assert len(server.of("StatefulSet")) == 3
         assert ("Warning", "RoleLacksRule") in events(server)
 
         server.answers = lambda _: None
@@ -297,7 +297,7 @@ def test_volumes_grow_and_their_sets_are_made_again_around_their_pods() -> None:
             each["spec"]["resources"]["requests"]["storage"]
             for each in server.of("PersistentVolumeClaim")
         }
-        assert sizes == {"20Gi", "1Gi"}
+        assert sizes == {"20Gi"}
         assert {each["metadata"]["uid"] for each in server.of("Pod")} == pods
         assert condition(server, "Accepted")[0] == "True"
 
@@ -321,7 +321,7 @@ def test_a_class_that_cannot_grow_is_said() -> None:
         assert (status, reason) == ("False", "VolumesCannotGrow")
         assert "set allowVolumeExpansion of StorageClass zonal to true" in message
         assert "only dynamically provisioned pvc can be resized" in message
-        assert len(server.of("StatefulSet")) == 4
+        assert len(server.of("StatefulSet")) == 3
 
     play(scene)
 
@@ -329,7 +329,8 @@ def test_a_class_that_cannot_grow_is_said() -> None:
 def test_a_pool_that_is_made_again_finds_the_cluster_of_its_volumes() -> None:
     async def scene(operators: Operators, server: FakeApi) -> None:
         await operators.until_rest()
-        for name in [each for each in server.objects if each[0] != "persistentvolumeclaims"]:
+        kept = ("persistentvolumeclaims", "default-pool-key")
+        for name in [each for each in server.objects if not set(each) & set(kept)]:
             server.remove(*name)
         again = pool_body()
         again["metadata"]["uid"] = "u-2"
@@ -443,8 +444,7 @@ def essence(server: FakeApi) -> dict[tuple[str, str, str], Object]:
 
 
 def claims(server: FakeApi) -> list[str]:
-    found = [each["metadata"]["name"] for each in server.of("PersistentVolumeClaim")]
-    return sorted(each for each in found if "supervisor" not in each)
+    return sorted(each["metadata"]["name"] for each in server.of("PersistentVolumeClaim"))
 
 
 @pytest.mark.parametrize("when_scaled, left", [("Retain", 6), ("Delete", 3)])

@@ -14,7 +14,7 @@ from fake_cluster import Operators, pool_body
 from support import virtual_hosts
 
 Scene = Callable[[Operators, FakeApi], Awaitable[None]]
-ALL = {"default-authority", "default-tls", "default-access-keys"}
+ALL = {"default-authority", "default-tls", "default-access-keys", "default-pool-key"}
 
 
 def play(scene: Scene, pool: Object | None = None) -> None:
@@ -148,7 +148,7 @@ def test_a_cluster_without_cert_manager_is_told_of() -> None:
         assert (status, reason) == ("False", "CertManagerMissing")
         assert "install cert-manager" in message
         # The rest of the pool is there; its pods wait for their Secret.
-        assert len(server.of("StatefulSet")) == 4
+        assert len(server.of("StatefulSet")) == 3
 
     tls = {"issuedBy": "CertManager", "issuer": {"name": "inner"}}
     play(scene, pool_body(tls=tls))

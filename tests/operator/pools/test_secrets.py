@@ -28,7 +28,7 @@ Object = dict[str, Any]
 NOW = 1_795_000_000.0
 HOUR = 3_600.0
 POOL = a_pool(replace(SETTINGS, secret_spread_seconds=HOUR))
-AUTHORITY, TLS, KEYS = own_secret_names("default")
+AUTHORITY, TLS, KEYS, POOL_KEY = own_secret_names("default")
 
 
 class Kubernetes:
@@ -60,22 +60,22 @@ def kubernetes() -> Kubernetes:
     return made
 
 
-def test_a_new_pool_gets_all_three_and_then_nothing_more(kubernetes: Kubernetes) -> None:
-    assert set(kubernetes.secrets) == {AUTHORITY, TLS, KEYS}
+def test_a_new_pool_gets_all_four_and_then_nothing_more(kubernetes: Kubernetes) -> None:
+    assert set(kubernetes.secrets) == {AUTHORITY, TLS, KEYS, POOL_KEY}
     assert set(kubernetes.data(TLS)) == {"tls.crt", "tls.key", "ca.crt"}
 
     assert kubernetes.reconcile(NOW + 60) == SecretsPlan()
     assert kubernetes.reconcile(NOW + 59 * 24 * HOUR) == SecretsPlan()
 
 
-@pytest.mark.parametrize("stop_after", range(3))
+@pytest.mark.parametrize("stop_after", range(4))
 def test_an_operator_that_is_killed_between_writes_arrives(stop_after: int) -> None:
     kubernetes = Kubernetes()
     kubernetes.reconcile(NOW, stop_after)
 
     kubernetes.reconcile(NOW + 1)
 
-    assert set(kubernetes.secrets) == {AUTHORITY, TLS, KEYS}
+    assert set(kubernetes.secrets) == {AUTHORITY, TLS, KEYS, POOL_KEY}
     assert kubernetes.reconcile(NOW + 2).actions == ()
 
 
@@ -148,7 +148,7 @@ def test_a_foreign_secret_is_left_alone(name: str) -> None:
     plan = kubernetes.reconcile(NOW)
 
     assert [each.reason for each in plan.waiting] == ["SecretTaken"]
-    assert set(kubernetes.secrets) == {name, KEYS}
+    assert set(kubernetes.secrets) == {name, KEYS, POOL_KEY}
 
 
 def test_a_renewal_changes_the_certificate_and_not_whom_pods_trust(kubernetes: Kubernetes) -> None:
@@ -213,7 +213,7 @@ def test_with_cert_manager_there_is_a_certificate_and_no_key_of_ours() -> None:
     (waiting,) = plan.waiting
     assert waiting.reason == "CertificateAwaited"
     (made,) = [each.body for each in plan.actions if each.body["kind"] == "Certificate"]
-    assert set(kubernetes.secrets) == {KEYS}
+    assert set(kubernetes.secrets) == {KEYS, POOL_KEY}
     assert made["spec"]["secretName"] == TLS
     assert made["spec"]["issuerRef"] == {"name": "inner"}
     assert (made["spec"]["duration"], made["spec"]["renewBefore"]) == ("720h0m0s", "240h0m0s")
@@ -251,19 +251,19 @@ def test_a_certificate_for_clients_that_is_not_there_is_said() -> None:
 
 def test_what_is_looked_at_is_what_a_pool_has_and_names() -> None:
     body = copy.deepcopy(BODY)
-    assert secret_names(body) == (AUTHORITY, TLS, KEYS)
+    assert secret_names(body) == (AUTHORITY, TLS, KEYS, POOL_KEY)
     body["spec"]["gateway"]["tlsSecretName"] = TLS
-    assert secret_names(body) == (AUTHORITY, TLS, KEYS)
+    assert secret_names(body) == (AUTHORITY, TLS, KEYS, POOL_KEY)
     body["spec"]["gateway"]["tlsSecretName"] = "public"
-    assert secret_names(body) == (AUTHORITY, TLS, KEYS, "public")
+    assert secret_names(body) == (AUTHORITY, TLS, KEYS, POOL_KEY, "public")
 
 
-def test_without_tls_there_are_access_keys_alone() -> None:
+def test_without_tls_there_are_keys_alone() -> None:
     kubernetes = Kubernetes()
 
     kubernetes.reconcile(NOW, pool=a_pool(tls={"issuedBy": "None"}))
 
-    assert set(kubernetes.secrets) == {KEYS}
+    assert set(kubernetes.secrets) == {KEYS, POOL_KEY}
 
 
 def test_no_secret_is_in_what_is_said(kubernetes: Kubernetes) -> None:

@@ -167,7 +167,7 @@ def test_a_volume_that_is_replaced_is_said() -> None:
     [
         ({"gateways": 0}, "0 of 2 gateways serve", "False"),
         ({"gateways": 1}, "1 of 2 gateways serve", "True"),
-        ({"nodes": None}, "default-supervisor-0 does not answer", "True"),
+        ({"nodes": None}, "no supervisor answers", "True"),
         ({"nodes": ()}, "has heard no storage pod of zone zone-1", "True"),
         ({"linked_gateways": 1}, "1 of 2 gateways have found", "True"),
     ],

@@ -107,7 +107,7 @@ def test_who_may_be_no_longer_the_one_asks_for_nothing_but_facts() -> None:
 
 
 def pod(**status: Any) -> dict[str, Any]:
-    metadata = {"namespace": "ours", "labels": {"stator.dev/pool": "one"}}
+    metadata = {"name": "pod", "namespace": "ours", "labels": {"stator.dev/pool": "one"}}
     return {"metadata": metadata, "status": status}
 
 

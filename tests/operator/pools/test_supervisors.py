@@ -1,12 +1,17 @@
-"""The supervisor gets another volume, like a storage pod, while pods can tell what was on it."""
+"""A supervisor's volume goes when its record has moved, and is replaced if it is lost before."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
 from sample_pool import a_pool, observed, with_claim, with_node, with_pod
-from stator_operator.pools.actions import Action, Apply, DeleteClaim, Reason, RestartPod
-from stator_operator.pools.observation import ObservedClaim, ObservedPod, ObservedPool
+from stator_operator.pools.actions import Action, Apply, DeleteClaim, DeleteSet, Reason, RestartPod
+from stator_operator.pools.observation import (
+    ObservedClaim,
+    ObservedPod,
+    ObservedPool,
+    ObservedSupervisors,
+)
 from stator_operator.pools.plan import plan
 
 POOL = a_pool()
@@ -24,7 +29,14 @@ def doings(world: ObservedPool) -> list[Action]:
 def steered(world: ObservedPool | None = None, **pod: object) -> ObservedPool:
     """A pool with its supervisor, changed like this."""
     world = observed(POOL) if world is None else world
-    return replace(world, supervisor_pod=replace(STEERING, **pod), supervisor_claim=CLAIM)
+    found = ObservedSupervisors(
+        set_uid="set", pod_with_volume=replace(STEERING, **pod), claim=CLAIM
+    )
+    return replace(world, supervisors=found)
+
+
+def with_supervisors(world: ObservedPool, **changes: object) -> ObservedPool:
+    return replace(world, supervisors=replace(world.supervisors, **changes))
 
 
 def lost(
@@ -51,11 +63,10 @@ def test_a_supervisor_that_only_does_not_run_keeps_its_volume() -> None:
 
 def test_a_person_asks_for_it_or_deletes_its_claim() -> None:
     assert doings(steered(is_to_be_replaced=True)) == [DELETED, replace(ENDED, at_once=False)]
-    ending = replace(steered(), supervisor_claim=replace(CLAIM, is_ending=True))
+    ending = with_supervisors(steered(), claim=replace(CLAIM, is_ending=True))
     assert doings(ending) == [replace(ENDED, at_once=False)]
-    assert ending.supervisor_pod is not None
-    gone = replace(ending.supervisor_pod, is_ending=True)
-    assert doings(replace(ending, supervisor_pod=gone)) == []
+    gone = replace(STEERING, is_ending=True)
+    assert doings(with_supervisors(ending, pod_with_volume=gone)) == []
 
 
 def test_it_goes_first_where_a_storage_pod_was_lost_on_the_same_machine() -> None:
@@ -94,3 +105,44 @@ def test_one_in_maintenance_is_left_alone() -> None:
 
     assert doings(kept) == []
     assert [each.reason for each in plan(POOL, kept).waiting] == [Reason.MAINTENANCE]
+
+
+NEW = ObservedPod("default-supervisor-x", "new", "", is_ready=True, is_updated=False)
+REMOVED = [DeleteSet("default-supervisor", "set"), DELETED]
+
+
+def replicas(world: ObservedPool, pool=POOL) -> dict[str, int]:
+    """Of the supervisors' workloads that are applied, by kind."""
+    bodies = [each.body for each in plan(pool, world).actions if isinstance(each, Apply)]
+    return {
+        each["kind"]: each["spec"]["replicas"]
+        for each in bodies
+        if each["metadata"]["name"] == "default-supervisor" and "replicas" in each["spec"]
+    }
+
+
+def test_no_empty_supervisor_runs_beside_a_record_that_has_not_moved() -> None:
+    for world in (steered(), with_supervisors(steered(), epoch=0), lost()):
+        assert replicas(world) == {"StatefulSet": 1}
+    assert replicas(with_supervisors(steered(), set_uid=None)) == {"StatefulSet": 1}
+
+
+def test_the_volume_goes_only_with_an_epoch_and_another_supervisor_that_is_ready() -> None:
+    moved = with_supervisors(steered(), epoch=1, has_deployment=True, pods=(NEW,))
+    assert (doings(moved), replicas(moved)) == (REMOVED, {"Deployment": 2})
+
+    for lacking in ({"epoch": None}, {"pods": ()}, {"pods": (replace(NEW, is_ready=False),)}):
+        world = with_supervisors(moved, **lacking)
+        assert (doings(world), replicas(world)) == ([], {"Deployment": 2, "StatefulSet": 1})
+        assert replicas(world, a_pool(suspend=True)) == {"Deployment": 0, "StatefulSet": 0}
+
+
+def test_a_machine_that_is_lost_after_the_move_does_not_hold_the_claim() -> None:
+    moved = with_supervisors(lost(5.0), epoch=2, has_deployment=True, pods=(NEW,))
+    assert doings(moved) == [*REMOVED, ENDED]
+
+
+def test_a_supervisor_without_a_volume_is_replaced_on_request() -> None:
+    asked = (replace(NEW, is_to_be_replaced=True),)
+    world = with_supervisors(observed(POOL), has_deployment=True, pods=asked)
+    assert doings(world) == [RestartPod(NEW.name, NEW.uid)]
