@@ -83,13 +83,17 @@ HARMLESS |= {
     for rule in RESTORE.spec.rules[:3]
 }
 HARMLESS["command stator archive restore word 1: nargs"] = "only --all goes without it"
+HARMLESS["chart values.operator: default"] = "a second operator waits for the Lease"
 
 
 def test_nothing_that_a_release_offered_is_gone_or_narrower():
     assert RELEASES
     today, found = surface.of(None), {}
     for release in RELEASES:
-        found |= narrowings(json.loads((HERE / release / "surface.json").read_text()), today)
+        offered = json.loads((HERE / release / "surface.json").read_text())
+        found |= narrowings(offered, today)
+        operator = offered["chart values.operator"]["default"] | {"replicas": 2}
+        assert operator.items() <= today["chart values.operator"]["default"].items()
 
     assert {what: how for what, how in found.items() if what not in HARMLESS} == {}
     assert set(HARMLESS) <= set(found), "an excuse that is no longer needed"
