@@ -86,7 +86,8 @@ def set_keys(stator, *keys):
 def kind_of(request):
     """Such as `PUT changes`."""
     parts = re.findall(
-        r"/(data|changes|bases|slices|pins|lines|claims)/", request.target + request.deletes
+        r"/(data|changes|bases|slices|pins|lines|claims|records|watermarks)/",
+        request.target + request.deletes,
     )
     verb = "LIST" if "list-type" in request.target else request.method
     return f"{'DELETE' if request.deletes else verb} {parts[-1] if parts else 'probe'}"
@@ -113,9 +114,8 @@ class Mortal(Archived):
                 return HANG_UP
             if death in self.deaths or (request.status and request.method == "GET"):
                 return None
-            if (
-                "claims" in death[0]
-            ):  # tests/node/features/backups/archive/test_crashes.py has those.
+            # Those have their tests in virtual time, in tests/node/features/backups/archive.
+            if death[0].endswith(("claims", "records", "watermarks")):
                 return None
             self.deaths.add(death)
             process.kill()
