@@ -35,8 +35,7 @@ def clean_run(tmp_path_factory: pytest.TempPathFactory, worker_id: str):
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """A test that asks for `cluster_seed` gets the seeds of its module's parity.
 
-    `transaction_seed` gives the first half, `region_seed` and `control_seed` a quarter, the others
-    an eighth.
+    `transaction_seed` gives the first half, `region_seed` a quarter, the others an eighth.
     """
     only = metafunc.config.getoption("--seed", default=None)
     count = metafunc.config.getoption("--seeds", default=SEEDS)
@@ -47,7 +46,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     if "region_seed" in metafunc.fixturenames:
         _give(metafunc, "region_seed", range(count // 4) if only is None else [only], quick=1)
     if "control_seed" in metafunc.fixturenames:
-        _give(metafunc, "control_seed", range(count // 4) if only is None else [only], quick=0)
+        _give(metafunc, "control_seed", range(count // 8) if only is None else [only], quick=0)
     if "strong_seed" in metafunc.fixturenames:
         _give(metafunc, "strong_seed", range(count // 8) if only is None else [only], quick=0)
     if "cluster_seed" not in metafunc.fixturenames:

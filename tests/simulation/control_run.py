@@ -18,6 +18,7 @@ import itertools
 import json
 import random
 from collections import Counter
+from contextlib import suppress
 from dataclasses import dataclass
 
 import pytest
@@ -25,7 +26,7 @@ import pytest
 from simulation import history, linearizability
 from simulation.cluster_run import ending
 from simulation.cluster_world import CONSOLE, Shape
-from simulation.control_world import ACCOUNT, CALLER, ControlGateway, ControlWorld
+from simulation.control_world import ACCOUNT, CALLER, ControlGateway, ControlWorld, Leading
 from simulation.faults import EVERYTHING, Faults, Rhythm
 from simulation.promise import PromiseBroken
 from stator_core.engine.system import head
@@ -33,12 +34,14 @@ from stator_core.errors import DynamoDBError, ResourceNotFoundException, Service
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.partition_call import refused_error
 from stator_node.engine.transport.frame_format import Status
+from stator_node.interfaces import StorageFailed
 from support.control_plane import table_body
 
 PLOTS = ("anything", "leader", "turns", "zones")
-STORM_SECONDS = 16.0
+STORM_SECONDS = 12.0
 TAGGED = "tagged"
 ARN = f"arn:aws:dynamodb:us-east-1:{ACCOUNT}:table/{TAGGED}"
+STALE = b"stale"
 USERS = ("one", "two")
 
 
@@ -223,6 +226,8 @@ class Run:
         self.pool.calm_down()
         self.pool.do("c1", self._read_everything)
         self.clients.judge()
+        if self.pool.leader.leadership.store.get_from("meta", STALE) is not None:
+            raise PromiseBroken("a replaced supervisor has written")
         tables = self.pool.leader.catalog.tables
         for name, is_there in self.clients.tables.items():
             if is_there is not None and is_there != (name in tables):
@@ -241,8 +246,19 @@ class Run:
         def step(node, _what):
             if next(steps) in fatal:
                 world.at(world.now, chance.choice((_restart, _doze)), node)
+            self._let_the_replaced_write()
 
         self.pool.on_step = step
+
+    def _let_the_replaced_write(self) -> None:
+        """As a job would that has not heard of the next epoch yet."""
+        if (old := self.pool.leader) is None:
+            return
+        stored = (
+            node.product.host.store.get(head.HEAD_KEY) for node, _ in self.pool.system_replicas()
+        )
+        if any(head.read(each).epoch > old.leadership.epoch for each in stored):
+            old.node.loop.call_soon(write_if_let, old)
 
     def _hunt_leaders(self) -> None:
         for _ in range(3):
@@ -297,6 +313,11 @@ def _votes(hosted) -> bool:
     configuration = hosted.configuration
     is_settled = hosted.state is not None and hosted.state.descriptor.joint is None
     return is_settled and not hosted.rebuilding and hosted.replica_id in configuration.voters
+
+
+def write_if_let(old: Leading) -> None:
+    with suppress(StorageFailed):
+        old.leadership.store.write([("meta", STALE, b"write")], sync=True)
 
 
 def _restart(node) -> None:

@@ -158,7 +158,7 @@ class StreamEnd(asyncio.Transport):
 
     def take_end(self) -> None:
         """The other end has closed; no protocol here keeps its half open."""
-        if not self.lost:
+        if not self.lost and self.protocol is not None:  # None: it was given up before it began.
             self.protocol.eof_received()
             self.close()
 

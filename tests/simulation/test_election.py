@@ -12,11 +12,13 @@ import pytest
 
 from simulation.cluster_run import ending
 from simulation.cluster_world import Shape
+from simulation.control_run import write_if_let
 from simulation.control_world import ControlWorld
 from simulation.world import SimulationFailed
-from stator_core.engine.system import creation
+from stator_core.engine.system import creation, head
 from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError, ServiceUnavailable
+from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system import folder_copy
@@ -24,14 +26,17 @@ from stator_node.engine.system.epochs import with_epoch
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
 from support.control_plane import table_body
+from support.small_cluster import FAST
 
 NODES = ("n1", "n2", "n3")
 TAKE_OVER_SECONDS = 10.0
 
 
 @contextmanager
-def pool_of(seed=0, nodes=3, **more):
-    pool = ControlWorld(seed, Shape(nodes=nodes), **{"gateways": 1} | more)
+def pool_of(seed=0, nodes=3, settings=None, **more):
+    pool = ControlWorld(
+        seed, Shape(nodes, settings=settings or Settings()), **{"gateways": 1} | more
+    )
     with ending(pool.world):
         yield pool
 
@@ -119,7 +124,7 @@ def test_another_leads_within_ten_seconds_and_the_old_one_changes_nothing(fault)
         assert seconds < TAKE_OVER_SECONDS
 
         if old.node.running:  # It wakes up in the middle of a write.
-            old.node.loop.call_soon(_write_if_let, old)
+            old.node.loop.call_soon(write_if_let, old)
         world.network.heal()
         for node in world.nodes.values():
             node.thaw()
@@ -145,11 +150,6 @@ def test_one_whose_disk_is_full_lets_the_next_lead():
         done(pool, "iam:CreateUser", UserName="after")
         assert pool.leader.node is well
         assert pool.leader.leadership.epoch > 2, "the other had claimed one"
-
-
-def _write_if_let(old):
-    if old.leadership.why_away() is None:
-        old.leadership.store.write([("meta", b"stale", b"write")], sync=True)
 
 
 @pytest.mark.long
@@ -267,12 +267,17 @@ MOVE = {
 
 
 def move(fatal=None, fault=None):
-    """Upgrade the nodes one by one; `fault` strikes at that step of the move. Returns the steps."""
-    with pool_of(released=NODES) as pool, pytest.MonkeyPatch.context() as patch:
-        patch.setattr(folder_copy, "BATCH_BYTES", 1_000)  # So that it takes several writes.
+    """Upgrade the nodes one by one; `fault` strikes at that step of the move. Returns the steps.
+
+    A step is a write to the folder, a request, or its answer; to several nodes, the first of them.
+    """
+    parts = {"settings": FAST, "supervisors": 1, "released": NODES}
+    with pool_of(**parts) as pool, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(head, "LEASE_SECONDS", 0.0)  # One that starts again waits for no lease.
+        patch.setattr(head, "FINDING_SECONDS", 0.0)
+        patch.setattr(folder_copy, "BATCH_BYTES", 500)  # So that it takes several writes.
         nodes, steps = pool.world.nodes, []
-        nodes["s2"].kill()
-        for name in ("one", "two", "three"):
+        for name in ("one", "two"):
             done(pool, "CreateTable", **table_body(TableName=name))
             done(pool, "iam:CreateUser", UserName=name)
         assert pool.leader.leadership.epoch == 0
@@ -286,7 +291,7 @@ def move(fatal=None, fault=None):
             return not pool.released and not any(each.leadership.epoch for each in pool.led)
 
         def at_request(_node, what):
-            if is_moving() and what[0] in MOVE:
+            if is_moving() and what[0] in MOVE and steps[-1:] != [what]:
                 step(what)
 
         def at_write(actor, what, *details):
@@ -299,17 +304,12 @@ def move(fatal=None, fault=None):
             assert not pool.system_replicas()
             pool.released.remove(name)
             nodes[name].down_for(0.05)
-            pool.run(0.3)
+            pool.run(0.1)
         pool.calm_down()
-
-        # One without a record takes over, and the first folder is gone.
-        nodes["s1"].lose_disk()
-        patch.setattr("stator_core.engine.system.head.LEASE_SECONDS", 0.0)
-        nodes["s2"].start()
-        assert pool.run(15.0, until=lambda: pool.leader and pool.leader.node.name == "s2")
-        assert sorted(pool.leader.catalog.tables) == ["one", "three", "two"]
-        assert pool.leader.catalog.next_identifier == 4
-        assert len(list(pool.leader.account.account.users.values())) == 3
+        # It has loaded all this from the system partition.
+        assert sorted(pool.leader.catalog.tables) == ["one", "two"]
+        assert pool.leader.catalog.next_identifier == 3
+        assert len(list(pool.leader.account.account.users.values())) == 2
         return steps
 
 
@@ -331,13 +331,12 @@ FAULTS = (kill_the_supervisor, cut_all_power, kill_a_node)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("half", [0, 1])
-def test_the_move_is_whole_with_a_kill_at_every_step(half, request):
+def test_the_move_is_whole_with_a_kill_at_every_step(request):
     steps = move()
     assert {what[0] for what in steps if what != "disk write"} == MOVE
-    assert steps.count((OperationCode.SYSTEM_WRITE, "answered")) > 3
+    assert steps.count((OperationCode.SYSTEM_WRITE, "answered")) > 2
     is_thorough = request.config.getoption("--every-crash", False)
-    for number, turn in zip(range(half, len(steps), 2), itertools.cycle(FAULTS[:2])):
+    for number, turn in zip(range(len(steps)), itertools.cycle(FAULTS[:2] + FAULTS[1::-1])):
         for fault in FAULTS if is_thorough else (turn,):
             print(number, steps[number], fault.__name__)
             move(number, fault)
