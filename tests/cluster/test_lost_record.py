@@ -13,7 +13,14 @@ from cluster.load import under_load
 from cluster.separate import ZONES as PLACES
 from cluster.separate import Pods, client_of, create_music, has, put
 from cluster.zones import TABLE, Zones
-from support.blackbox import boto3_client, boto3_streams, surely, wait_for, wait_until_active
+from support.blackbox import (
+    ServerFailed,
+    boto3_client,
+    boto3_streams,
+    surely,
+    wait_for,
+    wait_until_active,
+)
 from support.stream_reader import StreamReader
 
 INDEX = {
@@ -162,6 +169,16 @@ def dropped(client: Any) -> bool | None:
     except client.exceptions.ClientError:
         return None
     return True
+
+
+def test_three_zones_name_the_pool_key_that_they_were_not_given(tmp_path: Path) -> None:
+    (key := tmp_path / "pool-key").write_text("01" * 32)
+    sealed = Zones(tmp_path, f"--pool-key={key}")
+    sealed.start()
+    sealed.create_table()
+    sealed.stop()
+    with pytest.raises(ServerFailed, match="pool key 72cd6e8422c407fb: name its file"):
+        Zones(tmp_path).start()
 
 
 def test_an_old_copy_of_the_control_folder_is_brought_up_to_date(

@@ -91,6 +91,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         parser, topics.MONITORING, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)"
     )
     options.add_encryption_key(parser)
+    options.add_pool_key(parser)
     options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "with --zones 3: ")

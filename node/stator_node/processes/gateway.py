@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
+from functools import partial
 
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster.partition_call import PartitionCalls
@@ -18,7 +19,7 @@ from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.tables.reading import TableReading
 from stator_node.engine.transport.frame_format import Hello
-from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.engine.transport.tls_renewal import renewing
@@ -30,7 +31,7 @@ from stator_node.processes.serving import serving
 from stator_node.processes.tracing import trace_partition_calls
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import GatewaySettings, Seed
+from stator_node.roles.settings import GatewaySettings
 
 
 def run(settings: GatewaySettings) -> int:
@@ -61,10 +62,9 @@ async def _serve(settings: GatewaySettings) -> int:
         streams = StreamOperations(ClusterStreams(view, partition_calls, view), clock)
         return ClusterRouter(view, partition_calls, {**of_control, **streams.operations()})
 
-    def seeds(of: tuple[Seed, ...], joined: Callable[[Hello, Address], None]) -> Seeds:
-        return Seeds(of, hello, joined, links.is_up, lambda: links.tls)
-
-    pods, supervisor = seeds(settings.seeds, view.met), seeds(settings.supervisor, remote.joined)
+    seeds = partial(Seeds, hello=hello, is_linked=links.is_up, tls=lambda: links.tls)
+    pods = seeds(settings.seeds, joined=view.met)
+    supervisor = seeds(settings.supervisor, joined=remote.joined, one_listens=True)
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
     # These outlive the role, whose last audit records still need the cluster.

@@ -32,7 +32,7 @@ from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused, make_private
-from stator_node.engine.storage.pool_key import PoolKey
+from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.old_record import RecordRefused
@@ -85,7 +85,7 @@ async def _serve(settings: LocalSettings) -> int:
         raise CannotStart(str(error)) from error
     try:
         return await _serve_cluster(settings, store, folder, clock, features)
-    except (TlsRefused, RecordRefused) as error:
+    except (TlsRefused, PoolKeyRefused, RecordRefused) as error:
         raise CannotStart(str(error)) from error
     except (Damaged, LogDamaged, ValueError) as error:
         raise CannotStart(f"the control store cannot be read: {error}") from error
@@ -226,8 +226,9 @@ async def _serve_cluster(
     stopped, code = asyncio.Event(), 0
     process.stop_on_signals(stopped)
     around = Surroundings(CONFIGURATION.dead_node_seconds, True, before_move=folder.mark_copy)
-    election = Election(store, PartitionCalls(view, clock, chance.random), PoolKey(), around)
+    calls = PartitionCalls(view, clock, chance.random)
     try:
+        election = Election(store, calls, PoolKey(settings.pool_key), around)
         if leadership := await process.unless(stopped, _start(processes, view, election, clock)):
             code = await _serve_clients(settings, leadership, view, record, lost, features, stopped)
     finally:

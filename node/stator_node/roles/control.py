@@ -80,7 +80,7 @@ class ControlRole(Role):
         self.view = data.view if isinstance(data, ClusterData) else None
         self.clock = clock
         try:
-            self.pool_key = PoolKey(getattr(settings, "pool_key", None))
+            self.pool_key = PoolKey(settings.pool_key)
         except PoolKeyRefused as error:
             raise CannotStart(str(error)) from None
         name = "stator" if isinstance(settings, LocalSettings) else "operator"

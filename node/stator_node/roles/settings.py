@@ -66,6 +66,7 @@ class LocalSettings:
     kms_socket: Path | None = None
     old_kms_socket: Path | None = None
     audit: AuditSettings | None = None
+    pool_key: Path | None = None  # None: the account is not sealed
 
 
 @dataclass(frozen=True, slots=True)

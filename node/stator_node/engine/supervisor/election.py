@@ -81,7 +81,7 @@ class Election:
         self._said: tuple[str, float] = "", 0.0
 
     async def lead(self) -> Leadership:
-        """Raises RecordRefused; and LogDamaged, Damaged or ValueError for what cannot be read."""
+        """Raises RecordRefused, LogDamaged, Damaged, ValueError; and alone PoolKeyRefused."""
         self._began = self._clock.monotonic()
         while True:
             await self._view.poll()
@@ -91,6 +91,8 @@ class Election:
                     leadership.start()
                     return leadership
             except PoolKeyRefused as error:
+                if self._around.is_alone:
+                    raise
                 self._around.on_standby(False)
                 self._say(str(error), at_once=True)
             except (NotYet, StorageFailed) as why:

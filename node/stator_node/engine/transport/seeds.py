@@ -45,11 +45,15 @@ class Seeds:
         joined: Callable[[Hello, Address], None],
         is_linked: Callable[[str], bool],
         tls: Callable[[], ssl.SSLContext | None],
+        *,
+        one_listens: bool = False,
     ) -> None:
         """`seeds`: names with ports. `joined` is called whenever a pod was met.
 
         `is_linked`: it need not be met again. `tls` is asked each time: certificates are renewed.
+        `one_listens`: while one is linked, it is right that the others take no connection.
         """
+        self._one_listens = one_listens
         self._tls = tls
         self._seeds = [Address(host, port) for host, port in seeds]
         self._hello = hello
@@ -93,7 +97,10 @@ class Seeds:
             hello = await shake_hands(address, self._hello, self._tls())
         except ConnectionError as error:
             now = asyncio.get_running_loop().time()
-            self._complaints.absent(name, str(error) or type(error).__name__, now)
+            if self._one_listens and any(map(self._is_linked, self._met.values())):
+                self._complaints.well(name)
+            else:
+                self._complaints.absent(name, str(error) or type(error).__name__, now)
             return False
         except (OSError, FrameRefused) as error:
             self._complaints.say(name, str(error) or type(error).__name__)

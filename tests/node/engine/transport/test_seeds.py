@@ -6,9 +6,11 @@ import asyncio
 
 import pytest
 
+from stator_node.engine.transport import peer_warnings
 from stator_node.engine.transport.frame_format import FrameRefused, Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds, shake_hands
+from support.blackbox import free_port
 from support.frame_peers import CLUSTER, HOST, Pod, hello_of, run
 
 GATEWAY = hello_of("gateway-1", "gateway")
@@ -21,12 +23,29 @@ class Met:
         self.found: list[tuple[str, Address]] = []
         self.linked: set[str] = set()
 
-    def seeds(self, *addresses: Address, hello: Hello = GATEWAY) -> Seeds:
+    def seeds(self, *addresses: Address, hello: Hello = GATEWAY, **more) -> Seeds:
         def joined(found: Hello, address: Address) -> None:
             self.found.append((found.sender_id, address))
 
         names = [(each.host, each.port) for each in addresses]
-        return Seeds(names, hello, joined, self.linked.__contains__, lambda: None)
+        return Seeds(names, hello, joined, self.linked.__contains__, lambda: None, **more)
+
+
+def test_a_supervisor_that_stands_by_is_no_error_while_another_is_linked(caplog, monkeypatch):
+    monkeypatch.setattr(peer_warnings, "ABSENT_SECONDS", 0.0)
+
+    async def body() -> None:
+        met, leader = Met(), Address(HOST, (await Pod("leader").start()).server.port)
+        seeds = met.seeds(leader, Address(HOST, free_port()), one_listens=True)
+        await seeds._meet(leader)
+        met.linked.add("leader")
+        await seeds.look()
+        assert not caplog.records
+        met.linked.clear()
+        await seeds.look()
+        assert [each.levelname for each in caplog.records] == ["ERROR"]
+
+    run(body())
 
 
 def test_every_seed_is_asked_who_is_there() -> None:

@@ -22,6 +22,13 @@ def record_of(operation, body, values="none", outcome=DONE):
     return Recorder({}, values).record(AuditEvent(operation, body, WHO, 1.8e9, "R1"), outcome, "E1")
 
 
+def test_the_restore_of_a_pool_is_a_change_on_record_with_its_source():
+    shown = json.loads(record_of("StatorRestoreAll", {"Owner": "old-pool"}).line)
+
+    assert (shown["managementEvent"], shown["readOnly"]) == (True, False)
+    assert shown["requestParameters"] == {"owner": "old-pool"}
+
+
 def test_the_bytes_of_a_record():
     body = {"TableName": "Music", "Key": {"pk": {"S": "a"}}, "ConsistentRead": True, "New": 1}
 
