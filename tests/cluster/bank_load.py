@@ -11,23 +11,38 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from pathlib import Path
+from typing import Any
 
 from cluster import porcupine_checker
 from simulation import bank
 from simulation.bank import KEYS, Call, Ledger
 from simulation.serializability import write_deeds
+from simulation.workloads import TABLES
 from support.blackbox import Server, wait_for
 from support.faulty_load import OneTryConnection
+from support.table_bodies import attributes, create_body, index, keys
 
 # No Scan: it is many reads at once, and porcupine tries every order of those.
 KINDS = bank.WRITES | bank.READS | {"scan": 0}
 AWAY_SECONDS = 0.1
 
 
+def table_bodies() -> Iterator[dict[str, Any]]:
+    """CreateTable for each table of the bank."""
+    for table in TABLES:
+        yield create_body(
+            TableName=table.name,
+            KeySchema=keys("pk", "sk"),
+            AttributeDefinitions=attributes(**{it.name: "S" for it in table.attribute_definitions}),
+            LocalSecondaryIndexes=[index("local", "pk", "value")] if table.local_indexes else None,
+        )
+
+
 class BankLoad:
     """One history, over all lives of a cluster."""
 
-    def __init__(self) -> None:
+    def __init__(self, key: tuple[str, str] | None = None) -> None:
+        self._key = key
         self.ledger = Ledger(time.monotonic_ns)
         self._lock = threading.Lock()
         self._seeds = itertools.count()
@@ -37,7 +52,7 @@ class BankLoad:
         headers = {"amz-sdk-invocation-id": call.invocation} if call.invocation else {}
         with self._lock:
             began = self.ledger.begin(call)
-        with closing(OneTryConnection(gateway.url)) as connection:
+        with closing(OneTryConnection(gateway.url, self._key)) as connection:
             try:
                 answer = connection.call(call.operation, call.body, **headers)
                 heard = answer.error, answer.body or {}

@@ -9,11 +9,12 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import re
 import select
 import socket
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 
 from cluster.frames import FramePeer
@@ -102,24 +103,76 @@ class Network:
                 near.close()
                 continue
             for source, sink, way in ((near, far, (own, other)), (far, near, (other, own))):
-                threading.Thread(target=self._pump, args=(source, sink, way), daemon=True).start()
+                pumped = source, sink, lambda way=way: way in self._cut, self._closed
+                threading.Thread(target=_pump, args=pumped, daemon=True).start()
 
-    def _pump(self, source: socket.socket, sink: socket.socket, way: tuple[str, str]) -> None:
-        """Carry bytes one way until either end hangs up."""
-        with contextlib.suppress(OSError, ValueError):
-            while not self._closed.is_set():
-                if way in self._cut:
-                    time.sleep(LOOK_SECONDS)
-                    continue
-                if not select.select([source], [], [], 0.1)[0]:
-                    continue
-                piece = source.recv(PIECE_BYTES)
-                if not piece:
-                    break
-                while way in self._cut and not self._closed.is_set():
-                    time.sleep(LOOK_SECONDS)
-                sink.sendall(piece)
-        for end in (source, sink):
-            with contextlib.suppress(OSError):
-                end.shutdown(socket.SHUT_RDWR)
-            end.close()
+
+class ProcessWires:
+    """A forwarder before each node, which can cut off one process. `ports` lead to the nodes.
+
+    It knows a process by the id in the name that it gives in its HELLO.
+    """
+
+    def __init__(self, node_ports: Iterable[int]) -> None:
+        self._cut: set[int] = set()
+        self._closed = threading.Event()
+        self._listeners = {port: socket.create_server(("127.0.0.1", 0)) for port in node_ports}
+        self.ports = [each.getsockname()[1] for each in self._listeners.values()]
+        for each in self._listeners.items():
+            threading.Thread(target=self._accept, args=each, daemon=True).start()
+
+    def close(self) -> None:
+        self._closed.set()
+        for listener in self._listeners.values():
+            listener.close()
+
+    @contextmanager
+    def cut(self, pid: int) -> Iterator[None]:
+        self._cut.add(pid)
+        try:
+            yield
+        finally:
+            self._cut.discard(pid)
+
+    def _accept(self, port: int, listener: socket.socket) -> None:
+        with contextlib.suppress(OSError):  # It is closed.
+            while True:
+                near, _ = listener.accept()
+                threading.Thread(target=self._forward, args=(near, port), daemon=True).start()
+
+    def _forward(self, near: socket.socket, port: int) -> None:
+        try:
+            hello = near.recv(PIECE_BYTES, socket.MSG_PEEK)
+            far = socket.create_connection(("127.0.0.1", port))
+        except OSError:
+            near.close()
+            return
+        named = re.search(re.escape(socket.gethostname().encode()) + rb"-(\d+)", hello)
+        is_cut = lambda: named is not None and int(named[1]) in self._cut
+        for end in (near, far):
+            end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        threading.Thread(target=_pump, args=(far, near, is_cut, self._closed), daemon=True).start()
+        _pump(near, far, is_cut, self._closed)
+
+
+def _pump(
+    source: socket.socket, sink: socket.socket, is_cut: Callable[[], bool], closed: threading.Event
+) -> None:
+    """Carry bytes one way until either end hangs up."""
+    with contextlib.suppress(OSError, ValueError):
+        while not closed.is_set():
+            if is_cut():
+                time.sleep(LOOK_SECONDS)
+                continue
+            if not select.select([source], [], [], 0.1)[0]:
+                continue
+            piece = source.recv(PIECE_BYTES)
+            if not piece:
+                break
+            while is_cut() and not closed.is_set():
+                time.sleep(LOOK_SECONDS)
+            sink.sendall(piece)
+    for end in (source, sink):
+        with contextlib.suppress(OSError):
+            end.shutdown(socket.SHUT_RDWR)
+        end.close()

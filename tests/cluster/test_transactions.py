@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import pytest
 
-from cluster.bank_load import BankLoad
+from cluster.bank_load import BankLoad, table_bodies
 from cluster.copies import assert_copies_agree
 from cluster.network import Network
 from cluster.separate import Process
@@ -58,24 +58,11 @@ def opened(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bank]:
 
 
 def create_tables(zones: Zones) -> None:
-    def keyed(sort_key: str) -> list[dict[str, str]]:
-        pairs = ("pk", "HASH"), (sort_key, "RANGE")
-        return [{"AttributeName": name, "KeyType": kind} for name, kind in pairs]
-
-    index = {"IndexName": "local", "KeySchema": keyed("value")}
-    indexed = {"LocalSecondaryIndexes": [index | {"Projection": {"ProjectionType": "ALL"}}]}
     with closing(boto3_client(zones.url)) as client:
-        for table in TABLES:
-            names = [each.name for each in table.attribute_definitions]
-            client.create_table(
-                TableName=table.name,
-                KeySchema=keyed("sk"),
-                AttributeDefinitions=[{"AttributeName": n, "AttributeType": "S"} for n in names],
-                BillingMode="PAY_PER_REQUEST",
-                **(indexed if table.local_indexes else {}),
-            )
-            wait_until_active(client, table.name)
-            zones.ask("split", table.name, "--at", f"{2**63:x}")
+        for body in table_bodies():
+            client.create_table(**body)
+            wait_until_active(client, body["TableName"])
+            zones.ask("split", body["TableName"], "--at", f"{2**63:x}")
     assert len(zones.wait_until_whole()["partitions"]) == 4
 
 

@@ -59,6 +59,8 @@ class ServerFailed(Exception):
 class Server:
     """One server process. `port` is known once `start` has returned."""
 
+    ready_seconds = READY_SECONDS
+
     def __init__(self, command: Sequence[str], folder: Path, port: int | None = None) -> None:
         self.command = list(command)
         self.folder = folder
@@ -88,7 +90,7 @@ class Server:
                 cwd=self.folder,
                 env={**os.environ, **self.environment},
             )
-        deadline = time.monotonic() + READY_SECONDS
+        deadline = time.monotonic() + self.ready_seconds
         while time.monotonic() < deadline:
             if self.process.poll() is not None:
                 code = self.process.returncode
@@ -98,7 +100,7 @@ class Server:
                 return self
             time.sleep(0.02)
         self.kill()
-        raise ServerFailed(f"not ready in {READY_SECONDS} s:\n{self.written}")
+        raise ServerFailed(f"not ready in {self.ready_seconds} s:\n{self.written}")
 
     def is_ready(self) -> bool:
         """Whether it takes connections on the port that it was given."""
@@ -205,7 +207,7 @@ class Answer:
 class Connection:
     """One keep-alive connection that sends requests no SDK has looked at.
 
-    With `key`, an id and its secret, `call` signs what brings no headers of its own.
+    With `key`, an id and its secret, `call` signs what brings no headers of its own but an SDK's.
     """
 
     def __init__(self, url: str, key: tuple[str, str] | None = None) -> None:
@@ -217,7 +219,7 @@ class Connection:
         """Send `body` (bytes as they are, anything else as JSON) as this operation."""
         text = body if isinstance(body, bytes) else json.dumps(body).encode()
         sent = standard_headers(operation) | headers
-        if self.signer and not headers:
+        if self.signer and headers.keys() <= {"amz-sdk-invocation-id"}:
             request = AWSRequest("POST", f"http://{self.address}/", sent, text)
             self.signer.add_auth(request)
             sent = dict(request.headers)
