@@ -14,6 +14,7 @@ from typing import Any
 import orjson
 
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.system.epochs import with_epoch
 from stator_node.engine.transport.frame_format import (
     ANSWER_HEADER,
     FRAME_HEADER,
@@ -60,11 +61,19 @@ class FramePeer:
         self.send(operation, body, partition_id, flags)
         return self.answer()
 
+    def command(
+        self, epoch: int, operation: OperationCode, body: Any, partition_id: int = 0
+    ) -> FrameAnswer:
+        """What only a supervisor may ask. Those of the releases have epoch 0."""
+        if epoch:
+            body = with_epoch(epoch, operation, orjson.dumps(body))
+        return self.ask(OperationCode.WITH_EPOCH if epoch else operation, body, partition_id)
+
     def send(
         self, operation: OperationCode, body: Any, partition_id: int = 0, flags: int = 0
     ) -> None:
         header = REQUEST_HEADER.pack(next(self._numbers), partition_id, flags, operation)
-        self._send(Kind.REQUEST, header, orjson.dumps(body))
+        self._send(Kind.REQUEST, header, body if type(body) is bytes else orjson.dumps(body))
 
     def answer(self) -> FrameAnswer:
         """The next answer that comes."""

@@ -86,7 +86,7 @@ class Network:
                 for other, known in self._places.items()
             }
             with FramePeer(cluster, place) as peer:
-                assert peer.ask(OperationCode.JOIN, members).status is Status.RESULT
+                assert peer.ask(OperationCode.TELL_ADDRESSES, members).status is Status.RESULT
 
     # Forwarding.
 

@@ -232,6 +232,17 @@ class Pool(Replicated):
             self.pods.start_node(zone, *keys, awaited="/started")
         self.steering.log = self.pods.start_supervisor("--tables-by-operator", *options).log
         self.server = self.pods.start_gateway()
+        if release is None:
+            self.wait_for_the_move()
+
+    def wait_for_the_move(self):
+        """Of the record into the system partition. Meanwhile the supervisor does not listen."""
+
+        def look():
+            with contextlib.suppress(NotDone):
+                return self.steering.status()["epoch"] or None
+
+        wait_for(look, "the record has moved", HEAL_SECONDS)
 
     def node_folder(self, zone):
         return self.data / zone

@@ -78,9 +78,10 @@ def _scrub_and_fail_to_merge(cluster, table):
     leader = next(n for n in cluster.steering.status()["nodes"] if n["node_id"] == right["leader"])
     place = cluster_file.Place(leader["node_id"], "127.0.0.1", _port(leader))
     freeze = {"left": [left["partition_id"], left["range_epoch"]]}
+    epoch = cluster.steering.status().get("epoch", 0)
     with FramePeer(cluster_file.read(cluster.steering.data / "control"), place) as peer:
         for operation, body in ((OperationCode.SCRUB, {}), (OperationCode.FREEZE, freeze)):
-            answer = peer.ask(operation, body, right["partition_id"])
+            answer = peer.command(epoch, operation, body, right["partition_id"])
             assert answer.status is Status.RESULT, answer
     story.wait_until(
         lambda: cluster.steering.partitions(table)[0]["range_epoch"] > left["range_epoch"],

@@ -68,7 +68,7 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
             if release == FIRST:
                 assert_no_transactions(pool, new)
 
-            upgrade(pool, pool.pods.nodes[third])
+            upgrade(pool, pool.pods.nodes[third], is_last=True)
             if release == FIRST:
                 assert_transaction_commits(gateways)
             assert_both_serve(pool, gateways, "2", 50)
@@ -89,10 +89,12 @@ def make_table(pool, name):
     story.wait_until_done(pool.server, [name])
 
 
-def upgrade(pool, process):
+def upgrade(pool, process, *, is_last=False):
     assert process.stop() == 0 and "Traceback" not in process.written, process.written
     process.environment = pool.environment(None)
     process.start()
+    if is_last:
+        pool.wait_for_the_move()
     pool.steering.wait_until_whole()
 
 
