@@ -1,8 +1,8 @@
 """Traces partition calls: a span for each try, and an announcement to the node that is called.
 
-That word is a request of its own, TRACE, sent just before the try on the same connection. It is
-for partition 0, which nobody holds, so a node that is older or does not trace says "unavailable"
-and does nothing. Invariant: the try itself has the same bytes as one that is not traced.
+That word is a request of its own, TRACE, sent just before the try on the same connection. A node
+that does not trace says "unavailable" and does nothing; so does a release, which holds no partition
+0. Invariant: the try itself has the same bytes as one that is not traced.
 """
 
 from __future__ import annotations

@@ -16,7 +16,6 @@ from pathlib import Path
 
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.members import ClusterMembers
-from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.feeds import tombstone_sweep
@@ -166,7 +165,6 @@ def build(
     requests.register(range_requests.handlers(host))
     items.register(system_requests.kinds(clock))
     host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
-    requests.reserve(OperationCode.TRACE)  # `traced_requests.py` takes it, where it is on.
     links.own = requests.own
     if isinstance(clock, MovableClock):
         clock.on_moved = expiries.wake

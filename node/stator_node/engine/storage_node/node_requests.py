@@ -69,6 +69,8 @@ class NodeRequests:
                 OperationCode.WITH_EPOCH: self._with_epoch,
                 OperationCode.PROPOSE_SYSTEM: self._epochs.propose,
                 OperationCode.MOVE_CLOCK: self._move_clock,
+                # `traced_requests.py` takes it before, where tracing is on.
+                OperationCode.TRACE: lambda request: request.answer(Status.UNAVAILABLE, b""),
             }
         )
 
@@ -76,10 +78,6 @@ class NodeRequests:
         """Have requests with these codes answered. Raises ValueError if one is taken."""
         self._items.claim(handlers)
         self._handlers.update(handlers)
-
-    def reserve(self, code: int) -> None:
-        """The same for one that is answered before it gets here."""
-        self._items.claim((code,))
 
     def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
         self._host.raft_received(sender, partition_id, message)

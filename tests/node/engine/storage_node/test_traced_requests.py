@@ -14,6 +14,7 @@ from stator_core.errors import (
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.traced_call import ANNOUNCEMENT
 from stator_node.engine.transport.frame_format import Status
+from stator_node.pending import wait
 from stator_node.telemetry.log_lines import WithTraceIds
 from support.traced_cluster import Traced, written
 from support.traces import CLIENT_SPAN
@@ -106,3 +107,11 @@ async def test_an_announcement_counts_only_for_the_next_request_and_only_if_it_f
     assert await traces(fitting) == await traces(fitting + b"of a later release") == 1
     for other in (of(2, OperationCode.GET_ITEM), of(1, OperationCode.SCAN), fitting[:-1], b""):
         assert await traces(other) == 0
+
+
+@on_two_tables
+async def test_an_announcement_to_a_pod_that_does_not_trace_reaches_no_partition(cluster, caplog):
+    for pod in cluster.pods:
+        asked = cluster.links.request(pod.node_id, 0, OperationCode.TRACE, 0, b"", 1.0)
+        assert (await wait(asked)).status is Status.UNAVAILABLE
+    assert "failed" not in caplog.text
