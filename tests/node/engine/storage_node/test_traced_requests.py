@@ -112,6 +112,7 @@ async def test_an_announcement_counts_only_for_the_next_request_and_only_if_it_f
 @on_two_tables
 async def test_an_announcement_to_a_pod_that_does_not_trace_reaches_no_partition(cluster, caplog):
     for pod in cluster.pods:
-        asked = cluster.links.request(pod.node_id, 0, OperationCode.TRACE, 0, b"", 1.0)
+        # To a partition that it holds, as it does the system partition in a real cluster.
+        asked = cluster.links.request(pod.node_id, 1, OperationCode.TRACE, 0, b"", 1.0)
         assert (await wait(asked)).status is Status.UNAVAILABLE
     assert "failed" not in caplog.text
