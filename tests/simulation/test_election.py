@@ -365,3 +365,28 @@ def test_an_empty_supervisor_waits_for_the_one_that_began_to_move_its_record():
         assert {of.partition_id for _, of in pool.hosted()} == {SYSTEM_PARTITION}
         nodes["s1"].start()
         assert done(pool, "iam:GetUser", UserName="kept")
+
+
+@pytest.mark.long
+def test_an_empty_supervisor_waits_for_one_that_it_has_seen_serve_from_its_folder():
+    with pool_of(released=NODES) as pool:
+        nodes = pool.world.nodes
+        nodes["s2"].kill()
+        done(pool, "iam:CreateUser", UserName="kept")
+        nodes["s1"].kill()
+        pool.released.clear()
+        for name in NODES:
+            nodes[name].down_for(0.05)
+
+        async def steer_as_a_release(gateway):
+            for _ in range(32):
+                gateway.view.links.request("n1.1", 0, OperationCode.CLAIM_UNITS, 0, b"true", 1.0)
+                await asyncio.sleep(0.25)
+
+        pool.world.after(4.0, nodes["s2"].start)
+        for _ in range(2):
+            pool.do("c1", steer_as_a_release)
+        pool.run(12.0)
+        assert not pool.system_replicas()
+        nodes["s1"].start()
+        assert done(pool, "iam:GetUser", UserName="kept")

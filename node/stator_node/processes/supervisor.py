@@ -35,6 +35,7 @@ from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.engine.transport.tls_renewal import renewing
 from stator_node.health import Health
 from stator_node.interfaces import DiskStore, StorageFailed
+from stator_node.memory import MemoryItemStore
 from stator_node.printing import announce, host_and_port
 from stator_node.processes import cluster_file, process
 from stator_node.processes.cluster_file import ClusterFile, Place
@@ -124,6 +125,7 @@ class _Supervising:
             on_standby=self._on_standby,
         )
         calls = PartitionCalls(view, clock, chance.random)
+        self._load_code(view)
         election = Election(self._store, calls, self._pool_key, around)
         looking, renewals = asyncio.create_task(pods.run()), renewing(settings.tls, links)
         try:
@@ -135,6 +137,11 @@ class _Supervising:
         finally:
             looking.cancel()
             links.close()
+
+    def _load_code(self, view: ClusterView) -> None:
+        """Make a role that never starts. Its imports would else stall a new leader for seconds."""
+        parts = Features(), Leadership(MemoryItemStore()), view, Configuration(), SystemClock()
+        cluster_control(self._settings, *parts)
 
     async def _lead(self, leadership: Leadership, view: ClusterView) -> None:
         settings, self._stands_by, self._has_led = self._settings, False, True

@@ -19,13 +19,12 @@ from stator_core.engine.system.creation import Acceptor, Ballot
 from stator_core.model.formats import log_format
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.system.epochs import ENVELOPE
+from stator_node.engine.system.epochs import ENVELOPE, STEERED_SECONDS
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import OwnRequest, Request
 
 VERSION: Final = 1
 SUPERVISORS_KEY: Final = b"supervisors"
-STEERED_SECONDS: Final = 5.0  # a supervisor asks for units four times a second
 
 
 class EpochRequests:

@@ -25,7 +25,7 @@ from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.old_record import NotYet, RecordRefused
 from stator_node.engine.system import folder_copy
 from stator_node.engine.system.client import StoreAway, SystemClient
-from stator_node.engine.system.epochs import SupervisorLinks
+from stator_node.engine.system.epochs import STEERED_SECONDS, SupervisorLinks
 from stator_node.engine.system.folder_copy import FolderCopy, FolderState
 from stator_node.engine.system.leadership import Leadership, ReplicatedLeadership
 from stator_node.engine.system.replicated_store import ReplicatedStore
@@ -73,7 +73,7 @@ class Election:
         self._pool_key = pool_key
         self._around = around
         self._name = self._view.links.hello.sender_id
-        self._began = self._rests_until = 0.0
+        self._began = self._rests_until = self._awaited_until = 0.0
         self._created_at = -ELECTING_SECONDS
         self._opened: int | None = None  # the revision of the account that the pool key opens
         self._renewals: int | None = None  # of the lease, at the last look
@@ -179,6 +179,7 @@ class Election:
             raise NotYet(f"no node that answers knows of the system partition; {self._silent()}")
         if not old_record.is_there(self._folder):
             self._began_empty = True
+            self._await_record_elsewhere()
             await old_record.rebuild(
                 self._folder, view, self._waited(), self._around.lost_seconds, self._unanswered()
             )
@@ -193,6 +194,15 @@ class Election:
             raise NotYet(self._silent())
         logger.info("the record stays in the folder until all nodes answer and can hold it")
         return Leadership(self._folder, lambda: self._can_move() or self._is_begun())
+
+    def _await_record_elsewhere(self) -> None:
+        """A rebuilt record must not take the place of one that still exists. Raises NotYet."""
+        reports = (node.report.get(SUPERVISORS, {}) for node in self._view.fresh())
+        is_steered, now = any(each.get("is_steered") for each in reports), self._clock.monotonic()
+        if is_steered and self._waited() > STEERED_SECONDS:  # Not by this one's predecessor.
+            self._awaited_until = now + self._around.lost_seconds
+        if is_steered or now < self._awaited_until:
+            raise NotYet("another supervisor has the record in its folder, and is waited for")
 
     def _is_begun(self) -> bool:
         accepted = creation.latest(first_replicas.reported(self._view).values())

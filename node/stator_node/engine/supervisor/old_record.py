@@ -13,7 +13,7 @@ from stator_core.engine.partitions import catalog_rebuilding
 from stator_core.engine.partitions.catalog_rebuilding import CollectedReports, ReplicaEvidence
 from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_node.engine.cluster.reports import ReportedReplica
-from stator_node.engine.cluster.view import SUPERVISORS, ClusterView, NodeView
+from stator_node.engine.cluster.view import ClusterView, NodeView
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.record import SupervisorRecord
@@ -70,8 +70,6 @@ async def rebuild(
 ) -> None:
     """Fill an empty folder in one batch, unless the cluster is new. Raises NotYet."""
     fresh = view.fresh()
-    if any(node.report.get(SUPERVISORS, {}).get("is_steered") for node in fresh):
-        raise NotYet("another supervisor leads, whose record is still in its folder")
     collected = CollectedReports(
         zones={node.node_id: node.zone for node in view.nodes.values()},
         listed=frozenset(each for node in fresh for each in node.members),

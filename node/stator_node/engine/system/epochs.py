@@ -17,6 +17,8 @@ from stator_node.engine.transport.links import NOT_SENT, Answered, Links
 from stator_node.pending import Tasks
 
 ENVELOPE: Final = Struct(">QB")
+# So long after a request for units without an epoch, a node reports that such a supervisor runs.
+STEERED_SECONDS: Final = 5.0
 # These follow from no record, and must go on while the control store is away.
 _AT_ONCE: Final[frozenset[int]] = frozenset(
     (OperationCode.JOIN, OperationCode.USAGE, OperationCode.CLAIM_UNITS, OperationCode.SHARE_UNITS)
