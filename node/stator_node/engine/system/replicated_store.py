@@ -76,6 +76,7 @@ class ReplicatedStore:
         self.synced_writes = 0
         self.has_minutes = asyncio.Event()
         self.get: Callable[[bytes], bytes | None] = copy.get
+        self.scratch_cipher = getattr(copy, "scratch_cipher", None)  # of an encrypted folder
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
         return self._copy.get_from(family, key)

@@ -33,6 +33,7 @@ from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import as_pending, wait
 from support import virtual_hosts
+from support.encrypted_stores import Encryption
 from support.memory_store import MemoryStore
 from support.scripted_links import LoopClock
 from support.small_cluster import CALLER, CLUSTER, Pod
@@ -140,6 +141,14 @@ def test_a_write_that_no_frame_could_carry_is_refused_and_holds_up_no_other():
         put(leadership, b"small")
         await leadership.confirm()
         assert leadership.store.get_from("meta", b"huge") is None
+
+    story(tell)
+
+
+def test_an_encrypted_folder_keeps_its_cipher_for_the_scratch_files_of_restores():
+    async def tell(nodes):
+        folder = Encryption()(MemoryItemStore())
+        assert (await nodes.lead(folder)).store.scratch_cipher is folder.scratch_cipher
 
     story(tell)
 
