@@ -50,7 +50,8 @@ def why_not_served(found: Object | None) -> str | None:
     """Why the API server does not serve a definition; None: it does."""
     if found is None:
         return "somebody has deleted it"
-    conditions = {each["type"]: each for each in found.get("status", {}).get("conditions", ())}
+    listed = found.get("status", {}).get("conditions") or ()  # null in one that was just made
+    conditions = {each["type"]: each for each in listed}
     for wanted in ("NamesAccepted", "Established"):
         condition = conditions.get(wanted)
         if condition is None or condition["status"] != "True":

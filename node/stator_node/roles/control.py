@@ -75,7 +75,7 @@ class ControlRole(Role):
         self.life = life
         self.data = data
         self.leadership = (
-            Leadership(store) if isinstance(data, LocalData) else data.supervisor.leadership
+            data.supervisor.leadership if isinstance(data, ClusterData) else Leadership(store)
         )
         self.view = data.view if isinstance(data, ClusterData) else None
         self.clock = clock
