@@ -91,16 +91,17 @@ def test_a_key_stops_on_all_gateways_and_nothing_else_does(tmp_path, stack) -> N
     late = pods.start_gateway("", "--account-patience-seconds=2")
     bob, administrator = (kept(boto3_client(late.url, *key)) for key in (other, ("key", "secret")))
     assert [outcome(each) for each in (*bobs, *anns)] == ["served"] * 2 + [UNKNOWN] * 2
-    assert (outcome(bob), outcome(administrator)) == (AWAY, "served")
+    until("served", bob, administrator)
+
+    for zone in ZONES[1:]:  # Nobody can confirm the account any more.
+        pods.nodes[zone].kill()
+    until(AWAY, bob)
+    until("served", *bobs, administrator)
     assert MetricsPage(gateways[0].figures()).of("stator_account_age_seconds") > 1
 
-    pods.start_supervisor()
-    until("served", bob)
-    pods.supervisor.kill()
-    until(AWAY, bob)
-    assert [outcome(each) for each in (*bobs, administrator)] == ["served"] * 3
-
+    for zone in ZONES[1:]:
+        pods.start_node(zone, awaited="/started")
     shutil.rmtree(tmp_path / "steering")
     pods.start_supervisor()
-    until(UNKNOWN, bob, *bobs, *anns)
-    assert outcome(administrator) == "served"
+    until("served", bob)
+    assert [outcome(each) for each in (*bobs, *anns)] == ["served"] * 2 + [UNKNOWN] * 2
