@@ -127,10 +127,11 @@ def damage_items(folder: Path) -> int:
     store = RocksItemStore(folder / "rocksdb", read_only=True)
     database: Any = store._database
     # The keys of items begin with their table's identifier, four bytes; those of logs with eight.
+    # The system partition's come first in their file.
     names = [
         file["name"]
         for file in database.live_files()
-        if file["start_key"][:4] == FIRST_TABLE.to_bytes(4, "big")
+        if file["end_key"][:4] == FIRST_TABLE.to_bytes(4, "big")
     ]
     store.close()
     for name in names:
