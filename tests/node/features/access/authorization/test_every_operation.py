@@ -28,7 +28,14 @@ ON_STAR = re.compile(
 )
 ON_A_RESOURCE = [each for each in JUDGED if not ON_STAR.fullmatch(each)]
 # A Deny of a table does not hide that it, or the global table of its name, exists.
-BESIDE_TABLES = ("ListTables", "DescribeGlobalTable", "DescribeGlobalTableSettings")
+# Nor does it stop the restore of a whole pool, which names no table and replaces none. That is
+# judged on `table/*` and on the account's users, so its caller could lift the Deny as well.
+BESIDE_TABLES = (
+    "ListTables",
+    "DescribeGlobalTable",
+    "DescribeGlobalTableSettings",
+    "StatorRestoreAll",
+)
 OF_TABLES = [
     each
     for each in ON_A_RESOURCE
