@@ -159,7 +159,8 @@ def test_files_are_private_and_a_deleted_table_s_keys_go(start_stator, tmp_path,
     client, folders = blackbox.boto3_client(server.url), "node-*/" if zones > 1 else ""
 
     def has_keys_of(tables):
-        count = zones * (tables + 1)
+        # A folder has a key of its own, and a node of a pool one for the system partition.
+        count = zones * (tables + (2 if zones > 1 else 1))
         wait_for(lambda: len([*data.glob(f"{folders}keys/[0-9]*")]) == count or None, "keys", 60)
 
     create(client, "Kept")
