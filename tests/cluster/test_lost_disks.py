@@ -6,7 +6,6 @@ import signal
 import time
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -20,7 +19,6 @@ from support.small_disks import mounted
 DISK_BYTES = 96 * 1024 * 1024
 BALLAST = "ballast"
 FULL_SECONDS = 3.0
-SMALL_BYTES = 4096
 FIRST_TABLE = 1  # its identifier in stored keys
 
 
@@ -102,7 +100,7 @@ def test_damaged_bytes_are_read_from_a_peer_and_replaced(zones: Zones, tmp_path:
     client = boto3_client(zones.url)
     with under_load(zones, tmp_path, seed=33) as load:
         with zones.held_down("zone-1", how=signal.SIGTERM):
-            assert damage_items(zones.node_folder("zone-1")) > 0
+            damage_items(zones.node_folder("zone-1"))
         zones.wait_until_whole()
         deadline = time.monotonic() + 30
         while "rebuilt from its peers" not in zones.written:
@@ -122,25 +120,21 @@ def test_damaged_bytes_are_read_from_a_peer_and_replaced(zones: Zones, tmp_path:
     assert zones.written.count("rebuilt from its peers") == before
 
 
-def damage_items(folder: Path) -> int:
-    """Flip bits in each file that holds items of a stopped node; how many files."""
-    store = RocksItemStore(folder / "rocksdb", read_only=True)
-    database: Any = store._database
+def damage_items(folder: Path) -> None:
+    """Flip bits among the items of a stopped node."""
+    store = RocksItemStore(folder / "rocksdb")
+    # Into one file: newer items in another, or in the log, would hide the damaged ones.
+    store.flush()
+    store.compact(b"", b"\xff")
     # The keys of items begin with their table's identifier, four bytes; those of logs with eight.
-    # The system partition's come first in their file.
-    names = [
-        file["name"]
-        for file in database.live_files()
-        if file["end_key"][:4] == FIRST_TABLE.to_bytes(4, "big")
-    ]
+    table = FIRST_TABLE.to_bytes(4, "big")
+    (name,) = (name for name, last in store.table_files().items() if last.startswith(table))
     store.close()
-    for name in names:
-        path = folder / "rocksdb" / name.lstrip("/")
-        size = path.stat().st_size
-        if size > SMALL_BYTES:  # Not what opening needs to read: then the disk counts as lost.
-            for offset in range(0, size // 2, 1024):
-                flip(path, offset)
-    return len(names)
+    path = folder / "rocksdb" / name
+    size = path.stat().st_size
+    # The system partition's records come first, and last what opening needs to read.
+    for offset in range(size // 2, size * 3 // 4, 1024):
+        flip(path, offset)
 
 
 def test_a_node_that_cannot_start_keeps_nobody_from_serving(zones: Zones, tmp_path: Path) -> None:

@@ -36,7 +36,7 @@ CACHE = Path(os.environ.get("STATOR_CACHE", str(Path.home() / ".cache" / "stator
 DYNOXIDE = Path(os.environ.get("DYNOXIDE", CACHE / "dynoxide-3.2.0-tests" / "bin" / "dynoxide"))
 
 READY = re.compile(r"Stator is ready: https?://[\w.]+:(\d+) \(gRPC [\w.]+:(\d+)\)")
-READY_SECONDS = 30.0
+READY_SECONDS = 120.0  # A start without bytecode, beside clusters on two cores, has taken over 30.
 STOP_SECONDS = 20.0
 ANSWER_SECONDS = 30.0
 SURELY_SECONDS = 30.0
