@@ -123,11 +123,14 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := peers cluster transactions feeds backups regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline peers cluster transactions feeds backups regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
 	@for name in $(BENCHMARKS); do $(MAKE) --no-print-directory bench-$$name || exit; done
+
+bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, peers and YCSB
+	$(BIN)/python benchmarks/headline.py
 
 bench-peers: setup peers ## one process beside Dynoxide and dynalite
 	$(BIN)/python benchmarks/run.py
@@ -141,7 +144,7 @@ bench-cluster: setup etcd ## three zones beside etcd
 bench-cluster-quick: setup etcd ## the same in three minutes, printed only
 	$(BIN)/python benchmarks/beside_etcd.py --quick
 
-bench-transactions: setup $(DYNOXIDE) etcd ## transactions, statements and deduplicated retries
+bench-transactions: setup $(DYNOXIDE) ## transactions, statements and deduplicated retries
 	$(BIN)/python benchmarks/transactions.py
 	$(BIN)/python benchmarks/transactions.py --zones 3
 
@@ -152,7 +155,7 @@ bench-backups: setup ## recovery, restore, export and import
 	$(BIN)/python benchmarks/backups.py
 	$(BIN)/python benchmarks/backups.py --zones 3 --items 300000
 
-bench-regions: setup ## a global table: lag, cost and catching up
+bench-regions: setup ## a global table: lag and catching up
 	$(BIN)/python benchmarks/regions.py
 
 bench-capacity: setup ## throttling, and a neighbour beside a flood

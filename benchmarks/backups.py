@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-import random
 import statistics
 import tempfile
 import time
@@ -27,7 +26,7 @@ from load import Connections, Outcome, ask
 from performance_page import Section
 from run import ROUNDS
 from servers import SIGNER, Server
-from workloads import ITEMS, PAYLOAD_BYTES, SEED, batches, create_table, item, key_of
+from workloads import ITEMS, PAYLOAD_BYTES, batches, changing_puts, create_table, key_of
 
 CLIENTS = 64
 LAG_TURNS = 5  # in one piece, so that an archive that falls behind shows
@@ -74,11 +73,9 @@ class Rewriting:
     """A table whose items take two values in turn: a put that changes nothing is not archived."""
 
     def __init__(self, server: Server, table: str) -> None:
-        chance = random.Random(SEED)  # So that compressing them is work.
-        payloads = (chance.randbytes(PAYLOAD_BYTES // 2).hex() for _ in range(2 * ITEMS))
-        items = [item(n % ITEMS) | {"payload": {"S": p}} for n, p in enumerate(payloads)]
+        create_table(server.port, SIGNER, table)
         self._server = server
-        self._requests = puts(server, table, items)
+        self._requests = changing_puts(table, SIGNER)
         self.written = 0
         send(server, self._requests[ITEMS:])
 

@@ -28,7 +28,7 @@ from performance_page import QUIET, Section
 from report import Cell
 from run import measure, middle
 from servers import GENERATOR_CORE, SIGNER, Server
-from workloads import ITEMS, create_table, fill, get_item, item, put_item, requests_of
+from workloads import ITEMS, create_table, fill, item, put_item, requests_of, strong_read
 
 CLIENTS = (1, 16, 64)
 ROUNDS = 3
@@ -146,11 +146,6 @@ def measure_cells(
         print(cell.line(), flush=True)
     for line in results.ratio_lines(workload, clients):
         print(f"  {line}", flush=True)
-
-
-def strong_read(number: int) -> tuple[str, dict[str, object]]:
-    operation, body = get_item(number)
-    return operation, {**body, "ConsistentRead": True}
 
 
 if __name__ == "__main__":

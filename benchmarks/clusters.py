@@ -34,6 +34,7 @@ from servers import (
 
 ZONES = 3
 ETCD_LOAD = CACHE / "etcd_load" / "etcd_load"
+ETCD_WARM_UP_SECONDS = 0.15
 CELL_SECONDS_MAX = 60.0  # above the length of the cell itself
 OURS, SINGLE, YARDSTICK, ETCD = "Stator, 3 zones", "Stator, 1 process", "yardstick", "etcd"
 
@@ -105,7 +106,7 @@ class Etcd:
 
     def measure(self, operation: str, clients: int, seconds: float) -> Outcome:
         """One cell: `put`, `get` or `txn`. Raises RuntimeError."""
-        found = self._drive(operation, clients, seconds)
+        found = self._drive(operation, clients, seconds, "-warm-up", str(ETCD_WARM_UP_SECONDS))
         latencies = sorted(found["latencies"])
         self.generator_seconds = found["processor_seconds"] / max(1, len(latencies))
         errors = b"see the log of the load generator" if found["errors"] else None

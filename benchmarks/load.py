@@ -1,10 +1,11 @@
-"""The load generator: many connections in a closed loop, cheap enough not to be what is measured.
+"""The load generator: many connections, cheap enough not to be what is measured.
 
 `run.py` hands in requests that were built and signed beforehand and gets back how long each answer
 took. One thread, one epoll, no HTTP library: an answer is complete when as many bytes have come as
-its Content-Length says. Every connection has one request under way at any time, so N connections
-mean N requests in flight, and a slower server is asked less. Nothing is dropped silently: an answer
-other than 200 is counted as an error or a cancellation, and a lost connection ends the run.
+its Content-Length says. A connection has one request under way at most. In the closed loop of `run`
+N connections mean N requests in flight, and a slower server is asked less; in the open loop of
+`run_at` requests are due whatever the server does. Nothing is dropped silently: an answer other
+than 200 is counted as an error or a cancellation, and a lost connection ends the run.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import http.client
 import select
 import socket
 import time
+from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -181,6 +183,47 @@ class Connections:
                 cursor += 1
         latencies.sort()
         return Outcome((now - started) / NANOSECONDS, latencies, errors, first_error, cancelled)
+
+    def run_at(self, requests: Sequence[bytes], seconds: float, rate: float) -> Outcome:
+        """An open loop: send requests in turn, `rate` a second at even intervals, for that long.
+
+        A latency counts from when its request was due, so it includes any wait for a free
+        connection. Returns when all are answered.
+        """
+        count, interval = int(seconds * rate), NANOSECONDS / rate
+        free = deque(self.sockets)
+        due_at: dict[int, int] = {}
+        partial: dict[int, bytes] = {}
+        latencies: list[int] = []
+        errors, first_error, sent, length_header = 0, None, 0, b""
+        clock = time.perf_counter_ns
+        started = clock()
+        while len(latencies) < count:
+            while free and sent < count and (due := started + int(sent * interval)) <= clock():
+                descriptor = free.popleft()
+                due_at[descriptor] = due
+                self._send(descriptor, requests[sent % len(requests)])
+                sent += 1
+            for descriptor, _ in self._poll_until(due) if free and sent < count else self._poll():
+                data = self.sockets[descriptor].recv(RECEIVE_BYTES)
+                if not data:
+                    raise ConnectionError("the server closed a connection under load")
+                data = partial.pop(descriptor, b"") + data
+                length_header = length_header or spelling_of_content_length(data)
+                if not is_complete(data, length_header):
+                    partial[descriptor] = data
+                    continue
+                latencies.append(clock() - due_at[descriptor])
+                free.append(descriptor)
+                if data[9:12] != b"200":
+                    errors += 1
+                    first_error = first_error or data
+        return Outcome((clock() - started) / NANOSECONDS, sorted(latencies), errors, first_error)
+
+    def _poll_until(self, moment: int) -> list[tuple[int, int]]:
+        """Waits with `select`, since epoll rounds up to a millisecond."""
+        select.select([self.poller], [], [], max(0, moment - time.perf_counter_ns()) / NANOSECONDS)
+        return self.poller.poll(0)
 
     def _poll(self) -> list[tuple[int, int]]:
         for _ in range(30):

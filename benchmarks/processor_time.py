@@ -18,15 +18,25 @@ import shutil
 import statistics
 import sys
 import tempfile
+import time
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from beside_etcd import strong_read
 from clusters import ZONES, stator_zones, yardstick_zones
 from load import Connections
 from servers import ROOT, SIGNER, Server, servers
-from workloads import ITEMS, WORKLOADS, check, create_table, fill, item, prepare, requests
+from workloads import (
+    ITEMS,
+    WORKLOADS,
+    check,
+    create_table,
+    fill,
+    item,
+    prepare,
+    requests,
+    strong_read,
+)
 
 WARM_UP_SECONDS = 0.3
 STRONG_READ = "strong read"
@@ -140,17 +150,21 @@ def middle(rounds: list[Round]) -> float:
 def given_nanoseconds(server: Server) -> tuple[int, int]:
     """What a server, and the processes that it started, have been given of a processor so far."""
     assert server.process is not None
-    children = 0
+    return given_to(server.process.pid), sum(map(given_to, children_of(server.process.pid)))
+
+
+def children_of(process_id: int) -> list[int]:
+    children = []
     for status in Path("/proc").glob("[0-9]*/stat"):
         with contextlib.suppress(OSError):  # It has ended meanwhile.
-            if int(status.read_text().rpartition(")")[2].split()[1]) == server.process.pid:
-                children += given_to(int(status.parent.name))
-    return given_to(server.process.pid), children
+            if int(status.read_text().rpartition(")")[2].split()[1]) == process_id:
+                children.append(int(status.parent.name))
+    return sorted(children)
 
 
 def given_to(process_id: int) -> int:
-    tasks = Path(f"/proc/{process_id}/task").iterdir()
-    return sum(int((task / "schedstat").read_text().split()[0]) for task in tasks)
+    """Nanoseconds of processor so far, with those of threads that have ended."""
+    return time.clock_gettime_ns(~process_id << 3 | 2)  # Linux's `clock_getcpuclockid`
 
 
 if __name__ == "__main__":

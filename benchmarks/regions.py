@@ -1,4 +1,4 @@
-"""`make bench-regions`: what a replica costs, how far it lags, and how fast it catches up.
+"""`make bench-regions`: how far a replica lags, and how fast it catches up.
 
     python benchmarks/regions.py [--quick]
 
@@ -24,13 +24,11 @@ from backups import CLIENTS, Rewriting, call, head, send, until
 from clusters import stator_single
 from load import Signer, ask
 from performance_page import Section
-from processor_time import given_nanoseconds
-from run import ROUNDS
 from servers import ACCESS_KEY, SECRET, SIGNER, Server, free_port
 from workloads import create_table
 
 FAR_SIGNER = Signer(ACCESS_KEY, SECRET, "eu-west-1")
-PLAIN, STREAMED, GLOBAL = "plain", "streamed", "global"
+GLOBAL = "global"
 STRONG, THIRD_REGION = "strong", "ap-south-1"
 MARK = {"id": {"S": "mark"}}
 MARK_SECONDS = 0.01
@@ -50,7 +48,7 @@ def main() -> None:
     lines = ["Each Region is one process. They share cores and disk, and link without TLS."]
     with regions(options.folder, SIGNER.region, FAR_SIGNER.region) as servers:
         pair = Pair(*servers)
-        for part, size in ((cost, seconds), (lag, 4 * seconds), (catching_up, backlog)):
+        for part, size in ((lag, 4 * seconds), (catching_up, backlog)):
             table = part(pair, size)
             print("\n".join(table), flush=True)
             lines += table
@@ -62,14 +60,18 @@ def main() -> None:
         section.write(lines)
 
 
-@contextlib.contextmanager
-def regions(parent: Path | None, *names: str) -> Iterator[list[Server]]:
+def linked(*names: str) -> list[Server]:
     one = stator_single()
-    linked = ",".join(f"{name}=127.0.0.1:{free_port()}" for name in names)
-    servers = [
-        replace(one, name=name, words=[*one.words, "--region", name, "--regions", linked])
+    addresses = ",".join(f"{name}=127.0.0.1:{free_port()}" for name in names)
+    return [
+        replace(one, name=name, words=[*one.words, "--region", name, "--regions", addresses])
         for name in names
     ]
+
+
+@contextlib.contextmanager
+def regions(parent: Path | None, *names: str) -> Iterator[list[Server]]:
+    servers = linked(*names)
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(
             tempfile.TemporaryDirectory(prefix="stator-bench-", dir=parent)
@@ -85,10 +87,8 @@ class Pair:
 
     def __init__(self, near: Server, far: Server) -> None:
         self.near, self.far = near, far
-        self.tables = {name: Rewriting(near, name) for name in (PLAIN, STREAMED, GLOBAL)}
+        self.table = Rewriting(near, GLOBAL)
         self.marked: list[float] = []  # when each was answered
-        stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
-        call(near, "UpdateTable", TableName=STREAMED, StreamSpecification=stream)
         replica = {"Create": {"RegionName": FAR_SIGNER.region}}
         call(near, "UpdateTable", TableName=GLOBAL, ReplicaUpdates=[replica])
         look = lambda: call(near, "DescribeTable", TableName=GLOBAL)["Table"]
@@ -111,32 +111,6 @@ class Pair:
         self.mark()
         while self.arrived() < len(self.marked):
             pass
-
-
-def cost(pair: Pair, seconds: float) -> list[str]:
-    turns: dict[str, list[tuple[float, ...]]] = {name: [] for name in pair.tables}
-    for name, table in [*pair.tables.items()] * ROUNDS:
-        before = [given_nanoseconds(each)[0] for each in (pair.near, pair.far)]
-        outcome = table.turn(seconds)
-        pair.catch_up()  # So that all sending is counted, and for this table.
-        used = (
-            (given_nanoseconds(server)[0] - was) / len(outcome.latencies) / 1000
-            for server, was in zip((pair.near, pair.far), before, strict=True)
-        )
-        turns[name].append((outcome.operations_per_second, outcome.percentile_ms(99), *used))
-    middle = {name: [*map(statistics.median, zip(*turns[name], strict=True))] for name in turns}
-    columns = "table", "per second", "p99 ms", "µs of processor a write", "the same at the receiver"
-    lines = head(f"PutItem of 1 KB, {CLIENTS} clients", *columns)
-    for name, (rate, p99, near, far) in middle.items():
-        lines.append(f"| {name} | {rate:,.0f} | {p99:.1f} | {near:.0f} | {far:.0f} |")
-    lines += ["", f"The middle of three turns of {seconds:g} s. Each put changes its item."]
-    for name in (STREAMED, PLAIN):
-        rate, _, near, _ = (a / b for a, b in zip(middle[GLOBAL], middle[name], strict=True))
-        lines.append(
-            f"Beside the {name} table the global one has {rate - 1:+.0%} throughput "
-            f"and {near - 1:+.0%} processor time."
-        )
-    return [*lines, "The aim is a cost of at most 15%. A global table always has a stream."]
 
 
 def lag(pair: Pair, seconds: float) -> list[str]:
@@ -165,7 +139,7 @@ def lags_under(pair: Pair, clients: int, seconds: float) -> tuple[float, list[fl
     first = len(pair.marked)
     seen: list[float] = []
     with ThreadPoolExecutor(2) as pool:
-        load = pool.submit(pair.tables[GLOBAL].turn, seconds, clients)
+        load = pool.submit(pair.table.turn, seconds, clients)
         marking = pool.submit(keep_marking)
         while not marking.done() or first + len(seen) < len(pair.marked):
             new = pair.arrived() - first - len(seen)
@@ -181,7 +155,7 @@ def catching_up(pair: Pair, backlog: float) -> list[str]:
     pair.far.process.send_signal(signal.SIGSTOP)
     try:
         while written < backlog:
-            written += len(pair.tables[GLOBAL].turn(0.2).latencies)
+            written += len(pair.table.turn(0.2).latencies)
     finally:
         pair.far.process.send_signal(signal.SIGCONT)
     began = time.perf_counter()

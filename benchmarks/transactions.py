@@ -2,7 +2,7 @@
 
     python benchmarks/transactions.py [--zones 3] [--quick]
 
-One process stands beside Dynoxide, three zones beside etcd. The rows of a table take turns, in
+One process stands beside Dynoxide. The rows of a table take turns, in
 five rounds of which the middle one counts. Prints as it goes and, unless --quick, writes
 docs/performance.md.
 """
@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import functools
 import os
 import tempfile
 from collections.abc import Callable
@@ -20,21 +21,21 @@ from typing import NamedTuple
 
 import transaction_workloads as asked
 from cluster_events import TABLE, Zones
-from clusters import ZONES, Etcd, stator_zones
+from clusters import ZONES, stator_zones
 from load import Connections, Outcome, ask
+from partitions import split_evenly
 from performance_page import Section, cells_of, table
 from processor_time import given_nanoseconds
 from run import CONNECTIONS
 from servers import GENERATOR_CORE, SIGNER, Server, servers
-from workloads import ITEMS, create_table, fill, get_item, item, put_item, update_item
+from workloads import ITEMS, create_table, fill, get_item, item, put_item, select, update_item
 
 ROUNDS = 5
 WARM_UP_REQUESTS = 256
-AIMS = {
-    1: "transactions ahead of Dynoxide on disk everywhere and of Dynoxide in memory at 16 and 64\n"
-    "clients; a statement at most 1.3 of its GetItem's time",
-    ZONES: "a transaction over three partitions at most three times a single write at p50",
-}
+AIMS = (
+    "Aims: transactions ahead of Dynoxide on disk everywhere and of Dynoxide in memory at 16 and",
+    "64 clients; a statement at most 1.3 of its GetItem's time.",
+)
 
 
 class Turn(NamedTuple):
@@ -88,10 +89,11 @@ def one_process(parent: Path, stack: contextlib.ExitStack) -> Tables:
     tables = cost_of_deduplicating(stator, once)
     tables["SELECT by key, 1 KB"] = {
         "GetItem": row(stator, asked.singles(get_item)),
-        "ExecuteStatement": row(stator, asked.singles(asked.select)),
+        "ExecuteStatement": row(stator, asked.singles(select)),
     }
     for size in (2, 10):
-        requests = asked.transactions([range(first, ITEMS, size) for first in range(size)])
+        groups = [range(first, ITEMS, size) for first in range(size)]
+        requests = functools.partial(asked.transactions, groups, asked.ITEMS_EACH_ROUND // size)
         rows = {server.name: row(server, requests) for server in compared}
         tables[f"TransactWriteItems of {size} puts, 1 KB each"] = rows
     return tables
@@ -102,23 +104,9 @@ def three_zones(parent: Path, stack: contextlib.ExitStack) -> Tables:
     once = deduplicating(stator)
     for server in (once, stator):
         start(server, parent, stack)
-        groups = asked.split_in_three(Zones(server))
+        split_evenly(Zones(server), 3)
         fill_and_check(server)
-        asked.check_spread(Zones(server), groups)
-    rows = {
-        "Stator, PutItem": row(stator, asked.singles(put_item)),
-        "Stator, three puts in three partitions": row(stator, asked.transactions(groups)),
-    }
-    if why := Etcd.missing():
-        print(f"etcd is left out: {why}")
-    else:
-        etcd = Etcd()
-        stack.callback(etcd.stop)
-        etcd.start(parent)
-        rows["etcd, put"] = lambda *cell: Turn(etcd.measure("put", *cell))
-        rows["etcd, three puts in its one log"] = lambda *cell: Turn(etcd.measure("txn", *cell))
-    # The transactions first: after a minute the supervisor may split what is this busy.
-    return {"A transaction beside a write, 1 KB items": rows} | cost_of_deduplicating(stator, once)
+    return cost_of_deduplicating(stator, once)
 
 
 def deduplicating(stator: Server) -> Server:
@@ -147,7 +135,7 @@ def fill_and_check(server: Server) -> None:
     items = [item(number, payload_bytes=1) for number in range(2)]
     ask(server.port, SIGNER, *asked.transaction(items))
     for number, each in enumerate(items):
-        operation, body = asked.select(number)
+        operation, body = select(number)
         found = ask(server.port, SIGNER, operation, body | {"ConsistentRead": True})
         assert found["Items"] == [each], found
     fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
@@ -211,8 +199,8 @@ def summary(printed: list[str], zones: int) -> list[str]:
             rows.append([title, *cells_of(line)[1:4]])
             title = ""
     return [
-        f"{CONNECTIONS[-1]} clients. `x` compares with a workload's first row. Aims:",
-        f"{AIMS[zones]}.",
+        f"{CONNECTIONS[-1]} clients. `x` compares with a workload's first row.",
+        *(AIMS if zones == 1 else ()),
         *table(("workload", "", "per second", "p50 ms"), rows),
     ]
 

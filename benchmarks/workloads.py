@@ -53,12 +53,21 @@ def event(partition: int, number: int) -> dict[str, Any]:
     }
 
 
+def events() -> Iterator[dict[str, Any]]:
+    return (event(partition, n) for partition in range(PARTITIONS) for n in range(ITEMS_EACH))
+
+
 def put_item(number: int) -> Request:
     return "PutItem", {"TableName": "items", "Item": item(number % ITEMS)}
 
 
 def get_item(number: int) -> Request:
     return "GetItem", {"TableName": "items", "Key": {"id": key_of(number % ITEMS)}}
+
+
+def strong_read(number: int) -> Request:
+    operation, body = get_item(number)
+    return operation, body | {"ConsistentRead": True}
 
 
 def update_item(number: int) -> Request:
@@ -78,6 +87,45 @@ def query(number: int) -> Request:
     }
 
 
+def delete_item(number: int) -> Request:
+    """After the first time, of an item that is not there."""
+    return "DeleteItem", {"TableName": "items", "Key": {"id": key_of(number % ITEMS)}}
+
+
+def scan(number: int) -> Request:
+    start = {"id": key_of(number % PARTITIONS), "at": event(0, 0)["at"]}
+    return "Scan", {"TableName": "events", "Limit": 100, "ExclusiveStartKey": start}
+
+
+def select(number: int) -> Request:
+    statement = 'SELECT * FROM "items" WHERE id = ?'
+    return "ExecuteStatement", {"Statement": statement, "Parameters": [key_of(number)]}
+
+
+def batch_get(number: int) -> Request:
+    keys = [{"id": key_of(each)} for each in _ten_from(number)]
+    return "BatchGetItem", {"RequestItems": {"items": {"Keys": keys}}}
+
+
+def batch_write(number: int) -> Request:
+    return next(batches("items", map(item, _ten_from(number))))
+
+
+def transact_get(number: int) -> Request:
+    return "TransactGetItems", {
+        "TransactItems": [{"Get": get_item(n)[1]} for n in (number, number + 1)]
+    }
+
+
+def transact_write(number: int) -> Request:
+    puts = [{"Put": put_item(each)[1]} for each in (number, number + 1)]
+    return "TransactWriteItems", {"TransactItems": puts}
+
+
+def _ten_from(number: int) -> list[int]:
+    return [(number + step) % ITEMS for step in range(10)]
+
+
 def mix(number: int) -> Request:
     """Half reads of an item, a quarter writes, the rest counters and queries."""
     kinds = (get_item, put_item, get_item, update_item, get_item, put_item, get_item, query)
@@ -90,6 +138,19 @@ WORKLOADS: dict[str, Callable[[int], Request]] = {
     "UpdateItem counter": update_item,
     "Query of ten": query,
     "mix": mix,
+}
+OPERATIONS: dict[str, Callable[[int], Request]] = {
+    "GetItem": get_item,
+    "Query of ten": query,
+    "Scan of 100": scan,
+    "BatchGetItem of ten": batch_get,
+    "TransactGetItems of two": transact_get,
+    "SELECT by key": select,
+    "PutItem": put_item,
+    "UpdateItem counter": update_item,
+    "BatchWriteItem of ten": batch_write,
+    "TransactWriteItems of two": transact_write,
+    "DeleteItem": delete_item,  # last: it takes away what the others read
 }
 
 
@@ -105,14 +166,27 @@ def requests(name: str, signer: Signer, count: int = REQUESTS) -> list[bytes]:
     return [signer.request(*workload(number)) for number in numbers]
 
 
-def requests_of(workload: Callable[[int], Request], signer: Signer) -> list[bytes]:
+def changing_puts(table: str, signer: Signer) -> list[bytes]:
+    """Each item twice, with random payloads: a put that changes nothing is not in the feed."""
+    chance = random.Random(SEED)
+    payloads = (chance.randbytes(PAYLOAD_BYTES // 2).hex() for _ in range(2 * ITEMS))
+    items = (item(n % ITEMS) | {"payload": {"S": each}} for n, each in enumerate(payloads))
+    return [signer.request("PutItem", {"TableName": table, "Item": each}) for each in items]
+
+
+def requests_of(
+    workload: Callable[[int], Request], signer: Signer, count: int = REQUESTS
+) -> list[bytes]:
     """Signed requests of a workload of the caller's own, of keys drawn from the seed."""
     chance = random.Random(SEED)
-    return [signer.request(*workload(chance.randrange(ITEMS))) for _ in range(REQUESTS)]
+    return [signer.request(*workload(chance.randrange(ITEMS))) for _ in range(count)]
 
 
-def create_table(port: int, signer: Signer, name: str, range_key: str | None = None) -> None:
-    """Make a table and wait until it is ACTIVE."""
+def create_table(
+    port: int, signer: Signer, name: str, range_key: str | None = None, units: int | None = None
+) -> None:
+    """Make a table, on demand or with so many read and write units, and wait until it is ACTIVE."""
+    provisioned = {"ReadCapacityUnits": units, "WriteCapacityUnits": units}
     keys = [("id", "S", "HASH")] + ([(range_key, "N", "RANGE")] if range_key else [])
     ask(
         port,
@@ -124,7 +198,11 @@ def create_table(port: int, signer: Signer, name: str, range_key: str | None = N
             "AttributeDefinitions": [
                 {"AttributeName": key, "AttributeType": kind} for key, kind, _ in keys
             ],
-            "BillingMode": "PAY_PER_REQUEST",
+            **(
+                {"ProvisionedThroughput": provisioned}
+                if units
+                else {"BillingMode": "PAY_PER_REQUEST"}
+            ),
         },
     )
     deadline = time.monotonic() + READY_SECONDS
@@ -175,8 +253,7 @@ def prepare(port: int, signer: Signer) -> None:
     create_table(port, signer, "counters")
     create_table(port, signer, "events", range_key="at")
     fill(port, signer, "items", (item(number) for number in range(ITEMS)))
-    events = (event(p, n) for p in range(PARTITIONS) for n in range(ITEMS_EACH))
-    fill(port, signer, "events", events)
+    fill(port, signer, "events", events())
 
 
 def check(port: int, signer: Signer) -> None:

@@ -1,0 +1,157 @@
+"""The cases of `headline.py`. Each starts its servers, and yields its lines as it measures them.
+
+A case has servers of its own, and is short: after a minute the supervisor splits a busy partition.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Iterator
+
+import access
+import backups
+import regions
+import transaction_workloads
+from cluster_events import TABLE, Zones
+from clusters import stator_single, stator_zones, yardstick_zones
+from comparison import Line, Load, Run, Turn, by_p50, by_rate, etcd_side
+from partitions import by_partition, check_count, split_evenly
+from servers import SIGNER, Server, servers
+from stator_core.limits import TABLE_WRITE_UNITS_MAX
+from workloads import (
+    ITEMS,
+    OPERATIONS,
+    changing_puts,
+    check,
+    create_table,
+    events,
+    fill,
+    item,
+    prepare,
+    query,
+    requests_of,
+    strong_read,
+)
+
+TRANSACTIONS_EACH_TURN = 8_000  # more than a turn can send
+FEED_WARM_UP_SECONDS = 1.0  # so that a turn finds as much to archive or send as it leaves
+
+
+def hundred_partitions(run: Run) -> Iterator[Line]:
+    many, one = _partitioned(run, 100), _partitioned(run, 1)
+    spread, single = run.turns(_puts(many), _puts(one))
+    check_count(Zones(one), 1)
+    one.stop()
+    yield by_rate("three zones, puts over 100 partitions, beside one", "0.7", spread, single)
+    spread, etcd = run.turns(_puts(many), etcd_side(run.start_etcd(), "put"))
+    check_count(Zones(many), 100)
+    yield by_rate("three zones, puts over 100 partitions, beside etcd", "1.0", spread, etcd)
+
+
+def thousand_partitions(run: Run) -> Iterator[Line]:
+    """One after the other: even at rest, so many partitions would slow the other side."""
+    found = []
+    for count in (1_000, 1):
+        server = _partitioned(run, count)
+        found += run.turns(_puts(server))
+        check_count(Zones(server), count)
+        server.stop()
+    yield by_rate("three zones, puts over 1,000 partitions, beside one", "0.7", *found)
+
+
+def production(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
+    bare = run.start(kind())
+    full = run.start(kind(), "--encryption-key={FOLDER}/key", "--enforce-capacity")
+    for server in (bare, full):
+        create_table(server.port, SIGNER, TABLE, units=TABLE_WRITE_UNITS_MAX)
+        create_table(server.port, SIGNER, "events", "at", units=TABLE_WRITE_UNITS_MAX)
+        fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
+        fill(server.port, SIGNER, "events", events())
+    for table in (TABLE, "events"):
+        backups.switch_on(full, table)
+    user = access.user(full, "keys")
+    archived = functools.partial(backups.catch_up, full, TABLE)
+    archived()
+    for name, read in (("strong GetItem", strong_read), ("Query of ten", query)):
+        sides = Load(full, requests_of(read, user)), Load(bare, requests_of(read, SIGNER))
+        turns = run.turns(*sides, length=0.5)
+        yield by_rate(f"{where}, production beside bare: {name}", "0.85", *turns)
+    archiving = Load(full, changing_puts(TABLE, user), FEED_WARM_UP_SECONDS, archived)
+    turns = run.turns(archiving, _puts(bare), length=1.25)
+    yield by_rate(f"{where}, production beside bare: PutItem", "0.8", *turns)
+
+
+def peers(run: Run) -> Iterator[Line]:
+    stator, yardstick, etcd = (
+        _filled(run, stator_zones),
+        _filled(run, yardstick_zones),
+        run.start_etcd(),
+    )
+    turns = run.turns(_puts(stator), etcd_side(etcd, "put"), clients=1, length=0.5)
+    yield by_rate("three zones, one client's PutItem beside etcd", "0.8", *turns)
+    reads = requests_of(strong_read, SIGNER)
+    sides = Load(stator, reads), Load(yardstick, reads), etcd_side(etcd, "get")
+    for clients in (16, 64):
+        own, bare, theirs = run.turns(*sides, clients=clients, length=0.5)
+        case = f"three zones, strong GetItem, {clients} clients, beside"
+        yield by_rate(f"{case} the yardstick", "0.67", own, bare)
+        yield by_rate(f"{case} etcd", "2.0", own, theirs)
+    check_count(Zones(stator), 1)
+
+
+def transaction(run: Run) -> Iterator[Line]:
+    server = _partitioned(run, 3)
+    fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
+    groups = by_partition(ITEMS, 3)
+    transaction_workloads.check_spread(Zones(server), groups)
+
+    def transactions(clients: int, seconds: float) -> Turn:
+        """New ones for each turn: a token that comes again is answered from memory."""
+        signed = transaction_workloads.transactions(groups, TRANSACTIONS_EACH_TURN)
+        return Load(server, signed)(clients, seconds)
+
+    turns = run.turns(transactions, _puts(server))
+    check_count(Zones(server), 3)
+    case = "three zones, p50 of a transaction over three partitions, beside PutItem"
+    yield by_p50(case, "at most 3", *turns)
+
+
+def global_table(run: Run) -> Iterator[Line]:
+    near, far = map(run.start, regions.linked(SIGNER.region, regions.FAR_SIGNER.region))
+    pair = regions.Pair(near, far)
+    create_table(near.port, SIGNER, TABLE)
+    fill(near.port, SIGNER, TABLE, map(item, range(ITEMS)))
+    puts = changing_puts(regions.GLOBAL, SIGNER)
+    replicated = Load(near, puts, FEED_WARM_UP_SECONDS / 2, pair.catch_up, [far])
+    turns = run.turns(replicated, _puts(near))
+    yield by_rate("one process a Region, puts of a global table beside a plain one", "0.75", *turns)
+
+
+def no_sync(run: Run) -> Iterator[Line]:
+    (peer,) = (each for each in servers() if each.name == "Dynoxide in memory")
+    both = run.start(stator_single(), "--no-sync"), run.start(peer)
+    for server in both:
+        prepare(server.port, SIGNER)
+        check(server.port, SIGNER)
+    for name, operation in OPERATIONS.items():
+        signed = requests_of(operation, SIGNER, 2_000)
+        turns = run.turns(*(Load(each, signed, 0.05) for each in both), length=0.25)
+        yield by_rate(f"`--no-sync` beside Dynoxide in memory: {name}", "1.0", *turns)
+
+
+def _partitioned(run: Run, count: int) -> Server:
+    server = run.start(stator_zones())
+    create_table(server.port, SIGNER, TABLE)
+    split_evenly(Zones(server), count)
+    return server
+
+
+def _filled(run: Run, kind: Callable[[], Server]) -> Server:
+    server = run.start(kind())
+    create_table(server.port, SIGNER, TABLE)
+    fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
+    return server
+
+
+def _puts(server: Server) -> Load:
+    return Load(server, changing_puts(TABLE, SIGNER))

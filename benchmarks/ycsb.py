@@ -1,0 +1,74 @@
+"""YCSB's workloads A, B and C on three zones: the greatest rate, and latency at half of it.
+
+Records and requests are those of YCSB's core workload with its DynamoDB binding: ten fields of 100
+random characters, eventually consistent reads of all, and updates of one. Keys are zipfian.
+"""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import itertools
+import random
+import statistics
+from collections.abc import Iterator
+from typing import Any
+
+from cluster_events import TABLE, Zones
+from clusters import stator_zones
+from comparison import Load, Run, on_generator_core, processor_of
+from load import Connections
+from partitions import by_partition, check_count, split_evenly
+from servers import SIGNER
+from workloads import SEED, Request, create_table, fill, key_of
+
+COLUMNS = ("workload", "greatest rate", "processor µs", "p50 ms at half of it", "p99 ms")
+PARTITIONS = 100
+UPDATES = {"A": 0.5, "B": 0.05, "C": 0.0}
+FIELDS, FIELD_CHARACTERS = 10, 100
+ZIPFIAN_CONSTANT = 0.99
+REQUESTS = 60_000  # signed in advance and sent round and round
+OPEN_CONNECTIONS = 256
+
+
+def workloads(run: Run) -> Iterator[list[str]]:
+    server, chance = run.start(stator_zones()), random.Random(SEED)
+    create_table(server.port, SIGNER, TABLE)
+    split_evenly(Zones(server), PARTITIONS)
+    # Partition by partition, so that a batch is one entry of one log.
+    numbers = itertools.chain.from_iterable(by_partition(run.items, PARTITIONS))
+    fill(server.port, SIGNER, TABLE, (_record(number, chance) for number in numbers))
+    weights = [*itertools.accumulate(n**-ZIPFIAN_CONSTANT for n in range(1, run.items + 1))]
+    for name, updates in UPDATES.items():
+        drawn = chance.choices(range(run.items), cum_weights=weights, k=REQUESTS)
+        load = Load(server, [SIGNER.request(*_request(n, updates, chance)) for n in drawn])
+        (turns,) = run.turns(load)
+        rate = statistics.median(turn.outcome.operations_per_second for turn in turns)
+        with (
+            on_generator_core(),
+            contextlib.closing(Connections(server.port, OPEN_CONNECTIONS)) as opened,
+        ):
+            half = opened.run_at(load.requests, run.rounds * run.seconds, rate / 2)
+        if half.errors:
+            raise SystemExit(f"{half.errors} errors: {half.first_error!r}")
+        latencies = (f"{half.percentile_ms(percent):.1f}" for percent in (50, 99))
+        yield [f"{name}, {updates:.0%} updates", f"{rate:,.0f}/s", processor_of(turns), *latencies]
+    check_count(Zones(server), PARTITIONS)
+
+
+def _record(number: int, chance: random.Random) -> dict[str, Any]:
+    return {"id": key_of(number)} | {f"field{n}": _value(chance) for n in range(FIELDS)}
+
+
+def _value(chance: random.Random) -> dict[str, str]:
+    return {"S": base64.b64encode(chance.randbytes(FIELD_CHARACTERS * 3 // 4)).decode()}
+
+
+def _request(number: int, updates: float, chance: random.Random) -> Request:
+    named = {"TableName": TABLE, "Key": {"id": key_of(number)}}
+    if chance.random() >= updates:
+        return "GetItem", named
+    return "UpdateItem", named | {
+        "UpdateExpression": f"SET field{chance.randrange(FIELDS)} = :value",
+        "ExpressionAttributeValues": {":value": _value(chance)},
+    }
