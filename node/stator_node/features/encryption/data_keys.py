@@ -26,6 +26,7 @@ FOLDER_KEY_SET: Final = 2**32 - 1  # of what is no table's; no table has this id
 ENCRYPTIONS_MAX: Final = 2**28  # random nonces allow 2**32
 NONCE_AT: Final = 13  # what comes before names the data key
 TEXT_AT: Final = 25
+NONCE_BYTES: Final = TEXT_AT - NONCE_AT
 
 Chance = Callable[[int], bytes]
 
@@ -51,21 +52,26 @@ class DataKeySet:
         self._name = b""
         self._encryptions_left = 0
 
-    def encrypt(self, value: bytes, place: bytes) -> bytes:
+    def encrypt(self, value: bytes, place: bytes, nonce: bytes = b"") -> bytes:
+        """A `nonce` is random, and drawn for this value alone."""
         if not self._encryptions_left:
             self._name, self._encryptions_left = self._opening + self._chance(8), ENCRYPTIONS_MAX
             self._ciphers[self._name] = AESGCM(self._derived(self._name, 32))
         self._encryptions_left -= 1
-        name, nonce = self._name, self._chance(TEXT_AT - NONCE_AT)
+        name, nonce = self._name, nonce or self._chance(NONCE_BYTES)
         return name + nonce + self._ciphers[name].encrypt(nonce, value, place)
 
     def decrypt(self, encrypted: bytes, place: bytes) -> bytes:
         """`encrypted` has at least TEXT_AT bytes."""
-        name = encrypted[:NONCE_AT]
+        cipher = self.cipher(encrypted[:NONCE_AT])
+        return cipher.decrypt(encrypted[NONCE_AT:TEXT_AT], encrypted[TEXT_AT:], place)
+
+    def cipher(self, name: bytes) -> AESGCM:
+        """Of the data key that a value begins with."""
         cipher = self._ciphers.get(name)
         if cipher is None:
             cipher = self._ciphers[name] = AESGCM(self._derived(name, 32))
-        return cipher.decrypt(encrypted[NONCE_AT:TEXT_AT], encrypted[TEXT_AT:], place)
+        return cipher
 
     def token(self, partition_key: bytes, anchor: bytes) -> bytes:
         text = self._siv.encrypt(VERSION + partition_key, [anchor])

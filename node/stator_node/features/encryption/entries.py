@@ -1,4 +1,4 @@
-"""Encrypts and decrypts one entry. `key_layout.py` has the key layout, `data_keys.py` the ciphers.
+"""Encrypts and decrypts entries. `key_layout.py` has the key layout, `data_keys.py` the ciphers.
 
 What is not as it was encrypted raises StorageDamaged, or LogDamaged in a log. What is encrypted by
 a key set that is not open raises StorageLocked.
@@ -6,12 +6,16 @@ a key set that is not open raises StorageLocked.
 
 from __future__ import annotations
 
+from typing import Final
+
 from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from stator_core.model.formats.log_format import LogDamaged
 from stator_core.model.keys.key_format import HASH_BYTES, PREFIX_BYTES
 from stator_node.features.encryption.data_keys import (
     FOLDER_KEY_SET,
+    NONCE_AT,
     TEXT_AT,
     DataKeySet,
     key_set_of,
@@ -19,15 +23,21 @@ from stator_node.features.encryption.data_keys import (
 from stator_node.features.encryption.key_layout import (
     ENCRYPTED,
     FAMILY_TAGS,
+    WITHOUT_ANCHORS,
     anchor_end,
     partition_key_end,
     table_in,
 )
 from stator_node.features.encryption.key_sets import DataKeySets
 from stator_node.features.encryption.owners import Owners
-from stator_node.interfaces import Family, StorageDamaged
+from stator_node.interfaces import Family, Operation, StorageDamaged
 
 Entry = tuple[bytes, bytes]
+# How the keys of one item collection begin, plain and stored, and its key set.
+Collection = tuple[bytes, bytes, DataKeySet]
+
+COLLECTIONS_MAX: Final = 16_384  # that are kept: up to 9 MB
+KEPT_KEY_BYTES_MAX: Final = 128
 
 
 class Entries:
@@ -35,42 +45,94 @@ class Entries:
         self._key_sets = key_sets
         self._open = key_sets.open
         self._of_partition = owners.of_partition
+        self._collections: dict[bytes, Collection] = {}  # of "items", by anchor: the recent ones
+        self._ciphers: dict[bytes, AESGCM] = {}  # by the name of their data key
+        key_sets.on_removal += self._collections.clear, self._ciphers.clear
+
+    def collection(self, family: Family, key: bytes) -> Collection | None:
+        """None: the key holds no whole partition key, or nothing of its table was encrypted."""
+        if family == "items":
+            known = self._collections.get(key[:PREFIX_BYTES])
+            if known is not None and key.startswith(known[0]):
+                return known
+        at = anchor_end(family, key)
+        end = at and partition_key_end(family, key, at)
+        if not end or (key_set := self.key_set_at(key, at)) is None:
+            return None
+        found = key[:end], _with_token(key_set, key, at, end), key_set
+        if family == "items" and end <= KEPT_KEY_BYTES_MAX:
+            if len(self._collections) >= COLLECTIONS_MAX:
+                self._collections.clear()
+            self._collections[key[:PREFIX_BYTES]] = found
+        return found
 
     def stored_key(self, family: Family, key: bytes) -> bytes | None:
         """None: nothing of that table was ever encrypted."""
+        if (collection := self.collection(family, key)) is not None:
+            return collection[1] + key[len(collection[0]) :]
         at = anchor_end(family, key)
         if not at:
             return ENCRYPTED + key
         key_set = self.key_set_at(key, at)
-        return None if key_set is None else _with_token(key_set, family, key, at)
+        return None if key_set is None else _with_token(key_set, key, at, len(key))
 
-    def sealed(self, family: Family, key: bytes, value: bytes) -> Entry:
+    def sealed(self, family: Family, key: bytes, value: bytes, nonce: bytes = b"") -> Operation:
         """Raises StorageFailed where a new key set cannot be stored."""
-        at = anchor_end(family, key)
-        if at:
-            number: int | None = int.from_bytes(key[at - PREFIX_BYTES : at - HASH_BYTES], "big")
-        elif family == "changes" or (family == "log" and key[8:9] == b"E"):
-            number = self._of_partition.get(int.from_bytes(key[:8], "big"))
+        if family in WITHOUT_ANCHORS:
+            is_of_table = family == "changes" or key[8:9] == b"E"
+            owner = self._of_partition.get(int.from_bytes(key[:8], "big")) if is_of_table else None
+            number = FOLDER_KEY_SET if owner is None else owner
+            key_set = self._open.get(number) or self._key_sets.make(number)
+            stored: bytes | None = ENCRYPTED + key
+        elif (collection := self.collection(family, key)) is not None:
+            plain, beginning, key_set = collection
+            stored = beginning + key[len(plain) :]
         else:
-            number = table_in(family, key)
-        number = FOLDER_KEY_SET if number is None else number
-        key_set = self._open.get(number) or self._key_sets.make(number)
-        stored = _with_token(key_set, family, key, at) if at else ENCRYPTED + key
-        return stored, key_set.encrypt(value, FAMILY_TAGS[family] + key)
+            owner = table_in(family, key)
+            key_set = self._key_sets.make(FOLDER_KEY_SET if owner is None else owner)
+            stored = self.stored_key(family, key)
+        assert stored is not None
+        return family, stored, key_set.encrypt(value, FAMILY_TAGS[family] + key, nonce)
 
     def value(self, family: Family, key: bytes, encrypted: bytes) -> bytes:
         """Of the entry under a plain key."""
-        number = key_set_of(encrypted)
-        key_set = self._open.get(number) or self._key_sets.find(number, key)
-        if key_set is not None and len(encrypted) >= TEXT_AT:
+        cipher = self._ciphers.get(encrypted[:NONCE_AT]) or self._cipher(key, encrypted)
+        if cipher is not None and len(encrypted) >= TEXT_AT:
             try:
-                return key_set.decrypt(encrypted, FAMILY_TAGS[family] + key)
+                place = FAMILY_TAGS[family] + key
+                return cipher.decrypt(encrypted[NONCE_AT:TEXT_AT], encrypted[TEXT_AT:], place)
             except InvalidTag:
                 pass
         # Without the partition key: this is logged.
-        place = key[: anchor_end(family, key) or None].hex()
-        text = f"an entry of {family} under {place} is not what was sealed there"
+        shown = key[: anchor_end(family, key) or None].hex()
+        text = f"an entry of {family} under {shown} is not what was sealed there"
         raise LogDamaged(text) if family == "log" else StorageDamaged(text)
+
+    def opened(self, family: Family, found: list[Entry], plain: bytes, rest_at: int) -> list[Entry]:
+        """Stored entries whose plain keys are `plain` and what follows `rest_at`.
+
+        The work of `value`, without a call for each.
+        """
+        ciphers, tag = self._ciphers, FAMILY_TAGS[family]
+        try:
+            return [
+                (
+                    key := plain + stored[rest_at:],
+                    ciphers[it[:NONCE_AT]].decrypt(it[NONCE_AT:TEXT_AT], it[TEXT_AT:], tag + key),
+                )
+                for stored, it in found
+            ]
+        except (KeyError, InvalidTag, ValueError):
+            pass  # A data key that is new here, or damage.
+        keyed = ((plain + stored[rest_at:], encrypted) for stored, encrypted in found)
+        return [(key, self.value(family, key, encrypted)) for key, encrypted in keyed]
+
+    def _cipher(self, key: bytes, encrypted: bytes) -> AESGCM | None:
+        key_set, name = self._key_sets.find(key_set_of(encrypted), key), encrypted[:NONCE_AT]
+        if key_set is None:
+            return None
+        cipher = self._ciphers[name] = key_set.cipher(name)
+        return cipher
 
     def partition_key(self, group: bytes, token: bytes) -> bytes:
         """`group` is a plain key up to the end of its anchor."""
@@ -88,8 +150,6 @@ class Entries:
         return self._open.get(number) or self._key_sets.find(number, key)
 
 
-def _with_token(key_set: DataKeySet, family: Family, key: bytes, at: int) -> bytes:
-    end = partition_key_end(family, key, at) or len(key)
-    return (
-        ENCRYPTED + key[:at] + key_set.token(key[at:end], key[at - PREFIX_BYTES : at]) + key[end:]
-    )
+def _with_token(key_set: DataKeySet, key: bytes, at: int, end: int) -> bytes:
+    """The stored form of a key up to the `end` of its partition key."""
+    return ENCRYPTED + key[:at] + key_set.token(key[at:end], key[at - PREFIX_BYTES : at])

@@ -34,6 +34,7 @@ _ANCHOR_ENDS: Final = {
     "indexes": PREFIX_BYTES,
     "expiries": 16 + PREFIX_BYTES,
 }
+WITHOUT_ANCHORS: Final = frozenset(("changes", "log"))
 # What a value is bound to. `meta` and `transactions` are one column family, told apart by key.
 FAMILY_TAGS: Final[dict[Family, bytes]] = {
     "items": b"i",

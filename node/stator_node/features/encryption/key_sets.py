@@ -10,6 +10,7 @@ go on applying logs.
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from contextlib import suppress
 
 from cryptography.exceptions import InvalidTag
@@ -17,6 +18,7 @@ from cryptography.exceptions import InvalidTag
 from stator_node.engine.storage.folder import FolderRefused
 from stator_node.features.encryption.data_keys import (
     FOLDER_KEY_SET,
+    NONCE_BYTES,
     SECRET_BYTES,
     Chance,
     DataKeySet,
@@ -44,6 +46,7 @@ class DataKeySets:
         self.key_records = key_files.read()
         self.open: dict[int, DataKeySet] = {}
         self.refused: dict[int, KeyRefused] = {}  # why a key set is not open
+        self.on_removal: list[Callable[[], None]] = []  # They forget what they kept of key sets.
         if not self.key_records:
             secret = chance(SECRET_BYTES)
             self.save_key(
@@ -94,6 +97,13 @@ class DataKeySets:
         self._key_files.remove(number)
         for each in (self.key_records, self.open, self.refused):
             each.pop(number, None)
+        for forget in self.on_removal:
+            forget()
+
+    def nonces(self, count: int) -> list[bytes]:
+        """For one batch, by one system call. None is kept: a cloned machine would repeat it."""
+        drawn = self._chance(count * NONCE_BYTES)
+        return [drawn[at : at + NONCE_BYTES] for at in range(0, len(drawn), NONCE_BYTES)]
 
     def under_own(self, number: int, secret: bytes) -> KeyRecord:
         return KeyRecord(None, Wrapped("", self.own.encrypt(secret, b"r%d" % number)))

@@ -38,16 +38,23 @@ MOVED_BYTES: Final = 512 * 1024
 _END: Final = ENCRYPTED + ENCRYPTED
 
 
-class _Cursor(WalkCursor):
+class _Cursor:
     """One that has failed fails again: its walk is over, and must not seem to have ended."""
 
-    _failure: str | None = None
+    __slots__ = ("_failure", "_walk")
+
+    def __init__(self, found: Cursor) -> None:
+        self._walk = found
+        self._failure: str | None = None
+
+    def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
+        return iter(self._walk)
 
     def take(self, count: int) -> list[tuple[bytes, bytes]]:
         if self._failure is not None:
             raise StorageFailed(self._failure)
         try:
-            return super().take(count)
+            return self._walk.take(count)
         except StorageFailed as error:
             self._failure = str(error)
             raise
@@ -138,7 +145,7 @@ class EncryptedStore:
         found = walk(self._store, self._entries, family, start, end, reverse)
         if family in self.plain and (start := max(start, self._plain_from(family))) < end:
             plain = self._store.cursor(family, start, end, reverse=reverse)
-            found = iter(heapq.merge(found, plain, reverse=reverse))
+            found = WalkCursor(iter(heapq.merge(found, plain, reverse=reverse)))
         return _Cursor(found)
 
     # Writing.
@@ -152,11 +159,12 @@ class EncryptedStore:
     def _encrypted(self, operations: Sequence[Operation]) -> list[Operation]:
         entries, plain = self._entries, self.plain
         batch: list[Operation] = []
-        for family, key, value in operations:
+        nonces = self.key_sets.nonces(len(operations))
+        for (family, key, value), nonce in zip(operations, nonces, strict=True):
             if family in ("log", "meta"):
                 self.owners.note(family, key, value)
             if value is not None:
-                batch.append((family, *entries.sealed(family, key, value)))
+                batch.append(entries.sealed(family, key, value, nonce))
             elif (stored := entries.stored_key(family, key)) is not None:
                 batch.append((family, stored, None))
             if family in plain and self._may_have_plain(family, key):
@@ -206,10 +214,7 @@ class EncryptedStore:
                 ):
                     continue  # Of the other family in this column, whose queued writes do not show.
                 try:
-                    batch += (
-                        (family, *self._entries.sealed(family, key, value)),
-                        (family, key, None),
-                    )
+                    batch += self._entries.sealed(family, key, value), (family, key, None)
                 except StorageLocked:
                     self._passed_over.add(family)
         except StorageDamaged:

@@ -11,11 +11,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from stator_core.model.keys.key_format import PREFIX_BYTES, successor
+from stator_core.model.keys.key_format import successor
 from stator_node.features.encryption.data_keys import token_end
 from stator_node.features.encryption.entries import Entries, Entry
-from stator_node.features.encryption.key_layout import ENCRYPTED, anchor_end, partition_key_end
-from stator_node.interfaces import Family, SeekingCursor, SeekingStore
+from stator_node.features.encryption.key_layout import ENCRYPTED, WITHOUT_ANCHORS, anchor_end
+from stator_node.interfaces import Cursor, Family, SeekingCursor, SeekingStore
+from stator_node.memory import WalkCursor
 
 FIRST_ENTRIES: Final = 8  # many walks want only one
 ENTRIES_MAX: Final = 128
@@ -24,25 +25,24 @@ _SKIP: Final = len(ENCRYPTED)
 
 def walk(
     store: SeekingStore, entries: Entries, family: Family, start: bytes, end: bytes, reverse: bool
-) -> Iterator[Entry]:
+) -> Cursor:
     """The plain entries of [start, end), as of this call."""
+    if family in WITHOUT_ANCHORS:
+        cursor = store.cursor(family, ENCRYPTED + start, ENCRYPTED + end, reverse=reverse)
+        return _InOrder(cursor, entries, family, b"", _SKIP)
     at = anchor_end(family, start)
-    if at and (length := partition_key_end(family, start, at)) and end <= successor(start[:length]):
+    collection = entries.collection(family, start) if start[:at] == end[:at] else None
+    if collection is not None and end <= successor(collection[0]):
         # One item collection, as every Query asks for.
-        key_set, plain = entries.key_set_at(start, at), start[:length]
-        if key_set is None:
-            return iter(())
-        stored = (
-            ENCRYPTED + start[:at] + key_set.token(start[at:length], start[at - PREFIX_BYTES : at])
-        )
-        low, high = _bound(start, plain, stored), _bound(end, plain, stored)
-        found = _one_by_one(store.cursor(family, low, high, reverse=reverse))
-        return _opened(entries, family, found, plain, len(stored))
+        plain, stored, _ = collection
+        low, high = stored + start[len(plain) :], _bound(end, plain, stored)
+        cursor = store.cursor(family, low, high, reverse=reverse)
+        return _InOrder(cursor, entries, family, plain, len(stored))
     low, high = start[: at or None], end
     if 0 < (at := anchor_end(family, end)) < len(end):
         high = successor(end[:at])
     cursor = store.cursor(family, ENCRYPTED + low, ENCRYPTED + high, reverse=reverse)
-    return _Groups(cursor, entries, family, (start, end), reverse).walk()
+    return WalkCursor(_Groups(cursor, entries, family, (start, end), reverse).walk())
 
 
 def _bound(bound: bytes, plain: bytes, stored: bytes) -> bytes:
@@ -67,6 +67,29 @@ def _opened(
     for stored, encrypted in found:
         key = plain + stored[rest_at:]
         yield key, entries.value(family, key, encrypted)
+
+
+class _InOrder:
+    """An `interfaces.Cursor` over stored keys that begin alike, and so lie as the plain ones do."""
+
+    __slots__ = ("_cursor", "_entries", "_family", "_plain", "_rest_at")
+
+    def __init__(
+        self, cursor: SeekingCursor, entries: Entries, family: Family, plain: bytes, rest_at: int
+    ) -> None:
+        self._cursor = cursor
+        self._entries = entries
+        self._family = family
+        self._plain = plain
+        self._rest_at = rest_at
+
+    def take(self, count: int) -> list[Entry]:
+        found = self._cursor.take(count)
+        return self._entries.opened(self._family, found, self._plain, self._rest_at)
+
+    def __iter__(self) -> Iterator[Entry]:
+        found = _one_by_one(self._cursor)
+        return _opened(self._entries, self._family, found, self._plain, self._rest_at)
 
 
 class _Groups:

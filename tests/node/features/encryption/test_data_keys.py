@@ -134,7 +134,8 @@ def test_golden_entries_are_read_and_written(tmp_path: Path) -> None:
     store = golden_store(tmp_path, below)
 
     assert [(of, *each) for of, _, _ in ENTRIES for each in store.cursor(of, b"", b"z")] == ENTRIES
-    store.write(ENTRIES, sync=True)
+    for entry in ENTRIES:  # Each draws the same nonce.
+        store.write([entry], sync=True)
     assert [
         (of, *it) for of, _, _ in ENTRIES for it in below.cursor(of, b"", b"\xff" * 9)
     ] == golden

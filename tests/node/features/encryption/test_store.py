@@ -16,7 +16,8 @@ from stator_core.model.keys.key_format import Layout, successor
 from stator_core.model.tables.table import KeyAttribute
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocksdb import RocksItemStore
-from stator_node.features.encryption import key_layout, store, walk
+from stator_node.features.encryption import entries, key_layout, store, walk
+from stator_node.features.encryption.data_keys import NONCE_AT, TEXT_AT
 from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.interfaces import FAMILIES, StorageDamaged, StorageFailed
 from stator_node.memory import MemoryItemStore
@@ -94,6 +95,7 @@ def _small_steps(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(walk, "FIRST_ENTRIES", 2)
     monkeypatch.setattr(walk, "ENTRIES_MAX", 8)
     monkeypatch.setattr(store, "MOVED_ENTRIES", 15)
+    monkeypatch.setattr(entries, "COLLECTIONS_MAX", 4)
 
 
 STEPS = st.lists(st.sampled_from(("write", "move", "move", "range", "cut", "hold")), min_size=8)
@@ -272,3 +274,43 @@ def test_items_whose_data_key_is_gone_are_not_taken_for_absent() -> None:
 
     with pytest.raises(StorageDamaged, match="keys/1 is missing"):
         sealing(below)
+
+
+def test_a_walk_in_stored_order_tells_of_damage() -> None:
+    below = MemoryItemStore()
+    encrypted = Encryption()(below)
+    encrypted.write([("changes", entry_key(1, index), b"1") for index in range(3)], sync=True)
+    assert len(encrypted.cursor("changes", b"", END).take(9)) == 3
+    _, (stored, value), (_, others) = below.cursor("changes", b"", END)
+
+    for wrong in (others, value[:14], value[:-1]):
+        below.write([("changes", stored, wrong)], sync=False)
+        with pytest.raises(StorageDamaged):
+            encrypted.cursor("changes", b"", END).take(9)
+
+
+def test_each_value_of_a_batch_has_its_own_nonce() -> None:
+    below = MemoryItemStore()
+
+    Encryption()(below).write([("items", key, b"same") for key in IN_ITEMS], sync=True)
+
+    nonces = {value[NONCE_AT:TEXT_AT] for _, value in below.cursor("items", b"", END)}
+    assert len(nonces) == len(IN_ITEMS)
+
+
+def test_nothing_is_kept_of_a_key_set_that_is_removed() -> None:
+    below, sealing, key = MemoryItemStore(), Encryption(), IN_ITEMS[0]
+    encrypted = sealing(below)
+    encrypted.write([("items", key, b"old")], sync=True)
+    assert encrypted.get(key) == b"old"
+    ((_, old),) = below.cursor("items", b"", END)
+    encrypted.write([("items", key, None)], sync=True)
+
+    encrypted.key_sets.remove(1)
+    encrypted.write([("items", key, b"new")], sync=True)
+
+    assert sealing(below).get(key) == b"new"
+    ((stored, _),) = below.cursor("items", b"", END)
+    below.write([("items", stored, old)], sync=True)
+    with pytest.raises(StorageDamaged):
+        encrypted.get(key)
