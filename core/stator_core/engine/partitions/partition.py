@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
+from zlib import adler32
 
 import orjson
 
@@ -88,6 +89,9 @@ def evaluate_write(
     `by_service` marks the change as no client's.
     """
     key = keys.item_key(table, request.key_item())
+    if table.has_only_feed and type(request) is PutItem and request.is_plain and not by_service:
+        payload, size = orjson.dumps(request.item), request.item_size
+        return evaluate_plain_put(table, key, view.item(key), payload, size, view, timestamp)
     report = request.return_consumed_capacity != "NONE"
     needs_item = request.needs_previous or report or table.indexes or table.expires_by is not None
     is_blind = table.is_plain and not needs_item
@@ -120,7 +124,7 @@ def evaluate_write(
         at_once = [each for each in changes if not (view.feeds_indexes and each.index.is_global)]
         beside = index_writes(at_once, timestamp)
     images = before_payload, after_payload
-    is_recorded = _is_recorded(table, view, images, before, after)
+    is_recorded = _is_recorded(table, view, images)
     if is_recorded or versions:
         flags = (_BY_SERVICE if by_service else 0) | (0 if is_recorded else _SILENT)
         beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
@@ -147,6 +151,36 @@ def evaluate_write(
     return Evaluation(key, value, beside, orjson.dumps(answer), unchanged, size, changes)
 
 
+def evaluate_plain_put(
+    table: Table,
+    key: bytes,
+    stored: bytes | None,
+    payload: bytes,
+    size: int,
+    view: View,
+    timestamp: int,
+) -> Evaluation:
+    """`evaluate_write` from the item's JSON and size, where the table `has_only_feed`.
+
+    `stored` is what it replaces. Raises Damaged.
+    """
+    versions, stamp, region = None, timestamp, 0
+    before, before_size = (b"", 0) if stored is None else item_format.payload_and_size(key, stored)
+    if table.replication is not None:
+        replaced = version_of(key, stored, view.record)
+        stamp, region = view.arrived or _version(table, view, replaced, timestamp, False)
+        versions = (stamp, region), replaced
+    images, beside = (before, payload), []
+    is_recorded = _is_recorded(table, view, images)
+    if is_recorded or versions:
+        flags = 0 if is_recorded else _SILENT
+        beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
+    if versions and stored is None:
+        beside += tombstone_writes(key, *versions, existed=False, exists=True)
+    value = item_format.encode(key, payload, size, stamp, region)
+    return Evaluation(key, value, beside, NOTHING, False, max(size, before_size))
+
+
 def _version(table: Table, view: View, replaced: Version, stamp: int, by_service: bool) -> Version:
     """Of a write that begins here. A lock keeps a table from becoming strong, so it may end."""
     assert table.replication is not None
@@ -156,17 +190,18 @@ def _version(table: Table, view: View, replaced: Version, stamp: int, by_service
     return following(replaced, view.commit_time or stamp, own, by_service=by_service)
 
 
-def _is_recorded(
-    table: Table, view: View, images: tuple[bytes, bytes], before: Item | None, after: Item | None
-) -> bool:
-    """Whether the item has changed, and something follows that. `before` may not be parsed yet."""
+def _is_recorded(table: Table, view: View, images: tuple[bytes, bytes]) -> bool:
+    """Whether the item has changed, and something follows that."""
     old, new = images
     if old == new:
         return False
     if table.stream_view is None and not (view.feeds_indexes and table.global_indexes):
         return table.archive_line is not None
     # The same attributes in another order are no change. The archive does not mind them.
-    return len(old) != len(new) or (before or orjson.loads(old)) != after
+    # No order changes the sum of the bytes, which is the lower half of Adler's checksum.
+    if len(old) != len(new) or (adler32(old) ^ adler32(new)) & 0xFFFF:
+        return True
+    return bool(orjson.loads(old) != orjson.loads(new))
 
 
 def _change_write(

@@ -88,8 +88,10 @@ class Meter:
             raise
         if table.is_plain:
             self.write(done.key, done.size, view.item)
-        else:
+        elif done.index_changes:
             self.take_all(self.costs(done, view))
+        else:
+            self.take(self.writes, done.key, capacity.write_units(0, done.size))
         return done
 
     def write(self, key: bytes, size: int, item: Callable[[bytes], bytes | None]) -> None:

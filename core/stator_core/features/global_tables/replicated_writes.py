@@ -1,4 +1,4 @@
-"""Decides whether a write from another Region wins, and turns a winner into a request.
+"""Decides whether a write from another Region wins, and evaluates a winner.
 
 A winner is written like a client's write, so indexes, streams, expiry and backups follow it. No
 limit refuses it. It passes a lock that is newer, whose transaction then replaces it.
@@ -11,9 +11,14 @@ from typing import NamedTuple
 import orjson
 from xxhash import xxh3_64_intdigest
 
-from stator_core.engine.partitions.partition import View, WriteRequest
+from stator_core.engine.partitions.partition import (
+    Evaluation,
+    View,
+    WriteRequest,
+    evaluate_plain_put,
+    evaluate_write,
+)
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import DELETION, Write
 from stator_core.model.formats import item_format
 from stator_core.model.formats.change_format import Version
@@ -33,9 +38,10 @@ class Beaten(NamedTuple):
     is_lost: bool
 
 
-def beaten_by(write: Write, key: bytes, view: View, replication: Replication) -> Beaten | None:
+def beaten_by(
+    write: Write, key: bytes, stored: bytes | None, view: View, replication: Replication
+) -> Beaten | None:
     """What is here under a stored key, if the write wins over it. Raises Damaged."""
-    stored = view.item(key)
     digest = DELETION if stored is None else xxh3_64_intdigest(item_format.payload_of(key, stored))
     here = version_of(key, stored, view.record)
     if (write.version, write.digest) <= (here, digest):
@@ -46,9 +52,18 @@ def beaten_by(write: Write, key: bytes, view: View, replication: Replication) ->
     return Beaten(here, write.replaced < here and digest != write.digest)
 
 
-def request_of(table: Table, write: Write) -> WriteRequest:
+def evaluate_winner(
+    table: Table, write: Write, key: bytes, stored: bytes | None, view: View, stamp: int
+) -> Evaluation:
     """Raises ValidationException where it is no item of this table."""
-    key = batches.stored_key(table, write)
+    request, view.arrived = _request_of(table, write, key), write.version
+    if table.has_only_feed and type(request) is PutItem:
+        payload = orjson.dumps(request.item)
+        return evaluate_plain_put(table, key, stored, payload, request.item_size, view, stamp)
+    return evaluate_write(table, request, view, stamp)
+
+
+def _request_of(table: Table, write: Write, key: bytes) -> WriteRequest:
     request: WriteRequest
     try:
         if write.item:

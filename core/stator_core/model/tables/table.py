@@ -208,6 +208,8 @@ class Table:
     # The attribute whose times the service deletes by; None: it deletes nothing.
     expires_by: str | None = field(init=False, compare=False, repr=False)
     is_plain: bool = field(init=False, compare=False, repr=False)  # nothing follows from a write
+    # Only a record in its feed follows from a write, and that needs none of the item's attributes.
+    has_only_feed: bool = field(init=False, compare=False, repr=False)
     is_served: bool = field(init=False, compare=False, repr=False)  # clients reach its items
     strong: Strong | None = field(init=False, compare=False, repr=False)
 
@@ -232,6 +234,8 @@ class Table:
         is_closed = self.replication is not None and self.replication.is_closed
         set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
         set_derived(self, "strong", self.replication.strong if self.replication else None)
+        needs_more = self.indexes or self.expires_by is not None or self.strong is not None
+        set_derived(self, "has_only_feed", not (self.is_plain or needs_more))
 
     @property
     def is_witness(self) -> bool:

@@ -100,6 +100,16 @@ class PutItem:
         """Whether `evaluate` looks at the item before."""
         return self.condition is not None or self.return_values == ALL_OLD
 
+    @property
+    def is_plain(self) -> bool:
+        """Whether it asks for nothing but that the item is stored."""
+        return (
+            self.condition is None
+            and self.return_values == NONE
+            and self.return_consumed_capacity == NONE
+            and self.return_item_collection_metrics == NONE
+        )
+
     def evaluate(self, _table: Table, before: Item | None, _before_size: int) -> Evaluated:
         """What the write makes of `before`. Raises ConditionalCheckFailedException."""
         if self.condition is not None:

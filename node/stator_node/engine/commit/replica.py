@@ -95,7 +95,7 @@ class Replica:
         self._stamps = stamps
         self.strong_items: StrongTableItems = _NoStrongTables()
         is_one_of_many = partition_id is not None
-        self._view = View(
+        self.view = View(
             commit.item, commit.index_entry, partition_id, is_one_of_many, record=commit.record
         )
 
@@ -118,7 +118,7 @@ class Replica:
         if table.strong is not None:
             return self.strong_items.write(table, request)
         timestamp = self._stamps.next(int(self._clock.now() * 1000))
-        meter, view = self.meters.of(table), self._view
+        meter, view = self.meters.of(table), self.view
         try:
             if by_service or is_free:
                 evaluation = evaluate_write(table, request, view, timestamp, by_service=by_service)
@@ -201,7 +201,7 @@ class Replica:
         now = int(self._clock.now() * 1000)
         stamp = partial(self._stamps.next, now)
         locks, meter_of = commit.open.locks, self.meters.of
-        return WriteView(self._view, commit.record, locks, stamp, stamp_at(now), None, meter_of)
+        return WriteView(self.view, commit.record, locks, stamp, stamp_at(now), None, meter_of)
 
     def stage(self, operations: Sequence[Operation]) -> None:
         """Have what a step has decided written, all or nothing."""

@@ -3,8 +3,8 @@
 The gateway has parsed and checked such a request and found its stored key already; `put_body` and
 `get_body` carry what came of that, so that the leader, which all writes of a partition go through,
 need not parse the JSON once more. `PlainOperations` is the node's side: it answers from the bytes.
-Where something follows from writes to the table that the gateway does not know of (an index, a
-stream), the body goes the usual way.
+Where the table needs the item's attributes for something that the gateway does not know of (an
+index, a time to live), the body goes the usual way.
 Invariants: a key of another table, or outside the range, is not touched; what is stored and
 answered is byte for byte what the usual way would store and answer.
 """
@@ -17,8 +17,9 @@ from typing import Any
 
 import orjson
 
+from stator_core.capacity import write_units
 from stator_core.clock import HybridClock
-from stator_core.engine.partitions.partition import NOTHING
+from stator_core.engine.partitions.partition import NOTHING, View, evaluate_plain_put
 from stator_core.errors import InternalServerError, ResourceNotFoundException
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import identifier_of
@@ -38,14 +39,8 @@ PUT_HEADER = Struct(">HI")
 
 
 def is_plain_put(request: PutItem, table: Table) -> bool:
-    """Whether all there is to a put is that the item is stored."""
-    return (
-        request.condition is None
-        and request.return_values == NONE
-        and request.return_consumed_capacity == NONE
-        and request.return_item_collection_metrics == NONE
-        and table.is_plain
-    )
+    """Whether all there is to a put is that the item is stored, and noted in the feed."""
+    return request.is_plain and (table.is_plain or table.has_only_feed)
 
 
 def is_plain_get(request: GetItem) -> bool:
@@ -66,6 +61,7 @@ class PlainOperations:
         table: Callable[[], Table],
         fence: Fence,
         commit: RaftCommit,
+        view: View,
         stamps: HybridClock,
         clock: Clock,
         writes: dict[int, int],
@@ -79,6 +75,7 @@ class PlainOperations:
         self._table = table
         self._fence = fence
         self._commit = commit
+        self._view = view
         self._stamps = stamps
         self._clock = clock
         self._writes = writes
@@ -91,21 +88,27 @@ class PlainOperations:
         key_end = PUT_HEADER.size + key_bytes
         key, payload = body[PUT_HEADER.size : key_end], body[key_end:]
         table = self._table_of(key)
-        if not table.is_plain:
+        if not (table.is_plain or table.has_only_feed):
             usual: dict[str, Any] = {"TableName": table.name, "Item": orjson.loads(payload)}
             return self._usual_put(usual)
         self._fence.check(key)
         commit = self._commit
         if commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
+        meter, timestamp = self._meter_of(table), self._stamps.next(int(self._clock.now() * 1000))
         try:
-            self._meter_of(table).write(key, size, commit.item)
+            if table.is_plain:
+                meter.write(key, size, commit.item)
+                group = commit.stage(key, item_format.encode(key, payload, size, timestamp), ())
+            else:
+                stored = commit.item(key)
+                done = evaluate_plain_put(table, key, stored, payload, size, self._view, timestamp)
+                meter.take(meter.writes, key, write_units(0, done.size))
+                group = commit.stage(key, done.value, done.beside)
         except STORAGE_ERRORS as error:
             raise for_client(error, (table,)) from None
-        timestamp = self._stamps.next(int(self._clock.now() * 1000))
         identifier = table.identifier
         self._writes[identifier] = self._writes.get(identifier, 0) + 1
-        group = commit.stage(key, item_format.encode(key, payload, size, timestamp), ())
         return commit.answer_after(group, NOTHING)
 
     def get(self, key: bytes) -> Answer:

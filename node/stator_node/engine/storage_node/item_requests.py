@@ -79,6 +79,7 @@ class ItemRequests:
             served_table(hosted),
             fence,
             hosted.commit,
+            replica.view,
             host.stamps,
             host.clock,
             self._writes,

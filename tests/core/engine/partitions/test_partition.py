@@ -19,7 +19,9 @@ from stator_core.model.feeds import expiry
 from stator_core.model.formats import item_format
 from stator_core.model.formats.change_format import Change, ChangeFlag, change_key, decode
 from stator_core.model.formats.item_format import Damaged
+from stator_core.model.formats.transaction_format import tombstone_write
 from stator_core.model.keys import keys
+from stator_core.model.tables.replication import Replication
 from stator_core.model.tables.table import StreamSpecification, Table, TimeToLive
 from stator_core.requests.items import delete_item, get_item, put_item, update_item
 from support.table_bodies import active, attributes, create_body, index
@@ -407,3 +409,42 @@ def test_a_damaged_item_is_neither_read_nor_written_over_unseen() -> None:
         stored.update("SET v = :v", ExpressionAttributeValues={":v": {"S": "x"}})
     stored.put(item(v="2"))  # A blind put heals it.
     assert stored.get() == {"Item": item(v="2")}
+
+
+@pytest.mark.parametrize("view_type", [None, "KEYS_ONLY", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"])
+@pytest.mark.parametrize(
+    "settings",
+    [{"archive_line": "line"}, {"replication": Replication("us-east-1")}, {}],
+    ids=["archived", "global", "neither"],
+)
+def test_a_plain_put_to_a_feed_writes_what_any_put_writes(
+    view_type: str | None, settings: dict[str, Any]
+) -> None:
+    stream = StreamSpecification(True, view_type) if view_type else None
+    table = replace(PLAIN, stream=stream, **settings)
+    assert table.has_only_feed == bool(view_type or settings)
+    key = keys.item_key(table, item())
+    items: dict[bytes, bytes | None] = {}
+    records = dict([tombstone_write(key, (50, 7))[1:]])
+    view = View(items.get, {}.get, 5, True, record=records.get)
+    contents = (item(v="12"), item(v="12"), item(v="21"), {"v": {"S": "21"}} | item(), item())
+
+    for stamp, content in enumerate(contents, 1):
+        put = {"TableName": "Music", "Item": content}
+        plain = evaluate_write(table, put_item.parse(put), view, stamp)
+        usual = put_item.parse(put | {"ConditionExpression": "attribute_not_exists(absent)"})
+        expected = evaluate_write(table, usual, view, stamp)
+        assert (plain.value, plain.beside, plain.answer) == (expected.value, expected.beside, b"{}")
+        assert plain.size == expected.size or table.is_plain  # whose plain put reads nothing
+        items[key] = plain.value
+
+
+@pytest.mark.parametrize(
+    "second, is_change",
+    [(item(v="21"), True), (item(v="13"), True), ({"v": {"S": "12"}} | item(), False)],
+)
+def test_a_stream_tells_other_values_from_another_order(second: Any, is_change: bool) -> None:
+    stored = Stored(replace(PLAIN, stream=StreamSpecification(True, "KEYS_ONLY")))
+    stored.put(item(v="12"))
+    stored.put(second)
+    assert len(stored.indexes) == 1 + is_change

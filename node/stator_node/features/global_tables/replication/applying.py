@@ -9,12 +9,11 @@ from dataclasses import replace
 import orjson
 
 from stator_core.clock import milliseconds_of
-from stator_core.engine.partitions.partition import evaluate_write
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.exposition import Family
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import Head, Write
-from stator_core.features.global_tables.replicated_writes import beaten_by, request_of
+from stator_core.features.global_tables.replicated_writes import beaten_by, evaluate_winner
 from stator_core.model.keys import keys
 from stator_core.model.tables.replication import region_number
 from stator_core.model.tables.table import Table
@@ -48,13 +47,13 @@ class BatchApplier:
             view, winners = replace(write_view.view, is_promised=True), []
             for number, write in enumerate(writes):
                 key = batches.stored_key(table, write)
-                beaten = beaten_by(write, key, view, replication)
+                stored = view.item(key)
+                beaten = beaten_by(write, key, stored, view, replication)
                 if beaten is not None:
                     winners.append(number)
                 if beaten is None or head.is_offer:
                     continue
-                view.arrived = write.version
-                done = evaluate_write(table, request_of(table, write), view, write_view.stamp())
+                done = evaluate_winner(table, write, key, stored, view, write_view.stamp())
                 replica.stage([("items", key, done.value), *done.beside])
                 if table.strong is None:  # Counted, never throttled: it is written elsewhere.
                     for budget, _, units in replica.meters.of(table).costs(done, view):
