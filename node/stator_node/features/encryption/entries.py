@@ -19,6 +19,7 @@ from stator_node.features.encryption.data_keys import (
     TEXT_AT,
     DataKeySet,
     key_set_of,
+    token_end,
 )
 from stator_node.features.encryption.key_layout import (
     ENCRYPTED,
@@ -38,6 +39,7 @@ Collection = tuple[bytes, bytes, DataKeySet]
 
 COLLECTIONS_MAX: Final = 16_384  # that are kept: up to 9 MB
 KEPT_KEY_BYTES_MAX: Final = 128
+_SKIP: Final = len(ENCRYPTED)
 
 
 class Entries:
@@ -57,7 +59,7 @@ class Entries:
                 return known
         at = anchor_end(family, key)
         end = at and partition_key_end(family, key, at)
-        if not end or (key_set := self.key_set_at(key, at)) is None:
+        if not end or (key_set := self._key_set_at(key, at)) is None:
             return None
         found = key[:end], _with_token(key_set, key, at, end), key_set
         if family == "items" and end <= KEPT_KEY_BYTES_MAX:
@@ -73,7 +75,7 @@ class Entries:
         at = anchor_end(family, key)
         if not at:
             return ENCRYPTED + key
-        key_set = self.key_set_at(key, at)
+        key_set = self._key_set_at(key, at)
         return None if key_set is None else _with_token(key_set, key, at, len(key))
 
     def sealed(self, family: Family, key: bytes, value: bytes, nonce: bytes = b"") -> Operation:
@@ -134,17 +136,25 @@ class Entries:
         cipher = self._ciphers[name] = key_set.cipher(name)
         return cipher
 
-    def partition_key(self, group: bytes, token: bytes) -> bytes:
-        """`group` is a plain key up to the end of its anchor."""
-        key_set = self.key_set_at(group, len(group))
-        if key_set is not None:
+    def beginnings(self, family: Family, stored: bytes) -> tuple[bytes, bytes] | None:
+        """A stored key up to the end of its token, plain and stored. None: it has no token."""
+        if family == "items":
+            known = self._collections.get(stored[_SKIP : _SKIP + PREFIX_BYTES])
+            if known is not None and stored.startswith(known[1]):
+                return known[0], known[1]
+        key = stored[_SKIP:]
+        if not (at := anchor_end(family, key)):
+            return None
+        group, end = key[:at], token_end(key, at)
+        if (key_set := self._key_set_at(key, at)) is not None:
             try:
-                return key_set.partition_key(token, group[-PREFIX_BYTES:])
+                partition_key = key_set.partition_key(key[at:end], group[-PREFIX_BYTES:])
+                return group + partition_key, stored[: _SKIP + end]
             except (InvalidTag, ValueError):
                 pass
         raise StorageDamaged(f"a key under {group.hex()} is not what was sealed there")
 
-    def key_set_at(self, key: bytes, at: int) -> DataKeySet | None:
+    def _key_set_at(self, key: bytes, at: int) -> DataKeySet | None:
         """That of the anchor which ends at `at`."""
         number = int.from_bytes(key[at - PREFIX_BYTES : at - HASH_BYTES], "big")
         return self._open.get(number) or self._key_sets.find(number, key)

@@ -9,13 +9,13 @@ one after the other. Invariant: a walk reads from one cursor, so it shows one mo
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import Final
 
 from stator_core.model.keys.key_format import successor
-from stator_node.features.encryption.data_keys import token_end
 from stator_node.features.encryption.entries import Entries, Entry
 from stator_node.features.encryption.key_layout import ENCRYPTED, WITHOUT_ANCHORS, anchor_end
-from stator_node.interfaces import Cursor, Family, SeekingCursor, SeekingStore
+from stator_node.interfaces import Cursor, Family, SeekingCursor, SeekingStore, StorageFailed
 from stator_node.memory import WalkCursor
 
 FIRST_ENTRIES: Final = 8  # many walks want only one
@@ -42,7 +42,8 @@ def walk(
     if 0 < (at := anchor_end(family, end)) < len(end):
         high = successor(end[:at])
     cursor = store.cursor(family, ENCRYPTED + low, ENCRYPTED + high, reverse=reverse)
-    return WalkCursor(_Groups(cursor, entries, family, (start, end), reverse).walk())
+    groups = _Groups(cursor, entries, family, (start, end), reverse)
+    return WalkCursor(chain.from_iterable(groups.walk()))
 
 
 def _bound(bound: bytes, plain: bytes, stored: bytes) -> bytes:
@@ -107,55 +108,59 @@ class _Groups:
         self._start, self._end = bounds
         self._reverse = reverse
 
-    def walk(self) -> Iterator[Entry]:
+    def walk(self) -> Iterator[Iterable[Entry]]:
         count = FIRST_ENTRIES
         held: list[Entry] = []  # the beginning of a group
         while True:
             more = self._cursor.take(count)
             found, held = held + more, []
             if len(more) < count:
-                yield from self._sorted(found)
+                yield self._sorted(found)
                 return
             last = found[-1][0]
             group = last[: _SKIP + anchor_end(self._family, last[_SKIP:])]
             if group != ENCRYPTED:
-                first = next(at for at, each in enumerate(found) if each[0].startswith(group))
+                first = len(found) - 1
+                while first and found[first - 1][0].startswith(group):
+                    first -= 1
                 found, held = found[:first], found[first:]
-            yield from self._sorted(found)
+            yield self._sorted(found)
             if held and not found:
                 held = []
-                yield from self._large(group)
+                yield self._large(group)
             count = min(2 * count, ENTRIES_MAX)
 
-    def _sorted(self, found: list[Entry]) -> Iterator[Entry]:
+    def _sorted(self, found: list[Entry]) -> Iterable[Entry]:
         """Of whole groups."""
         entries, family, start, end = self._entries, self._family, self._start, self._end
-        opened: list[Entry] = []
-        known, plain = b"\0", b""  # the last key up to its rest, stored and plain
+        keyed: list[Entry] = []
+        plain, known = b"", b"\0"  # the last key up to its rest, plain and stored
         for stored, encrypted in found:
             if stored.startswith(known):
                 key = plain + stored[len(known) :]
-            elif at := anchor_end(family, key := stored[_SKIP:]):
-                rest_at = token_end(key, at)
-                known = stored[: _SKIP + rest_at]
-                plain = key[:at] + entries.partition_key(key[:at], key[at:rest_at])
-                key = plain + key[rest_at:]
+            elif (beginnings := entries.beginnings(family, stored)) is not None:
+                plain, known = beginnings
+                key = plain + stored[len(known) :]
+            else:
+                key = stored[_SKIP:]
             if start <= key < end:
-                opened.append((key, encrypted))
-        opened.sort(reverse=self._reverse)
-        for key, encrypted in opened:
-            yield key, entries.value(family, key, encrypted)
+                keyed.append((key, encrypted))
+        keyed.sort(reverse=self._reverse)
+        try:
+            return entries.opened(family, keyed, b"", 0)
+        except StorageFailed:  # What comes before that entry is still shown.
+            return _opened(entries, family, keyed, b"", 0)
 
     def _large(self, group: bytes) -> Iterator[Entry]:
         """All of a group; then the cursor stands behind it."""
-        cursor, reverse, anchored = self._cursor, self._reverse, group[_SKIP:]
+        cursor, reverse = self._cursor, self._reverse
         collections: list[tuple[bytes, bytes]] = []  # plain and stored beginnings
         cursor.seek(successor(group) if reverse else group)
         while (found := cursor.take(1)) and found[0][0].startswith(group):
-            stored = found[0][0][: token_end(found[0][0], len(group))]
-            partition_key = self._entries.partition_key(anchored, stored[len(group) :])
-            collections.append((anchored + partition_key, stored))
-            cursor.seek(stored if reverse else successor(stored))
+            beginnings = self._entries.beginnings(self._family, found[0][0])
+            assert beginnings is not None
+            collections.append(beginnings)
+            cursor.seek(beginnings[1] if reverse else successor(beginnings[1]))
         for plain, stored in sorted(collections, reverse=reverse):
             low, high = _bound(self._start, plain, stored), _bound(self._end, plain, stored)
             if low < high:
