@@ -84,7 +84,9 @@ class Condition:
             value = context.get(key)
             if isinstance(value, str):
                 return matches(value)
-            return together(map(matches, value)) if value else absent
+            if not value:
+                return absent
+            return matches(value[0]) if len(value) == 1 else together(map(matches, value))
 
         return test
 

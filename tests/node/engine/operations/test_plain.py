@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import orjson
 
+from stator_core.model.formats import change_format
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import get_item, put_item
@@ -38,6 +39,25 @@ def test_a_plain_put_stores_what_the_usual_way_stores() -> None:
             assert plain is not None and usual is not None
             assert plain[len(plain) - len(orjson.dumps(STORED)) :] == orjson.dumps(STORED)
             assert len(plain) == len(usual)
+
+    virtual_hosts.run(run())
+
+
+def test_a_plain_put_is_noted_in_the_feed_as_the_usual_way_notes_it() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
+            await cluster.create_table(StreamSpecification=stream)
+            put, other = {"TableName": "Music", "Item": dict(ITEM)}, {"pk": {"S": "a"}}
+            assert is_plain_put(put_item.parse(put), cluster.view.tables["Music"])
+            for more in ({}, CAPACITY):
+                for item in (ITEM, ITEM, other):
+                    await cluster.execute("PutItem", TableName="Music", Item=dict(item), **more)
+                await cluster.execute("DeleteItem", TableName="Music", Key=other)
+            feed = cluster.leader().store.cursor("changes", *change_format.feed_bounds(1))
+            changes = [change_format.decode(*each)[1:] for each in feed]
+            assert len(changes) == 6
+            assert changes[:3] == changes[3:]
 
     virtual_hosts.run(run())
 

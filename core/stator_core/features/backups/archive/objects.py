@@ -183,19 +183,19 @@ def encode(name: str, head: object, entries: Iterable[Entry] = ()) -> bytes:
     parts = [_HEAD.pack(VERSION, len(text)), text]
     for key, value in entries:
         parts += (pack(len(key), len(value)), key, value)
-    content = b"".join(parts)
-    return _checksum(name, content) + content
+    return b"".join([_checksum(name, parts), *parts])
 
 
-def _checksum(name: str, content: bytes) -> bytes:
+def _checksum(name: str, parts: Iterable[bytes]) -> bytes:
     checksum = xxh3_64(name.encode())
-    checksum.update(content)  # Megabytes: they are not copied for it.
+    for part in parts:  # Megabytes: they are not copied for it.
+        checksum.update(part)
     return checksum.digest()
 
 
 def read(name: str, stored: bytes) -> tuple[Any, Iterator[Entry]]:
     content = stored[_CHECKSUM_BYTES:]
-    if _checksum(name, content) != stored[:_CHECKSUM_BYTES]:
+    if _checksum(name, (content,)) != stored[:_CHECKSUM_BYTES]:
         raise NotRestorable(f"{name} is damaged: its checksum does not match")
     version, head_bytes = _HEAD.unpack_from(content)
     if version != VERSION:

@@ -125,19 +125,22 @@ class Archiver:
         has_rested = self._asked_at - self._checkpoint_at >= SEGMENT_SECONDS
         if watermark < (self._desired if has_rested else request.at_once):
             self.hurry.set()
-        is_idle = not (self._oldest() or feed.commit.open.locks or problem)
+        oldest = self._oldest()
+        is_idle = not (oldest or feed.commit.open.locks or problem)
         latest = feed.now() if is_idle else watermark or feed.cursor()
-        waited = self._asked_at - self._caught_up_at if problem and self._oldest() else 0
+        waited = self._asked_at - self._caught_up_at if problem and oldest else 0
         gives_up = self._is_lost or is_too_large or waited > WAITING_SECONDS_MAX
         written, self._segments, self._size = (self._segments, self._size), 0, 0
         start, end, _ = feed.held()
-        stamps, lag = (watermark, latest, self._moved), self.lag_seconds()
+        stamps, lag = (watermark, latest, self._moved), self._age_seconds(oldest)
         return Progress(feed.line, start, end - 1, *stamps, *written, lag, gives_up, problem)
 
     def lag_seconds(self) -> float:
         """The age of the oldest change that the store lacks. Raises StorageFailed."""
-        oldest = self._oldest()
-        return milliseconds_of(max(0, self.feed.now() - oldest)) / 1000 if oldest else 0.0
+        return self._age_seconds(self._oldest())
+
+    def _age_seconds(self, stamp: int) -> float:
+        return milliseconds_of(max(0, self.feed.now() - stamp)) / 1000 if stamp else 0.0
 
     def _watermark_now(self) -> int:
         return self._watermark if self._watermark_for == self.feed.held() else 0

@@ -10,7 +10,7 @@ from stator_core.engine.partitions.state import FeedConsumer
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.global_tables.batches import Head, Write
-from stator_core.model.keys.key_format import HASH_SPACE, identifier_of
+from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import Commit, Group, GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -95,8 +95,8 @@ class LocalReplication:
         return list(orjson.loads(await wait(self._taking.take(self._replica, table, head, writes))))
 
     def _written(self, group: Group) -> None:
-        for identifier in set(map(identifier_of, group.values)):
-            self._wake(identifier)
+        for table in {key[:IDENTIFIER_BYTES] for key in group.values}:
+            self._wake(identifier_of(table))
 
     def _wake(self, identifier: int) -> None:
         if identifier in self._streams.feeds:
