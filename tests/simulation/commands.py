@@ -182,7 +182,7 @@ class Commands:
         held = descriptor.range
         inside = [place for place in self._borders if held.start < place < held.end]
         at = self._chance.choice(inside) if inside else self._chance.randrange(HASH_SPACE)
-        self._child_id += 1
+        self._child_id += 1_000  # A supervisor that takes over a record goes on behind the last.
         members = {"at_hash": f"{at:017x}", "child_id": self._child_id}
         await self._change("split", replica, OperationCode.SPLIT, members)
 
