@@ -12,7 +12,7 @@ That is a maximum, so maps that heard the same things in any order are equal.
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -195,7 +195,8 @@ class LeaderHints:
         """Forget a hint that turned out wrong, unless a later one has taken its place."""
         if self.by_partition.get(hint.partition_id) != hint:
             return self
-        rest = {key: known for key, known in self.by_partition.items() if known != hint}
+        rest = dict(self.by_partition)
+        del rest[hint.partition_id]
         return LeaderHints(rest)
 
 
@@ -221,32 +222,53 @@ def from_reports(
     believed only where no led partition claims the hash: it may be a leftover that nobody has told
     of its end, or it may be electing.
     """
-    ordered = list(reports)
-    hints = LeaderHints()
-    maps: dict[int, PartitionMap] = {}
-    for report in ordered:
+    hints: dict[int, LeaderHint] = {}
+    by_table: dict[int, list[PartitionReport]] = {}
+    for report in reports:
+        by_table.setdefault(report.descriptor.table_identifier, []).append(report)
         if report.is_leader:
-            hint = LeaderHint(report.descriptor.partition_id, report.node_id, report.term)
-            hints = hints.updated(hint)
-            identifier = report.descriptor.table_identifier
-            maps[identifier] = _map_of(maps, identifier).updated(report.descriptor)
-    unled: dict[int, PartitionMap] = {}
-    for report in ordered:
-        if not report.is_leader:
-            identifier = report.descriptor.table_identifier
-            unled[identifier] = _map_of(unled, identifier).updated(report.descriptor)
-    for identifier, leftover in unled.items():
-        led = _map_of(maps, identifier)
-        claimed = [segment.descriptor.range for segment in led.segments]
-        for segment in leftover.segments:
-            if not any(segment.descriptor.range.overlaps(range_) for range_ in claimed):
-                led = led.updated(segment.descriptor)
-        maps[identifier] = led
-    return maps, hints
+            partition_id = report.descriptor.partition_id
+            known = hints.get(partition_id)
+            if known is None or (known.term, known.node_id) < (report.term, report.node_id):
+                hints[partition_id] = LeaderHint(partition_id, report.node_id, report.term)
+    maps = {
+        identifier: PartitionMap(
+            identifier, tuple(each for part in _overlapping(of_table) for each in _segments(part))
+        )
+        for identifier, of_table in by_table.items()
+    }
+    return maps, LeaderHints(hints)
 
 
-def _map_of(maps: dict[int, PartitionMap], identifier: int) -> PartitionMap:
-    return maps.get(identifier) or PartitionMap(identifier)
+def _overlapping(reports: list[PartitionReport]) -> Iterator[list[PartitionReport]]:
+    """The reports of a table in parts that share no hash, in order: mostly a partition's three."""
+    part: list[PartitionReport] = []
+    end = 0
+    for report in sorted(reports, key=lambda each: each.descriptor.range.start):
+        if part and report.descriptor.range.start >= end:
+            yield part
+            part = []
+        part.append(report)
+        end = max(end, report.descriptor.range.end)
+    yield part
+
+
+def _segments(reports: list[PartitionReport]) -> tuple[Segment, ...]:
+    """What `from_reports` makes of reports of one table."""
+    first = reports[0].descriptor
+    if all(each.descriptor == first for each in reports[1:]):
+        return (Segment(first.range.start, first.range.end, first),)
+    led = unled = PartitionMap(first.table_identifier)
+    for report in reports:
+        if report.is_leader:
+            led = led.updated(report.descriptor)
+        else:
+            unled = unled.updated(report.descriptor)
+    claimed = [segment.descriptor.range for segment in led.segments]
+    for segment in unled.segments:
+        if not any(segment.descriptor.range.overlaps(range_) for range_ in claimed):
+            led = led.updated(segment.descriptor)
+    return led.segments
 
 
 # ------------------------------------------------------------------------------------ the wire form

@@ -88,6 +88,15 @@ class ReportedReplica:
         entries, size = self.said.get("local_indexes", {}).get(local_index, (0, 0))
         return entries, size
 
+    def routes_like(self, other: ReportedReplica) -> bool:
+        """Whether the two differ in nothing that a request is routed by."""
+        same = ("leads", "term", "shards")
+        return (
+            self.descriptor is other.descriptor
+            and self.table is other.table
+            and all(self.said.get(name) == other.said.get(name) for name in same)
+        )
+
     def describes(self, wanted: Table) -> bool:
         """Whether it holds this description of its table, to the letter."""
         return self.table == wanted or self.said["table"] == table.to_json(wanted)
@@ -98,10 +107,22 @@ def replicas_in(report: Members) -> list[Members]:
     return [*report.get("partitions", ()), *report.get("system", ())]
 
 
-def parse_replica(node_id: str, said: Members, started_at: float) -> ReportedReplica:
-    """A replica of a node's report. Raises ValueError, KeyError, TypeError for what is none."""
-    descriptor = partition_descriptor.from_json(said["descriptor"])
-    return ReportedReplica(node_id, said, descriptor, table.from_json(said["table"]), started_at)
+def parse_replica(
+    node_id: str, said: Members, started_at: float, before: ReportedReplica | None = None
+) -> ReportedReplica:
+    """A replica of a node's report. What is as it was `before` is not read again.
+
+    Raises ValueError, KeyError, TypeError for what is none.
+    """
+    if before is not None and before.said["descriptor"] == said["descriptor"]:
+        descriptor = before.descriptor
+    else:
+        descriptor = partition_descriptor.from_json(said["descriptor"])
+    if before is not None and before.said["table"] == said["table"]:
+        described = before.table
+    else:
+        described = table.from_json(said["table"])
+    return ReportedReplica(node_id, said, descriptor, described, started_at)
 
 
 def _place(text: str | None) -> int | None:

@@ -348,7 +348,8 @@ class ClusterView:
         self.epoch = max(self.epoch, report.get(SUPERVISORS, {}).get("epoch", 0))
         for said in replicas_in(report):
             try:
-                replica = parse_replica(node.node_id, said, started_at)
+                before = node.replicas.get(said["descriptor"]["partition_id"])
+                replica = parse_replica(node.node_id, said, started_at, before)
             except (ValueError, KeyError, TypeError) as error:
                 logger.error("node %s reports what cannot be read: %r", node.node_id, error)
                 continue
@@ -365,7 +366,8 @@ class ClusterView:
         known = node.replicas.get(partition_id)
         if known is not None and known.said == replica.said:
             return
-        if known is not None:
+        is_news = known is None or not replica.routes_like(known)
+        if known is not None and is_news:
             self._drop(node, partition_id)
         node.replicas[partition_id] = replica
         identifier = replica.descriptor.table_identifier
@@ -374,7 +376,8 @@ class ClusterView:
         if replica.said["leads"]:  # At once: the poll may still wait for the silent old leader.
             hint = LeaderHint(partition_id, node.node_id, replica.said["term"])
             self.hints = self.hints.updated(hint)
-        self._changed.add(identifier)
+        if is_news:
+            self._changed.add(identifier)
 
     def _drop(self, node: NodeView, partition_id: int) -> None:
         identifier = node.replicas.pop(partition_id).descriptor.table_identifier

@@ -39,6 +39,7 @@ ROUND_SECONDS = 5.0
 SAMPLE_ROUND_SECONDS = 1.0
 FIRST_SAMPLES_SECONDS = (0.01, 0.04, 0.15, 0.3, 0.5)  # a pod that starts soon says what it holds
 SAMPLE_RESTS = 20  # times as long as a sample took
+SAMPLE_REST_SECONDS_MIN = 0.25  # but for the first: many busy partitions cost no more than a few
 WALK_RESTS = 2  # times as long as a walk took, before the next one of the partition
 UNREADABLE_SECONDS = 60.0
 FREE_BYTES_UNKNOWN = 1 << 40
@@ -159,6 +160,7 @@ class PartitionLoads:
         assert state is not None
         if load.sampled == (state, hosted.log.applied):
             return
+        is_routine = load.sampled is not None and load.sampled[0].descriptor == state.descriptor
         load.sampled = state, hosted.log.applied
         counted = CountedRange(*state.owned_ranges()[0])
         if counted != load.counted:  # Split, or merged.
@@ -171,7 +173,8 @@ class PartitionLoads:
             index.name: list(carried_on(None, replace(shared, local=index).sample(self._store)))
             for index in local
         }
-        await asyncio.sleep(SAMPLE_RESTS * (self._clock.monotonic() - began))
+        rest = SAMPLE_RESTS * (self._clock.monotonic() - began)
+        await asyncio.sleep(max(rest, SAMPLE_REST_SECONDS_MIN) if is_routine else rest)
 
     async def _walk(self, hosted: HostedPartition, load: Load) -> None:
         """Walk the items of a partition: their number, their bytes, and the hash in the middle.

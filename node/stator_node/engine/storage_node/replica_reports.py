@@ -1,15 +1,17 @@
 """Reports a pod's replicas, as deltas since the version that the caller knows.
 
 In: the replicas of the pod, and the version that the caller knows. Out: JSON of the replicas
-that have changed since. Called by `node_requests.py`, read by `cluster/view.py`. A pool has
-thousands of partitions of which few are busy: one that rests is recognised by a few fields, and is
-neither described nor sent again. Invariant: a caller that keeps what it was sent, and drops what is
-no longer held, has the whole report as of the last answer.
+that have changed since. Called by `node_requests.py`, read by `cluster/view.py`. A pod has
+thousands of replicas. One whose leader, range, members or table have changed is described at once.
+Those of which only figures have changed take turns, so that reports cost the same however many are
+busy. Invariant: a caller that keeps what it was sent, and drops what is no longer held, has the
+whole report as of the last answer.
 """
 
 from __future__ import annotations
 
 import secrets
+from collections import deque
 from dataclasses import asdict, astuple, dataclass
 from typing import Any
 
@@ -30,14 +32,20 @@ from stator_node.engine.storage_node.partition_load import PartitionLoads
 Members = dict[str, Any]
 # So often, at most, is looked how those do that follow a partition which itself rests.
 CONSUMERS_MILLISECONDS = 1_000
+FIGURES_PER_SECOND = 40  # replicas that are described anew for their figures alone
+FIGURES_AT_ONCE = 20
+LOOKS_AT_ONCE = 100  # replicas of which it is looked whether their figures have changed
+# With so many more entries applied a replica does not wait for its turn: copies are judged by that.
+ENTRIES_UNREPORTED_MAX = 250
 
 
 @dataclass(frozen=True, slots=True)
 class ReportEntry:
-    """What is said of one replica. `sign`: what it was recognised by; None: it was busy."""
+    """What is said of one replica, and what `_facts` and `_figures` returned for it then."""
 
     version: int
-    sign: tuple[Any, ...] | None
+    facts: tuple[Any, ...] | None
+    figures: tuple[Any, ...] | None
     written: bytes
 
 
@@ -61,6 +69,9 @@ class ReplicaReports:
         self._version = 0
         self._went = 0  # the version in which a replica went away last
         self._said: dict[int, ReportEntry] = {}
+        self._turns: deque[int] = deque()  # whose figures are looked at next
+        self._figures_allowed = float(FIGURES_AT_ONCE)
+        self._looked_at = host.now()
 
     def since(self, known: tuple[str, int] | None) -> Members:
         """The members of a report that have changed since a version.
@@ -99,32 +110,63 @@ class ReplicaReports:
             del self._said[partition_id]
             self._version = self._went = version
         for partition_id, hosted in here.items():
-            said, sign = self._said.get(partition_id), self._sign(hosted)
-            if said is not None and sign is not None and said.sign == sign:
-                continue
-            written = orjson.dumps(self._describe(hosted))
-            if said is not None and said.written == written:
-                version_of_it = said.version
-            else:
-                version_of_it = self._version = version
-            self._said[partition_id] = ReportEntry(version_of_it, sign, written)
+            said = self._said.get(partition_id)
+            if said is None or said.facts is None or said.facts != self._facts(hosted):
+                self._renew(hosted, version)
+        self._renew_figures(here, version)
 
-    def _sign(self, hosted: HostedPartition) -> tuple[Any, ...] | None:
-        """By what a replica that rests is recognised; None where it must be described anew."""
+    def _renew_figures(self, here: dict[int, HostedPartition], version: int) -> None:
+        """Of as many replicas as the time since the last look allows."""
+        now = self._host.now()
+        earned = (now - self._looked_at) * FIGURES_PER_SECOND / 1000
+        self._figures_allowed = min(FIGURES_AT_ONCE, self._figures_allowed + earned)
+        self._looked_at = now
+        for _ in range(min(len(here), LOOKS_AT_ONCE)):
+            if self._figures_allowed < 1:
+                return
+            self._turns = self._turns or deque(here)
+            hosted = here.get(self._turns.popleft())
+            if hosted is None:
+                continue
+            figures = self._said[hosted.partition_id].figures
+            if figures is None or figures != self._figures(hosted):
+                self._figures_allowed -= 1
+                self._renew(hosted, version)
+
+    def _renew(self, hosted: HostedPartition, version: int) -> None:
+        said, written = self._said.get(hosted.partition_id), orjson.dumps(self._describe(hosted))
+        if said is None or said.written != written:
+            self._version = version
+        else:
+            version = said.version
+        entry = ReportEntry(version, self._facts(hosted), self._figures(hosted), written)
+        self._said[hosted.partition_id] = entry
+
+    def _facts(self, hosted: HostedPartition) -> tuple[Any, ...] | None:
+        """What others must hear of at once. None: anything, for a merge is under way."""
         raft, state = hosted.raft, hosted.state
-        if not raft.quiesced or state is None or state.frozen_for is not None:
+        if state is None or state.frozen_for is not None:
             return None
-        followed = state.followers or state.shards
         return (
             state,
             raft.term,
             raft.leader,
-            raft.leads,
             hosted.may_write,
-            hosted.log.applied,
-            raft.last_index,
+            hosted.log.applied // ENTRIES_UNREPORTED_MAX,
             hosted.scrubbed,
             hosted.range_since,
+        )
+
+    def _figures(self, hosted: HostedPartition) -> tuple[Any, ...] | None:
+        """By what the rest of a quiet replica's description is recognised; None: it is awake."""
+        raft, state = hosted.raft, hosted.state
+        if not raft.quiesced or state is None:
+            return None
+        followed = state.followers or state.shards
+        return (
+            hosted.log.applied,
+            raft.last_index,
+            [peer.match for peer in raft.state.others],
             self._loads.sign(hosted),
             self._host.now() // CONSUMERS_MILLISECONDS if followed else 0,
         )

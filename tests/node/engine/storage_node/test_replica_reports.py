@@ -10,6 +10,7 @@ import orjson
 import pytest
 
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.storage_node import replica_reports
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
@@ -100,6 +101,36 @@ def test_a_replica_that_rests_is_not_described_again(monkeypatch: pytest.MonkeyP
             await cluster.execute("GetItem", TableName="One", Key={"pk": {"S": "a"}})
             assert await reader.ask() == []  # Traffic counts by windows; this was a look at it.
             assert described != []
+
+    virtual_hosts.run(run())
+
+
+def test_figures_take_turns_and_a_new_leader_does_not_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def run() -> None:
+        async with SmallCluster(settings=QUIETING) as cluster:
+            for number in range(6):
+                await cluster.create_table(f"Table{number}")
+            cluster.supervising.cancel()
+            pod = cluster.leader(6)
+            reader = Reader(cluster, pod.node_id)
+            await asyncio.sleep(1)
+            await reader.ask()
+            monkeypatch.setattr(replica_reports, "FIGURES_AT_ONCE", 0)
+            for number in range(6):
+                await cluster.execute(
+                    "PutItem", TableName=f"Table{number}", Item={"pk": {"S": "b"}}
+                )
+            pod.partitions[6].hand_over(lambda _: True)
+            await cluster.until(lambda: not pod.partitions[6].raft.leads)
+            assert await reader.ask() == [6]
+
+            monkeypatch.setattr(replica_reports, "FIGURES_AT_ONCE", 2)
+            await asyncio.sleep(1)
+            for _ in range(10):
+                await asyncio.sleep(0.1)
+                await reader.ask()
+            applied = {key: each.log.applied for key, each in pod.partitions.items() if key}
+            assert {key: each["applied"] for key, each in reader.replicas.items()} == applied
 
     virtual_hosts.run(run())
 
