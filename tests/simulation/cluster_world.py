@@ -45,6 +45,7 @@ from stator_node.interfaces import StorageFailed
 from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from support.encrypted_stores import Encryption
+from support.virtual_hosts import ExecutorSyncs
 
 CLUSTER_ID = "simulated"
 PORT = 7000
@@ -188,6 +189,7 @@ class ClusterWorld:
             settings,
             self._chance(),
             ttl_round_seconds=TTL_ROUND_SECONDS,
+            thread=ExecutorSyncs,
         )
         storage_role(Features(), product, self.archive)
         product.host.on_changed = self.observer.changed

@@ -18,7 +18,6 @@ from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.replica import Replica
-from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.local.expiries import LocalExpiries
 from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
@@ -39,15 +38,10 @@ from stator_node.features.global_tables.replication.local import LocalReplicatio
 from stator_node.features.global_tables.replication.remote import ClusterReplication
 from stator_node.interfaces import Caller
 from stator_node.pending import as_pending, wait
+from support.virtual_hosts import ExecutorSyncs
 
 ACCOUNT = "000000000000"
 PORT = 8002
-
-
-class SimulatedSyncs(SyncThread):
-    def begin(self):
-        syncing = self._loop.run_in_executor(self, self._sync)
-        syncing.add_done_callback(lambda done: self._done(done.exception()))
 
 
 class Region:
@@ -113,7 +107,7 @@ class OneProcess(Region):
         disk, clock, calls = node.disk, node.clock, self._calls(node)
         disk.keep_batches(len(disk._batches))  # RocksDB flushes the log that it finds.
         catalog, counter = Catalog(disk), TableCounter(disk, clock)
-        commit = GroupCommit(disk, node.loop, clock, sync=True, thread=SimulatedSyncs)
+        commit = GroupCommit(disk, node.loop, clock, sync=True, thread=ExecutorSyncs)
         replica = Replica(commit, node.loop, clock, commit.stamps, counter.writes)
         streams = LocalStreams(catalog, commit, clock)
         items = LocalReplication(catalog, commit, replica, streams, calls.carry, clock)

@@ -20,6 +20,7 @@ from simulation.no_lost_write_checker import NoLostWriteChecker
 from simulation.world import Node, SimulationFailed, World
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.interfaces import StorageFailed
+from support.virtual_hosts import ExecutorSyncs
 
 NAMES = ("n1", "n2", "n3")
 HOSTILE = LinkSettings(loss=0.05, duplicate=0.05, reorder=0.1)
@@ -31,7 +32,7 @@ class Gossip:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.known = dict(node.disk.content("items"))
-        self.sync = SyncLoop(node.disk, node.loop, lambda _: node.kill())
+        self.sync = SyncLoop(node.disk, node.loop, lambda _: node.kill(), ExecutorSyncs)
         node.world.network.listen(node.name, self.receive)
         node.loop.call_later(0.01, self.tell)
 
@@ -146,7 +147,7 @@ class Register:
         self.history = history
         self.early = early
         self.count = 0
-        self.sync = SyncLoop(node.disk, node.loop, lambda _: None)
+        self.sync = SyncLoop(node.disk, node.loop, lambda _: None, ExecutorSyncs)
         for number in range(3):
             self.go_on(f"c{number}.{node.lives}")
 

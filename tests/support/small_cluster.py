@@ -48,6 +48,7 @@ from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from support.memory_store import MemoryStore
 from support.scripted_links import LoopClock
+from support.virtual_hosts import ExecutorSyncs
 
 FAST = Settings(election_timeout=200, heartbeat_interval=40, clock_drift_max=20, quiesce_after=0)
 CONFIGURATION = Configuration(dead_node_seconds=1.0, settled_seconds=0.1, merges=False)
@@ -84,6 +85,7 @@ class Pod:
             random.Random(self.node_id),
             ttl_round_seconds=TTL_ROUND_SECONDS,
             enforce_capacity=self.enforces,
+            thread=ExecutorSyncs,
         )
         self.role = storage_role(Features(), self.node, self.archive)
         if self.keys is not None:

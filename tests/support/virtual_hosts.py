@@ -12,6 +12,7 @@ import asyncio
 import itertools
 import socket
 
+from stator_node.engine.commit.sync_thread import SyncThread
 from support.virtual_time import VirtualTimeLoop
 
 THREAD_SECONDS = 0.001
@@ -37,6 +38,14 @@ class Listener:
 
     async def wait_closed(self):
         await asyncio.sleep(0)
+
+
+class ExecutorSyncs(SyncThread):
+    """Syncs by the loop's executor, which a virtual loop runs without a thread."""
+
+    def begin(self):
+        syncing = self._loop.run_in_executor(self, self._sync)
+        syncing.add_done_callback(lambda done: self._done(done.exception()))
 
 
 class HostsLoop(VirtualTimeLoop):

@@ -17,6 +17,7 @@ from stator_core.raft.election import (
 )
 from stator_core.raft.lease import protected
 from stator_core.raft.messages import (
+    LEADER,
     NO_REPLICA,
     AppendEntries,
     AppendEntriesResponse,
@@ -27,7 +28,6 @@ from stator_core.raft.messages import (
     Quiesce,
     RequestVote,
     RequestVoteResponse,
-    Role,
     TimeoutNow,
 )
 from stator_core.raft.quiescence import handle_quiesce, wake_by
@@ -64,6 +64,17 @@ ABOUT_VOTES: Final[dict[type, Callable[[ReplicaState, Any], None]]] = {
 
 def handle(state: ReplicaState, message: Message) -> None:
     """One message. Raises MessageRefused, ReplicaDamaged."""
+    kind = type(message)
+    if message.term == state.term and message.receiver == state.replica:
+        # Nearly every message is between a leader and who follows it: no rule below concerns it.
+        if state.role is LEADER:
+            if kind in TO_LEADER and not state.quiesced and message.sender != state.replica:
+                TO_LEADER[kind](state, message)
+                return
+        elif kind in FROM_LEADER and message.sender == state.leader != NO_REPLICA:
+            state.quiesced = False
+            FROM_LEADER[kind](state, message)
+            return
     if message.receiver != state.replica or message.sender == state.replica:
         raise MessageRefused(
             f"replica {state.replica} got a message of {message.sender} for {message.receiver}"
@@ -73,7 +84,6 @@ def handle(state: ReplicaState, message: Message) -> None:
     if message.term < state.term:
         _answer_old_term(state, message)
         return
-    kind = type(message)
     if kind in FROM_LEADER and message.term == state.term:
         _check_leader(state, message.sender)
     if isinstance(message, RequestVote) and _disturbs(state, message):
@@ -83,7 +93,7 @@ def handle(state: ReplicaState, message: Message) -> None:
         state.become_follower(message.term, message.sender if kind in FROM_LEADER else NO_REPLICA)
     handler = TO_LEADER.get(kind)
     if handler is not None:
-        if state.role is Role.LEADER:
+        if state.role is LEADER:
             handler(state, message)
         else:
             state.ignore("answer to a leader that is none")

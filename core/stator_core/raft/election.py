@@ -16,11 +16,13 @@ from __future__ import annotations
 
 from stator_core.raft.lease import protected
 from stator_core.raft.messages import (
+    CANDIDATE,
+    LEADER,
     NO_REPLICA,
-    EntryKind,
+    NORMAL,
+    PRE_CANDIDATE,
     RequestVote,
     RequestVoteResponse,
-    Role,
     TimeoutNow,
 )
 from stator_core.raft.quorum import VoteResult, joint_vote_result
@@ -33,7 +35,7 @@ def can_campaign(state: ReplicaState) -> bool:
     log = state.log
     return (
         state.is_voter
-        and state.role is not Role.LEADER
+        and state.role is not LEADER
         and log.snapshot is None
         # A committed change is part of the configuration that the election is held in.
         and not log.holds_membership(log.handed_out, log.commit)
@@ -58,7 +60,7 @@ def campaign(state: ReplicaState, *, transfer: bool = False) -> bool:
 def _become_pre_candidate(state: ReplicaState) -> None:
     """Ask whether an election could be won; the term stays, so asking disturbs nobody."""
     state.become_follower(state.term, NO_REPLICA)
-    state.role = Role.PRE_CANDIDATE
+    state.role = PRE_CANDIDATE
     state.votes[state.replica] = True
     for replica in _voters(state):
         _ask_for_pre_vote(state, replica)
@@ -74,7 +76,7 @@ def _become_candidate(state: ReplicaState, *, transfer: bool) -> None:
     """Raise the term and ask for votes. The own vote counts once it is durable."""
     assert transfer or not protected(state), "the own vote would break the promise to the leader"
     state.become_follower(state.term + 1, NO_REPLICA)
-    state.role = Role.CANDIDATE
+    state.role = CANDIDATE
     state.vote = state.replica
     log = state.log
     for replica in _voters(state):
@@ -98,7 +100,7 @@ def _voters(state: ReplicaState) -> list[int]:
 
 def count_own_vote(state: ReplicaState) -> None:
     """Term and vote of this candidate are durable."""
-    assert state.role is Role.CANDIDATE
+    assert state.role is CANDIDATE
     assert state.durable_term == state.term
     state.votes[state.replica] = True
     _count(state)
@@ -110,7 +112,7 @@ def _count(state: ReplicaState) -> None:
     if result is VoteResult.LOST:
         state.become_follower(state.term, NO_REPLICA)
     elif result is VoteResult.WON:
-        if state.role is Role.CANDIDATE:
+        if state.role is CANDIDATE:
             become_leader(state)
         elif protected(state):
             # Others have lost the leader; this replica heard from it, or may have before a restart.
@@ -121,11 +123,11 @@ def _count(state: ReplicaState) -> None:
 
 def become_leader(state: ReplicaState) -> None:
     """Open the term with an entry of its own: only that commits what earlier terms left."""
-    assert state.role is Role.CANDIDATE
+    assert state.role is CANDIDATE
     assert state.vote == state.replica
     assert not state.progress
     state.reset_leadership()
-    state.role = Role.LEADER
+    state.role = LEADER
     state.leader = state.replica
     log = state.log
     # An uncommitted change may be anywhere in the log: none is accepted until all is applied.
@@ -133,7 +135,7 @@ def become_leader(state: ReplicaState) -> None:
     state.follow_progress()
     state.own_progress.match = log.persisted
     state.own_progress.next = log.persisted + 1
-    state.term_start = append(state, EntryKind.NORMAL, b"")
+    state.term_start = append(state, NORMAL, b"")
     state.heartbeat_at = state.now + state.settings.heartbeat_interval
     state.active_at = state.now
 
@@ -157,7 +159,7 @@ def handle_request_vote(state: ReplicaState, message: RequestVote) -> None:
     )
     if message.pre_vote:
         state.send(response)
-        if free and state.role is Role.PRE_CANDIDATE:
+        if free and state.role is PRE_CANDIDATE:
             _meet_rival(state, message, granted=granted)
         return
     if granted:
@@ -178,7 +180,7 @@ def _meet_rival(state: ReplicaState, rival: RequestVote, *, granted: bool) -> No
 
 def handle_vote_response(state: ReplicaState, message: RequestVoteResponse) -> None:
     """One more answer; answers to another stage than the present one are out of date."""
-    stage = Role.PRE_CANDIDATE if message.pre_vote else Role.CANDIDATE
+    stage = PRE_CANDIDATE if message.pre_vote else CANDIDATE
     if state.role is not stage or message.term > state.term + 1:
         state.ignore("vote that came late")
         return

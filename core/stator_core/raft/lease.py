@@ -24,7 +24,7 @@ everything that any earlier leader acknowledged is too) and no TimeoutNow was se
 
 from __future__ import annotations
 
-from stator_core.raft.messages import NO_REPLICA, Role, TimeoutNow
+from stator_core.raft.messages import LEADER, NO_REPLICA, TimeoutNow
 from stator_core.raft.progress import Progress
 from stator_core.raft.quorum import UNBOUNDED, joint_reached, reached
 from stator_core.raft.state import LONG_AGO, ReplicaState
@@ -60,7 +60,7 @@ def surrender_lease(state: ReplicaState) -> None:
 
 def quorum_heard_at(state: ReplicaState) -> int:
     """The latest time since which a quorum, this replica included, has answered."""
-    assert state.role is Role.LEADER
+    assert state.role is LEADER
 
     def heard(voters: list[Progress]) -> list[int]:
         return [state.now if p.replica == state.replica else p.heard_at for p in voters]
@@ -75,7 +75,7 @@ def in_touch(state: ReplicaState) -> bool:
 
 def protected(state: ReplicaState) -> bool:
     """Whether this replica must not vote for anybody now: it follows, or is, a live leader."""
-    if state.role is Role.LEADER:
+    if state.role is LEADER:
         return in_touch(state)
     return state.now < state.promise_until
 
@@ -93,7 +93,7 @@ def step_down(state: ReplicaState) -> None:
     Its lease is over with that, so the promises that the votes will break protect nothing; and it
     can never lead this term again, however late the message comes.
     """
-    assert state.role is Role.LEADER
+    assert state.role is LEADER
     followers = [peer for peer in state.incoming if peer.replica != state.replica]
     state.become_follower(state.term, NO_REPLICA)
     if followers:

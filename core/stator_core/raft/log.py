@@ -26,9 +26,9 @@ from typing import Final, Protocol
 
 from stator_core.raft.messages import (
     ENTRY_OVERHEAD_BYTES,
+    MEMBERSHIP,
     Configuration,
     Entry,
-    EntryKind,
     HardState,
     SnapshotMetadata,
 )
@@ -85,6 +85,7 @@ class Log:
         "commit",
         "emitted",
         "handed_out",
+        "last_index",
         "persisted",
         "snapshot",
         "snapshot_given",
@@ -110,7 +111,7 @@ class Log:
         self.tail_bytes = 0
         self.tail_first = last + 1
         self.before_tail_term = storage.term(last)
-        self.persisted = self.emitted = last
+        self.last_index = self.persisted = self.emitted = last
         self.commit = commit
         self.handed_out = self.applied = applied
         self.snapshot: SnapshotMetadata | None = None  # to be installed, not yet durable
@@ -124,10 +125,6 @@ class Log:
         if self.snapshot is not None:
             return self.snapshot.index + 1
         return self.storage.first_index()
-
-    @property
-    def last_index(self) -> int:
-        return self.tail_first + len(self.tail) - 1
 
     @property
     def last_term(self) -> int:
@@ -193,7 +190,7 @@ class Log:
         """Whether an entry in (low, high] changes the configuration."""
         while low < high:
             page = self.entries(low + 1, 1 << 20)
-            if any(e.kind is EntryKind.MEMBERSHIP and e.index <= high for e in page):
+            if any(e.kind is MEMBERSHIP and e.index <= high for e in page):
                 return True
             low = page[-1].index
         return False
@@ -202,8 +199,9 @@ class Log:
 
     def append(self, entry: Entry) -> None:
         """The leader's own next entry."""
-        assert entry.index == self.tail_first + len(self.tail)
+        assert entry.index == self.last_index + 1
         self.tail.append(entry)
+        self.last_index = entry.index
         self.tail_bytes += len(entry.data) + ENTRY_OVERHEAD_BYTES
 
     def accept(self, previous_index: int, previous_term: int, entries: list[Entry]) -> bool:
@@ -218,6 +216,7 @@ class Log:
         elif self.last_term != previous_term:
             return False
         self.tail.extend(entries)
+        self.last_index += len(entries)
         for entry in entries:
             self.tail_bytes += len(entry.data) + ENTRY_OVERHEAD_BYTES
         return True
@@ -246,6 +245,7 @@ class Log:
         else:
             self.tail, self.tail_bytes = [], 0
             self.tail_first, self.before_tail_term = index, before
+        self.last_index = index - 1
         self.emitted = min(self.emitted, index - 1)
         self.persisted = min(self.persisted, index - 1)
         for write in self.writes:
@@ -268,7 +268,7 @@ class Log:
         self.snapshot, self.snapshot_given = snapshot, False
         self.tail, self.tail_bytes = [], 0
         self.tail_first, self.before_tail_term = snapshot.index + 1, snapshot.term
-        self.commit = self.emitted = snapshot.index
+        self.last_index = self.commit = self.emitted = snapshot.index
         # What was written before vouches for nothing of the new log.
         self.persisted = self.handed_out
         for write in self.writes:
@@ -281,7 +281,7 @@ class Log:
         """Whether there is an entry or a snapshot that the shell was not told to write."""
         if self.snapshot is not None and not self.snapshot_given:
             return True
-        return self.emitted < self.tail_first + len(self.tail) - 1
+        return self.emitted < self.last_index
 
     def take_snapshot(self) -> SnapshotMetadata | None:
         """The snapshot that the next write installs."""
@@ -318,7 +318,7 @@ class Log:
         if entries[-1].index > high:
             del entries[high - entries[-1].index :]
         for position, entry in enumerate(entries):
-            if entry.kind is EntryKind.MEMBERSHIP:
+            if entry.kind is MEMBERSHIP:
                 del entries[position + 1 :]
                 break
         self.handed_out = entries[-1].index
@@ -356,6 +356,7 @@ class Log:
     def check_invariants(self) -> None:
         assert self.applied <= self.handed_out <= self.commit <= self.last_index
         assert self.persisted <= self.emitted <= self.last_index
+        assert self.last_index == self.tail_first + len(self.tail) - 1
         assert self.snapshot is not None or self.handed_out <= self.persisted
         assert self.tail_first <= self.persisted + 1 or self.snapshot is not None
         assert self.tail_bytes == sum(size_of(entry) for entry in self.tail)

@@ -1,4 +1,4 @@
-"""Raft's messages and log entries: frozen values with the paper's names.
+"""Raft's messages and log entries: values with the paper's names.
 
 Built by `replication`, `election` and `read_index`, carried by the shell's transport, handed to
 `Raft.step` on the other side. Field names are those of Ongaro and Ousterhout (2014), figure 2 and
@@ -7,6 +7,9 @@ Raft group it belongs to is left to the shell.
 
 A replica identifier is an integer from 1 up, unique within its group for ever: a replica that lost
 its disk comes back under a new one, because it no longer remembers what it promised.
+
+Nobody changes any of these. Those that every write makes are not frozen all the same: a frozen
+dataclass takes four times as long to make.
 """
 
 from __future__ import annotations
@@ -36,7 +39,12 @@ class Role(Enum):
     LEADER = "leader"
 
 
-@dataclass(frozen=True, slots=True)
+# By themselves: a member of an enumeration is looked up by name each time.
+FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER = Role
+NORMAL, MEMBERSHIP = EntryKind
+
+
+@dataclass(slots=True, unsafe_hash=True)
 class Entry:
     """One position of the log. `data` is shared, never copied."""
 
@@ -46,7 +54,7 @@ class Entry:
     data: bytes
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class HardState:
     """What must survive a crash besides the entries. `vote` is NO_REPLICA or who got this term's.
 
@@ -117,7 +125,7 @@ class RequestVoteResponse:
     pre_vote: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class AppendEntries:
     """Figure 2. `entries` belongs to the message: nobody changes it."""
 
@@ -131,7 +139,7 @@ class AppendEntries:
     send_time: int  # milliseconds of the leader's clock; the receiver sends it back
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class AppendEntriesResponse:
     """`index` is the last entry known to match, or the refused `previous_log_index`.
 
@@ -148,7 +156,7 @@ class AppendEntriesResponse:
     hint_term: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Heartbeat:
     """Small, the same size for every group: the shell packs those of a pair of nodes together."""
 
@@ -160,7 +168,7 @@ class Heartbeat:
     read_context: int = NO_CONTEXT
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class HeartbeatResponse:
     sender: int
     receiver: int
@@ -189,7 +197,7 @@ class TimeoutNow:
     term: int
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Quiesce:
     """Everybody has everything up to `commit`; stop the timers until something happens."""
 

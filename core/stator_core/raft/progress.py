@@ -68,6 +68,7 @@ class Progress:
         "commit_sent",
         "heard_at",
         "inflights",
+        "is_disconnected",
         "match",
         "match_at_heartbeat",
         "next",
@@ -88,6 +89,7 @@ class Progress:
         self.pending_snapshot = 0  # in SNAPSHOT: the index that will be there
         self.inflights = inflights
         self.heard_at = now  # when it last answered; a new peer starts with the benefit of doubt
+        self.is_disconnected = False  # the shell has no link to it, and it has not answered since
         self.acknowledged_send_time = NEVER  # when the newest message that it answered was sent
         self.read_context = NO_CONTEXT  # the newest read context that it has confirmed
         self.commit_sent = 0  # the highest commit index that it was told

@@ -37,15 +37,25 @@ from stator_core.raft.lease import end_transfer, in_touch, renew_lease, step_dow
 from stator_core.raft.log import Log, Storage
 from stator_core.raft.membership import MembershipChange
 from stator_core.raft.messages import (
+    CANDIDATE,
     ENTRY_OVERHEAD_BYTES,
+    FOLLOWER,
+    LEADER,
     NO_REPLICA,
+    NORMAL,
     Configuration,
-    EntryKind,
     Message,
     Role,
 )
 from stator_core.raft.progress import REPLICATE, SNAPSHOT
-from stator_core.raft.quiescence import may_quiesce, miss_leader, quiesce, wake
+from stator_core.raft.quiescence import (
+    may_quiesce,
+    miss_leader,
+    miss_peer,
+    quiesce,
+    wake,
+    wake_for_a_round,
+)
 from stator_core.raft.ready import Ready, take_ready
 from stator_core.raft.reconfiguration import (
     campaign_now,
@@ -62,7 +72,7 @@ from stator_core.raft.refusals import (
 )
 from stator_core.raft.replication import advance_commit, append, ask_quorum, broadcast_heartbeat
 from stator_core.raft.settings import Settings
-from stator_core.raft.state import ReplicaState
+from stator_core.raft.state import LONG_AGO, ReplicaState
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,9 +87,6 @@ class Start:
     applied: int
     configuration: Configuration
     now: int
-
-
-_LEADER = Role.LEADER  # By itself: `leads` is asked for every request.
 
 
 class Raft:
@@ -121,7 +128,7 @@ class Raft:
 
     @property
     def leads(self) -> bool:
-        return self._state.role is _LEADER
+        return self._state.role is LEADER
 
     @property
     def leader(self) -> int:
@@ -165,19 +172,24 @@ class Raft:
         """
         return now < self._state.lease_until
 
+    def lease_is_ending(self, now: int) -> bool:
+        """Whether a quiet leader's lease would run out soon: see `extend_lease`."""
+        state = self._state
+        return state.quiesced and state.lease_until - now < state.settings.heartbeat_interval
+
     def deadline(self) -> int | None:
         """When `tick` should be called, if nothing happens before; None: not at all."""
         state = self._state
         if state.quiesced:
             return None
-        if state.role is not Role.LEADER:
+        if state.role is not LEADER:
             return state.campaign_at if state.is_voter else None
         due = [state.heartbeat_at] if state.others else []
         if state.commit_notice_at is not None:
             due.append(state.commit_notice_at)
         if state.transfer_target != NO_REPLICA:
             due.append(state.transfer_deadline)
-        return min(due, default=None)
+        return min(due) if due else None
 
     # -------------------------------------------------------------------------------- events
 
@@ -186,7 +198,7 @@ class Raft:
         state = self._set_time(now)
         if state.quiesced:
             return
-        if state.role is Role.LEADER:
+        if state.role is LEADER:
             self._tick_leader()
         elif state.is_voter and now >= state.campaign_at:
             campaign(state)
@@ -195,9 +207,13 @@ class Raft:
         state = self._state
         if state.transfer_target != NO_REPLICA and state.transfer_deadline <= state.now:
             end_transfer(state)
-        if not state.others or state.heartbeat_at > state.now:
+        if not state.others:
             return
-        if not in_touch(state):
+        if state.heartbeat_at > state.now:
+            notice_at = state.commit_notice_at
+            if notice_at is not None and notice_at <= state.now and may_quiesce(state):
+                quiesce(state)  # It tells the commit index too, and needs no answer.
+        elif not in_touch(state):
             step_down(state)
         elif may_quiesce(state):
             quiesce(state)
@@ -206,14 +222,17 @@ class Raft:
 
     def step(self, now: int, message: Message) -> None:
         """A message has arrived. Raises MessageRefused, ReplicaDamaged."""
-        handle(self._set_time(now), message)
+        state = self._state
+        if now > state.now:
+            state.now = now
+        handle(state, message)
 
     def propose(self, now: int, data: bytes) -> int:
         """Append an entry to the log of this leader; its index, in the present term.
 
         Raises NotLeader, LeadershipMoving, TooMuchUncommitted.
         """
-        state = self._act_as_leader(now)
+        state = self._begin_round(now)
         if state.transfer_target != NO_REPLICA:
             raise LeadershipMoving("leadership is moving to another replica")
         waiting = state.uncommitted_bytes
@@ -222,7 +241,7 @@ class Raft:
             state.settings.uncommitted_bytes_max
         ):
             raise TooMuchUncommitted(f"{waiting} bytes wait to be committed")
-        return append(state, EntryKind.NORMAL, data)
+        return append(state, NORMAL, data)
 
     def propose_change(self, now: int, change: MembershipChange) -> int:
         """Append a membership change; its index. It counts from when it is handed out to apply.
@@ -244,10 +263,14 @@ class Raft:
 
         Raises NotLeader, TooManyReads.
         """
-        state = self._act_as_leader(now)
+        state = self._begin_round(now)
         if state.reads.pending + len(state.postponed_reads) >= state.settings.pending_reads_max:
             raise TooManyReads("too many reads wait for a quorum")
         ask_quorum(state, context)
+
+    def extend_lease(self, now: int) -> None:
+        """Send heartbeats: reads go on, and should not find the lease over. Raises NotLeader."""
+        broadcast_heartbeat(self._begin_round(now))
 
     def transfer_leadership(self, now: int, target: int) -> None:
         """Let `target` take over. Raises NotLeader, TransferRefused."""
@@ -256,7 +279,7 @@ class Raft:
     def resign(self, now: int) -> None:
         """Lead no more, and have another campaign at once: this replica is about to stand still."""
         state = self._set_time(now)
-        if state.role is Role.LEADER:
+        if state.role is LEADER:
             step_down(state)
 
     def campaign(self, now: int) -> bool:
@@ -271,6 +294,22 @@ class Raft:
     def wake(self, now: int) -> None:
         """Start the timers of a quiet group: its leader's node was lost."""
         miss_leader(self._set_time(now))
+
+    def stay_awake(self, now: int) -> None:
+        """Start the timers of a quiet group, in full: somebody doubts that all is well."""
+        wake(self._set_time(now))
+
+    def disconnected(self, now: int, replica: int) -> None:
+        """There is no link to this peer's node, until the shell says `connected`."""
+        self.unreachable(now, replica)
+        miss_peer(self._state, replica)
+
+    def connected(self, now: int, replica: int) -> None:
+        """There is a link to this peer's node again: a leader finds out what it has missed."""
+        peer = self._set_time(now).progress.get(replica)
+        if peer is not None and peer.is_disconnected:
+            peer.is_disconnected = False
+            self.extend_lease(now)
 
     def unreachable(self, now: int, replica: int) -> None:
         """Messages to this peer were lost: probe, from its next sign of life on."""
@@ -295,33 +334,38 @@ class Raft:
         """
         return take_ready(self._state)
 
-    def persisted(self, now: int, number: int) -> None:
-        """The write of the Ready with this number, and all before it, are durable."""
+    def persisted(self, now: int, number: int) -> bool:
+        """The write of the Ready with this number, and all before it, are durable.
+
+        False: no Ready follows from that.
+        """
         state = self._set_time(now)
         assert 0 < number <= state.last_number
         news = state.log.written(number)
         while state.term_writes and state.term_writes[0][0] <= number:
             state.durable_term = state.term_writes.popleft()[1]
-        if state.role is Role.LEADER:
+        if state.role is LEADER:
             if news:
-                own = state.own_progress
+                own = state.progress[state.replica]
                 own.match = state.log.persisted
                 own.next = own.match + 1
                 advance_commit(state)
-        elif state.role is Role.CANDIDATE and state.durable_term == state.term:
+        elif state.role is CANDIDATE and state.durable_term == state.term:
             if state.replica not in state.votes:
                 count_own_vote(state)
+        return state.role is not FOLLOWER or state.log.handed_out < state.log.commit
 
     def applied(self, now: int, index: int) -> None:
         """The state machine stands at `index`."""
         state = self._set_time(now)
         log = state.log
         log.applied_to(index)
-        wanted_from = log.last_index + 1
-        if state.role is Role.LEADER:
-            if not state.lease_active and index >= state.term_start:
+        wanted_from = index + 1
+        if state.role is LEADER:
+            if state.lease_until == LONG_AGO and index >= state.term_start:
                 renew_lease(state)
-            leave_joint_if_due(state)
+            if state.configuration.auto_leave:
+                leave_joint_if_due(state)
             for peer in state.others:
                 if peer.match < wanted_from:
                     wanted_from = peer.match + 1
@@ -356,11 +400,20 @@ class Raft:
             state.now = now
         return state
 
+    def _begin_round(self, now: int) -> ReplicaState:
+        state = self._set_time(now)
+        if state.role is not LEADER:
+            wake(state)
+            raise NotLeader(state.leader)
+        if state.quiesced:
+            wake_for_a_round(state)
+        return state
+
     def _act_as_leader(self, now: int) -> ReplicaState:
         state = self._set_time(now)
         if state.quiesced:
             wake(state)
-        if state.role is not Role.LEADER:
+        if state.role is not LEADER:
             raise NotLeader(state.leader)
         state.active_at = now
         return state

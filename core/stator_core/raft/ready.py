@@ -12,13 +12,13 @@ from dataclasses import dataclass
 
 from stator_core.raft.election import campaign
 from stator_core.raft.messages import (
+    LEADER,
+    MEMBERSHIP,
     Configuration,
     Entry,
-    EntryKind,
     HardState,
     Message,
     ReadState,
-    Role,
     SnapshotMetadata,
     SoftState,
 )
@@ -61,11 +61,16 @@ def take_ready(state: ReplicaState) -> Ready | None:
             state.campaign_due = not campaign(state, transfer=True)
     if state.others:
         send_due(state)
-    hard_state = _changed_hard_state(state)
+    has_unwritten = log.has_unwritten
+    # Term and vote whenever they changed; the commit index only along with another write.
+    hard_state, given = None, state.hard_state_given
+    is_same = given.term == state.term and given.vote == state.vote
+    if not is_same or (has_unwritten and given.commit != log.commit):
+        hard_state = state.hard_state_given = HardState(state.term, state.vote, log.commit)
     messages, after = state.messages, state.messages_after_persistence
     number, snapshot = 0, None
     entries: list[Entry] = []
-    if hard_state is not None or log.has_unwritten or (after and log.writes):
+    if hard_state is not None or has_unwritten or (after and log.writes):
         number = state.last_number = state.last_number + 1
         if hard_state is not None and hard_state.term > state.durable_term:
             state.term_writes.append((number, hard_state.term))
@@ -75,7 +80,9 @@ def take_ready(state: ReplicaState) -> Ready | None:
         # Nothing is being written: what they vouch for is durable already.
         messages = messages + after if messages else after
         state.messages_after_persistence = after = []
-    soft_state = _changed_soft_state(state)
+    soft_state, told = None, state.soft_state_given
+    if told.leader != state.leader or told.role is not state.role:
+        soft_state = state.soft_state_given = SoftState(state.leader, state.role)
     read_states = state.read_states
     if not (number or messages or committed or read_states or soft_state):
         return None
@@ -102,28 +109,7 @@ def _hand_out(state: ReplicaState, committed: list[Entry]) -> Configuration | No
     """Committed entries leave to be applied; a membership change takes effect with that."""
     if not committed:
         return None
-    if state.role is Role.LEADER:
+    if state.role is LEADER:
         release_committed_bytes(state, committed)
     last = committed[-1]
-    return take_effect(state, last) if last.kind is EntryKind.MEMBERSHIP else None
-
-
-def _changed_hard_state(state: ReplicaState) -> HardState | None:
-    """Term and vote whenever they changed; the commit index only along with another write."""
-    given, log = state.hard_state_given, state.log
-    if (
-        given.term == state.term
-        and given.vote == state.vote
-        and (given.commit == log.commit or not log.has_unwritten)
-    ):
-        return None
-    state.hard_state_given = hard_state = state.hard_state()
-    return hard_state
-
-
-def _changed_soft_state(state: ReplicaState) -> SoftState | None:
-    given = state.soft_state_given
-    if given.leader == state.leader and given.role is state.role:
-        return None
-    state.soft_state_given = soft_state = SoftState(state.leader, state.role)
-    return soft_state
+    return take_effect(state, last) if last.kind is MEMBERSHIP else None

@@ -21,7 +21,14 @@ from stator_core.raft.membership import (
     decode_change,
     encode_change,
 )
-from stator_core.raft.messages import NO_REPLICA, Configuration, Entry, EntryKind, Role
+from stator_core.raft.messages import (
+    FOLLOWER,
+    LEADER,
+    MEMBERSHIP,
+    NO_REPLICA,
+    Configuration,
+    Entry,
+)
 from stator_core.raft.progress import NEVER, Progress
 from stator_core.raft.quorum import majority_size
 from stator_core.raft.refusals import (
@@ -54,7 +61,7 @@ def keeps_quorum(state: ReplicaState, change: MembershipChange, behind_max: int)
     quiet until now. True for a change that leaves the voters as they are. Raises
     MembershipRefused for one that does not fit.
     """
-    assert state.role is Role.LEADER
+    assert state.role is LEADER
     voters = changed(state.configuration, change).voters
     if voters == state.configuration.voters:
         return True
@@ -69,7 +76,7 @@ def keeps_quorum(state: ReplicaState, change: MembershipChange, behind_max: int)
 
 
 def _append_change(state: ReplicaState, change: MembershipChange) -> int:
-    state.pending_membership = append(state, EntryKind.MEMBERSHIP, encode_change(change))
+    state.pending_membership = append(state, MEMBERSHIP, encode_change(change))
     return state.pending_membership
 
 
@@ -77,7 +84,7 @@ def leave_joint_if_due(state: ReplicaState) -> None:
     """The leader ends a joint configuration by itself, if it was entered so."""
     if (
         state.configuration.auto_leave
-        and state.role is Role.LEADER
+        and state.role is LEADER
         and state.pending_membership <= state.log.applied
     ):
         _append_change(state, LEAVE_JOINT)
@@ -85,16 +92,16 @@ def leave_joint_if_due(state: ReplicaState) -> None:
 
 def take_effect(state: ReplicaState, entry: Entry) -> Configuration:
     """A committed change is handed out: from now on its configuration counts."""
-    assert entry.kind is EntryKind.MEMBERSHIP
+    assert entry.kind is MEMBERSHIP
     try:
         configuration = changed(state.configuration, decode_change(entry.data))
     except MembershipRefused as refusal:
         # The leader checked it against this very configuration.
         raise ReplicaDamaged(f"entry {entry.index} cannot be applied: {refusal}") from refusal
     state.configuration = configuration
-    if state.role is Role.LEADER:
+    if state.role is LEADER:
         _lead_under(state, configuration)
-    elif state.role is not Role.FOLLOWER:
+    elif state.role is not FOLLOWER:
         # Votes were asked for under another configuration.
         state.become_follower(state.term, NO_REPLICA)
     return configuration
@@ -124,7 +131,7 @@ def _leave_office(state: ReplicaState) -> None:
 
 def transfer(state: ReplicaState, target: int) -> None:
     """Let `target` lead: bring it up to date, then tell it to campaign. Raises TransferRefused."""
-    if state.role is not Role.LEADER:
+    if state.role is not LEADER:
         raise NotLeader(state.leader)
     if not state.configuration.votes(target):
         raise TransferRefused(f"replica {target} is not a voter")
@@ -141,6 +148,6 @@ def transfer(state: ReplicaState, target: int) -> None:
 
 def campaign_now(state: ReplicaState) -> bool:
     """The shell wants this replica to lead, if nobody does and it does not stand already."""
-    if state.role is not Role.FOLLOWER or state.now < state.promise_until:
+    if state.role is not FOLLOWER or state.now < state.promise_until:
         return False
     return campaign(state)

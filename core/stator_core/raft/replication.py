@@ -13,6 +13,7 @@ from __future__ import annotations
 from stator_core.raft.lease import hand_over, renew_lease
 from stator_core.raft.messages import (
     ENTRY_OVERHEAD_BYTES,
+    LEADER,
     NO_CONTEXT,
     AppendEntries,
     AppendEntriesResponse,
@@ -22,7 +23,6 @@ from stator_core.raft.messages import (
     HeartbeatResponse,
     InstallSnapshot,
     ReadState,
-    Role,
 )
 from stator_core.raft.progress import PROBE, REPLICATE, Progress
 from stator_core.raft.quorum import joint_reached, reached
@@ -34,7 +34,7 @@ from stator_core.raft.state import ReplicaState
 
 def append(state: ReplicaState, kind: EntryKind, data: bytes) -> int:
     """Put an entry at the end of the leader's log; it leaves with the next Ready."""
-    assert state.role is Role.LEADER
+    assert state.role is LEADER
     index = state.log.last_index + 1
     state.log.append(Entry(index, state.term, kind, data))
     state.uncommitted_bytes += len(data) + ENTRY_OVERHEAD_BYTES
@@ -53,9 +53,9 @@ def send_due(state: ReplicaState) -> None:
         last = state.log.last_index
         for peer in state.others:
             # A probe is also sent to a peer that lacks nothing, until that is certain.
-            while not peer.paused and (
+            while (
                 peer.next <= last or (peer.state is PROBE and peer.match + 1 < peer.next)
-            ):
+            ) and not peer.paused:
                 send_append(state, peer)
     if state.commit_notice_at is not None and state.commit_notice_at <= state.now:
         notify_commit(state)
@@ -86,7 +86,10 @@ def send_append(state: ReplicaState, peer: Progress, *, empty: bool = False) -> 
         )
     )
     if entries:
-        peer.sent(entries[-1].index, sum([len(e.data) for e in entries]))
+        size = 0
+        for entry in entries:
+            size += len(entry.data)
+        peer.sent(entries[-1].index, size)
     elif peer.state is PROBE:
         peer.probe_sent = True
 
@@ -189,9 +192,11 @@ def _hear(state: ReplicaState, sender: int, send_time: int) -> Progress | None:
         state.ignore("answer of a replica that is not in the configuration")
         return None
     peer.heard_at = state.now
+    peer.is_disconnected = False
     if peer.acknowledged_send_time < send_time <= state.now:
         peer.acknowledged_send_time = send_time
-        renew_lease(state)
+        if send_time + state.settings.lease_duration > state.lease_until:
+            renew_lease(state)
     return peer
 
 
@@ -218,8 +223,9 @@ def advance_commit(state: ReplicaState) -> bool:
 def release_committed_bytes(state: ReplicaState, entries: list[Entry]) -> None:
     """These entries no longer weigh on the limit of what is uncommitted."""
     # Entries of earlier terms were never counted.
-    sizes = [len(entry.data) for entry in entries if entry.index >= state.term_start]
-    state.uncommitted_bytes -= sum(sizes) + ENTRY_OVERHEAD_BYTES * len(sizes)
+    for entry in entries:
+        if entry.index >= state.term_start:
+            state.uncommitted_bytes -= len(entry.data) + ENTRY_OVERHEAD_BYTES
 
 
 # -------------------------------------------------------------------------------- leader: reads

@@ -24,7 +24,8 @@ class Settings:
     clock_drift_max: int = 100
     # A follower hears of a new commit index by the next append, or by a heartbeat this much later.
     commit_notice_delay: int = 5
-    # A leader with nothing to do for this long lets its group go quiet; 0 never does.
+    # A group goes quiet between writes and reads, but not for this long after anything else, such
+    # as an election; 0 never does.
     quiesce_after: int = 5_000
 
     append_bytes_max: int = 1 << 20  # of one AppendEntries, though never less than one entry

@@ -15,12 +15,12 @@ from typing import Final
 from stator_core.raft.log import BOOTSTRAP_TERM, Log
 from stator_core.raft.membership import check_configuration
 from stator_core.raft.messages import (
+    FOLLOWER,
+    LEADER,
     NO_REPLICA,
     Configuration,
-    HardState,
     Message,
     ReadState,
-    Role,
     SoftState,
 )
 from stator_core.raft.progress import Inflights, Progress
@@ -97,7 +97,7 @@ class ReplicaState:
         self.term = self.durable_term = hard_state.term
         self.vote = hard_state.vote
         self.leader = NO_REPLICA
-        self.role = Role.FOLLOWER
+        self.role = FOLLOWER
         self.now = 0
 
         self.election_timer_start = 0
@@ -120,7 +120,7 @@ class ReplicaState:
         self.append_due = False  # the next Ready looks what peers lack
         self.heartbeat_at = 0
         self.commit_notice_at: int | None = None
-        self.active_at = 0  # when something was last proposed or read
+        self.active_at = 0  # when something other than a write or a read last happened
         self.lease_until = LONG_AGO
         self.lease_surrendered = False
         self.transfer_target = NO_REPLICA
@@ -131,7 +131,7 @@ class ReplicaState:
         self.messages_after_persistence: list[Message] = []
         self.read_states: list[ReadState] = []
         self.hard_state_given = hard_state
-        self.soft_state_given = SoftState(NO_REPLICA, Role.FOLLOWER)
+        self.soft_state_given = SoftState(NO_REPLICA, FOLLOWER)
         self.last_number = 0  # of the writes that the shell was told of
         self.term_writes: deque[tuple[int, int]] = deque()  # (write's number, term it holds)
         self.ignored: dict[str, int] = {}  # reason -> messages, for metrics and transcripts
@@ -150,14 +150,6 @@ class ReplicaState:
             return False
         only_voter = self.configuration.voters == {self.replica} and not self.configuration.joint
         return not only_voter or self.log.holds_membership(self.log.applied, self.log.last_index)
-
-    @property
-    def lease_active(self) -> bool:
-        """Whether a lease was had since this leadership became able to hold one."""
-        return self.lease_until != LONG_AGO
-
-    def hard_state(self) -> HardState:
-        return HardState(self.term, self.vote, self.log.commit)
 
     # ------------------------------------------------------------------------------- sending
 
@@ -197,12 +189,12 @@ class ReplicaState:
 
     def hear_leader(self, leader: int) -> None:
         """The current term's leader is alive."""
-        assert self.role is not Role.LEADER, "two leaders in one term"
-        if self.role is not Role.FOLLOWER:
+        assert self.role is not LEADER, "two leaders in one term"
+        if self.role is not FOLLOWER:
             self.become_follower(self.term, leader)
         self.leader = leader
-        self.restart_election_timer()
-        self.promise()
+        self.election_timer_start = self.now
+        self.promise_until = self.now + self.settings.election_timeout
 
     # --------------------------------------------------------------------------------- roles
 
@@ -218,7 +210,7 @@ class ReplicaState:
             self.enter_term(term)
         assert term == self.term
         self.leader = leader
-        self.role = Role.FOLLOWER
+        self.role = FOLLOWER
         self.reset_leadership()
         self.restart_election_timer()
         self.draw_election_timeout()
@@ -279,12 +271,12 @@ class ReplicaState:
         assert self.durable_term <= self.term
         assert self.log.last_term <= self.term
         assert self.term_writes or self.durable_term == self.hard_state_given.term
-        leads = self.role is Role.LEADER
+        leads = self.role is LEADER
         assert leads == (self.leader == self.replica)
         assert leads == bool(self.progress)
         assert leads or self.lease_until == LONG_AGO
         assert leads or not (self.reads.pending or self.postponed_reads or self.transfer_target)
-        assert self.role is Role.FOLLOWER or self.leader in (NO_REPLICA, self.replica)
+        assert self.role is FOLLOWER or self.leader in (NO_REPLICA, self.replica)
         for peer in self.progress.values():
             peer.check_invariants()
             assert peer.match <= self.log.last_index

@@ -199,6 +199,12 @@ class Environment:
     def do_unreachable(self, replica: str, peer: str) -> None:
         self.event(replica, lambda raft: raft.unreachable(self.now, int(peer)))
 
+    def do_disconnected(self, replica: str, peer: str) -> None:
+        self.event(replica, lambda raft: raft.disconnected(self.now, int(peer)))
+
+    def do_connected(self, replica: str, peer: str) -> None:
+        self.event(replica, lambda raft: raft.connected(self.now, int(peer)))
+
     def do_snapshot_finished(self, replica: str, peer: str, how: str) -> None:
         delivered = {"delivered": True, "failed": False}[how]
         self.event(

@@ -158,7 +158,10 @@ class PartitionDescriptor:
         return frozenset(replica.node_id for replica in self.replicas)
 
     def replica(self, replica_id: int) -> Replica | None:
-        return next((r for r in self.replicas if r.replica_id == replica_id), None)
+        for replica in self.replicas:
+            if replica.replica_id == replica_id:
+                return replica
+        return None
 
     def replica_on(self, node_id: str) -> Replica | None:
         return next((r for r in self.replicas if r.node_id == node_id), None)

@@ -61,6 +61,10 @@ class EntryKind(IntEnum):
     REFUSE_MERGE = 12  # what was to be taken over for this epoch of the range no longer can be
 
 
+WRITES: Final = EntryKind.WRITES
+BEGINNING_OF_WRITES: Final = bytes((VERSION, WRITES))
+
+
 class EntryRefused(ValueError):
     """These bytes are no entry that this code can read."""
 
@@ -68,7 +72,7 @@ class EntryRefused(ValueError):
 def encode_writes(timestamp: int, writes: Sequence[StoredWrite]) -> bytes:
     """The data of an entry of kind WRITES."""
     pack, numbers = _WRITE.pack, _FAMILY_NUMBERS
-    parts = [_HEADER.pack(VERSION, EntryKind.WRITES, timestamp)]
+    parts = [_HEADER.pack(VERSION, WRITES, timestamp)]
     for family, key, value in writes:
         if value is None:
             parts += (pack(numbers[family], len(key), _DELETED), key)
@@ -90,6 +94,8 @@ def read_header(data: bytes) -> tuple[EntryKind, int]:
     version, kind, timestamp = _HEADER.unpack_from(data)
     if version != VERSION:
         raise EntryRefused(f"entry format version {version}, this code reads {VERSION}")
+    if kind == WRITES:
+        return WRITES, timestamp
     try:
         return EntryKind(kind), timestamp
     except ValueError:

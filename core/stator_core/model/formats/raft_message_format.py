@@ -16,8 +16,11 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable
+from dataclasses import fields
+from functools import partial
+from operator import attrgetter
 from struct import Struct
-from typing import Final
+from typing import Any, Final
 
 import orjson
 
@@ -38,16 +41,20 @@ from stator_core.raft.messages import (
 )
 
 VERSION: Final = 1
-_HEADER = Struct(">BBIIQ")
+_HEADER: Final = ">BBIIQ"
 _ENTRY = Struct(">QQBI")
-_REQUEST_VOTE = Struct(">QQ??")
-_REQUEST_VOTE_RESPONSE = Struct(">??")
-_APPEND_ENTRIES = Struct(">QQQQI")
-_APPEND_ENTRIES_RESPONSE = Struct(">?QQQQ")
-_HEARTBEAT = Struct(">QQQ")
-_HEARTBEAT_RESPONSE = Struct(">QQ")
-_INSTALL_SNAPSHOT = Struct(">Q")
-_QUIESCE = Struct(">Q")
+_APPEND_ENTRIES = Struct(_HEADER + "QQQQI")
+_INSTALL_SNAPSHOT = Struct(_HEADER + "Q")
+_FIELDS_OF_FIXED_LENGTH: Final[dict[type, str]] = {
+    RequestVote: "QQ??",
+    RequestVoteResponse: "??",
+    AppendEntriesResponse: "?QQQQ",
+    Heartbeat: "QQQ",
+    HeartbeatResponse: "QQ",
+    TimeoutNow: "",
+    Quiesce: "Q",
+}
+_ENTRY_KINDS: Final = tuple(EntryKind)  # by their numbers
 
 # DO NOT REORDER: the position of a type is its number on the wire.
 _TYPES: Final[tuple[type, ...]] = (
@@ -70,51 +77,29 @@ class MessageGarbled(ValueError):
 
 def encode(message: Message) -> bytes:
     """The bytes of a message."""
-    number = _NUMBERS[type(message)]
-    header = _HEADER.pack(VERSION, number, message.sender, message.receiver, message.term)
-    return header + _fields(message)
+    return _WRITERS[type(message)](message)
 
 
 def decode(data: bytes) -> Message:
     """The message in these bytes. Raises MessageGarbled."""
     try:
-        version, number, sender, receiver, term = _HEADER.unpack_from(data)
-        if version != VERSION:
-            raise MessageGarbled(f"Raft message version {version}, this code reads {VERSION}")
-        read = _READERS[_TYPES[number]]
-        message: Message = read(sender, receiver, term, data, _HEADER.size)
+        if data[0] != VERSION:
+            raise MessageGarbled(f"Raft message version {data[0]}, this code reads {VERSION}")
+        return _READERS[data[1]](data)
     except MessageGarbled:
         raise
     except (struct.error, IndexError, ValueError) as error:
         raise MessageGarbled(f"no Raft message: {error}") from None
-    return message
 
 
-def _fields(message: Message) -> bytes:
-    match message:
-        case AppendEntries():
-            return _append_entries(message)
-        case AppendEntriesResponse(_, _, _, success, index, send_time, hint_index, hint_term):
-            return _APPEND_ENTRIES_RESPONSE.pack(success, index, send_time, hint_index, hint_term)
-        case Heartbeat(_, _, _, leader_commit, send_time, read_context):
-            return _HEARTBEAT.pack(leader_commit, send_time, read_context)
-        case HeartbeatResponse(_, _, _, send_time, read_context):
-            return _HEARTBEAT_RESPONSE.pack(send_time, read_context)
-        case RequestVote(_, _, _, last_log_index, last_log_term, pre_vote, transfer):
-            return _REQUEST_VOTE.pack(last_log_index, last_log_term, pre_vote, transfer)
-        case RequestVoteResponse(_, _, _, vote_granted, pre_vote):
-            return _REQUEST_VOTE_RESPONSE.pack(vote_granted, pre_vote)
-        case InstallSnapshot(_, _, _, snapshot, send_time):
-            return _INSTALL_SNAPSHOT.pack(send_time) + orjson.dumps(snapshot_members(snapshot))
-        case TimeoutNow():
-            return b""
-        case Quiesce(_, _, _, commit):
-            return _QUIESCE.pack(commit)
-
-
-def _append_entries(message: AppendEntries) -> bytes:
+def _write_append_entries(message: AppendEntries) -> bytes:
     parts = [
         _APPEND_ENTRIES.pack(
+            VERSION,
+            _NUMBERS[AppendEntries],
+            message.sender,
+            message.receiver,
+            message.term,
             message.previous_log_index,
             message.previous_log_term,
             message.leader_commit,
@@ -123,16 +108,15 @@ def _append_entries(message: AppendEntries) -> bytes:
         )
     ]
     for entry in message.entries:
-        parts.append(_ENTRY.pack(entry.index, entry.term, entry.kind, len(entry.data)))
-        parts.append(entry.data)
+        parts += _ENTRY.pack(entry.index, entry.term, entry.kind, len(entry.data)), entry.data
     return b"".join(parts)
 
 
-def _read_append_entries(
-    sender: int, receiver: int, term: int, data: bytes, at: int
-) -> AppendEntries:
-    previous_index, previous_term, commit, send_time, count = _APPEND_ENTRIES.unpack_from(data, at)
-    position = at + _APPEND_ENTRIES.size
+def _read_append_entries(data: bytes) -> AppendEntries:
+    _, _, sender, receiver, term, previous_index, previous_term, commit, send_time, count = (
+        _APPEND_ENTRIES.unpack_from(data)
+    )
+    position = _APPEND_ENTRIES.size
     entries: list[Entry] = []
     for expected in range(previous_index + 1, previous_index + 1 + count):
         index, entry_term, kind, length = _ENTRY.unpack_from(data, position)
@@ -142,7 +126,7 @@ def _read_append_entries(
             raise MessageGarbled("an entry ends beyond its message")
         if index != expected:
             raise MessageGarbled(f"entry {index} stands in the place of {expected}")
-        entries.append(Entry(index, entry_term, EntryKind(kind), data[start:position]))
+        entries.append(Entry(index, entry_term, _ENTRY_KINDS[kind], data[start:position]))
     if position != len(data):
         raise MessageGarbled("bytes follow the last entry")
     return AppendEntries(
@@ -150,33 +134,46 @@ def _read_append_entries(
     )
 
 
-def _reader(kind: Callable[..., Message], fields: Struct) -> Callable[..., Message]:
-    """Reads a type whose fields have a fixed length."""
+def _write_install_snapshot(message: InstallSnapshot) -> bytes:
+    header = VERSION, _NUMBERS[InstallSnapshot], message.sender, message.receiver, message.term
+    position = orjson.dumps(snapshot_members(message.snapshot))
+    return _INSTALL_SNAPSHOT.pack(*header, message.send_time) + position
 
-    def read(sender: int, receiver: int, term: int, data: bytes, at: int) -> Message:
-        if len(data) != at + fields.size:
-            raise MessageGarbled(f"{len(data)} bytes, not {at + fields.size}")
-        return kind(sender, receiver, term, *fields.unpack_from(data, at))
+
+def _read_install_snapshot(data: bytes) -> InstallSnapshot:
+    _, _, sender, receiver, term, send_time = _INSTALL_SNAPSHOT.unpack_from(data)
+    snapshot = snapshot_of(orjson.loads(data[_INSTALL_SNAPSHOT.size :]))
+    return InstallSnapshot(sender, receiver, term, snapshot, send_time)
+
+
+def _writer(kind: type) -> Callable[[Any], bytes]:
+    """Writes a type whose fields have a fixed length."""
+    pack = partial(Struct(_HEADER + _FIELDS_OF_FIXED_LENGTH[kind]).pack, VERSION, _NUMBERS[kind])
+    values = attrgetter(*(field.name for field in fields(kind)))
+    return lambda message: pack(*values(message))
+
+
+def _reader(kind: type) -> Callable[[bytes], Message]:
+    """Reads one. Version and type are known by then."""
+    layout = Struct(_HEADER.replace("B", "x") + _FIELDS_OF_FIXED_LENGTH[kind])
+
+    def read(data: bytes) -> Message:
+        if len(data) != layout.size:
+            raise MessageGarbled(f"{len(data)} bytes, not {layout.size}")
+        message: Message = kind(*layout.unpack(data))
+        return message
 
     return read
 
 
-def _read_install_snapshot(
-    sender: int, receiver: int, term: int, data: bytes, at: int
-) -> InstallSnapshot:
-    (send_time,) = _INSTALL_SNAPSHOT.unpack_from(data, at)
-    snapshot = snapshot_of(orjson.loads(data[at + _INSTALL_SNAPSHOT.size :]))
-    return InstallSnapshot(sender, receiver, term, snapshot, send_time)
-
-
-_READERS: Final[dict[type, Callable[..., Message]]] = {
-    RequestVote: _reader(RequestVote, _REQUEST_VOTE),
-    RequestVoteResponse: _reader(RequestVoteResponse, _REQUEST_VOTE_RESPONSE),
-    AppendEntries: _read_append_entries,
-    AppendEntriesResponse: _reader(AppendEntriesResponse, _APPEND_ENTRIES_RESPONSE),
-    Heartbeat: _reader(Heartbeat, _HEARTBEAT),
-    HeartbeatResponse: _reader(HeartbeatResponse, _HEARTBEAT_RESPONSE),
-    InstallSnapshot: _read_install_snapshot,
-    TimeoutNow: _reader(TimeoutNow, Struct("")),
-    Quiesce: _reader(Quiesce, _QUIESCE),
+_WRITERS: Final[dict[type, Callable[[Any], bytes]]] = {
+    AppendEntries: _write_append_entries,
+    InstallSnapshot: _write_install_snapshot,
+    **{kind: _writer(kind) for kind in _FIELDS_OF_FIXED_LENGTH},
 }
+_READERS_BY_TYPE: Final[dict[type, Callable[[bytes], Message]]] = {
+    AppendEntries: _read_append_entries,
+    InstallSnapshot: _read_install_snapshot,
+    **{kind: _reader(kind) for kind in _FIELDS_OF_FIXED_LENGTH},
+}
+_READERS: Final = tuple(_READERS_BY_TYPE[kind] for kind in _TYPES)

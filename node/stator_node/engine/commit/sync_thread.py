@@ -1,7 +1,7 @@
-"""The thread that runs a group commit's syncs and reports their end to the event loop.
+"""The thread that runs a store's syncs and reports their end to the event loop.
 
-Made by `group_commit.py`. An executor does the same with a future of its own, one of the loop's and
-a further turn of the loop for each sync; syncs are what writes wait for, so this does without.
+Made by `group_commit.py` and `sync_loop.py`. An executor does the same with two futures and a
+further turn of the loop for each sync; syncs are what writes wait for, so this does without.
 Invariant: one sync at a time; `done` is called by the loop, once for each `begin`.
 """
 

@@ -3,6 +3,8 @@
 In: committed entries, from `hosted.py`. Writes are stored as they are; a registered kind
 (`PartitionHost.register`) is applied by its own package; any other changes the partition itself, as
 `stator_core.engine.partitions.changes` decides. Out: batches to the store, and notifications.
+Entries that are all writes wait for the end of the pod's turn: `host.py` stores those of all its
+partitions together, between `gather` and `stored`.
 Invariant: stored state and applied index move together.
 """
 
@@ -15,16 +17,14 @@ from stator_core.engine.partitions.descriptor import Generation
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.feeds import expiry
 from stator_core.model.formats.entry_format import (
+    BEGINNING_OF_WRITES,
+    WRITES,
     EntryKind,
     change_body,
     decode_writes,
     read_header,
 )
-from stator_core.raft.messages import (
-    Configuration,
-    Entry,
-)
-from stator_core.raft.messages import EntryKind as RaftEntryKind
+from stator_core.raft.messages import NORMAL, Configuration, Entry
 from stator_core.raft.raft import Raft
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.commit.committed import Batch, Committed
@@ -44,9 +44,7 @@ class AppliedTo(Protocol):
     state: PartitionState | None
     configuration: Configuration
     range_since: int | None
-
-    @property
-    def rebuilding(self) -> bool: ...
+    rebuilding: bool
 
     def record(self) -> Operation: ...
 
@@ -73,6 +71,7 @@ class Applying(Generic[Hosted]):
         self._around = replica_context
         self._proposing = proposing
         self.committed = Committed()
+        self.has_only_writes = False  # `committed` waits for the end of the pod's turn
         self._durably_frozen_for: Generation | None = None
         self._compacted_at = hosted.log.applied
 
@@ -87,34 +86,54 @@ class Applying(Generic[Hosted]):
         frozen_for = None if self._hosted.state is None else self._hosted.state.frozen_for
         return frozen_for is not None and frozen_for == self._durably_frozen_for
 
+    def take(self, entries: list[Entry], configuration: Configuration | None) -> None:
+        """Raft has handed out committed entries."""
+        may_wait = not self.committed
+        self.committed.add(entries, configuration)
+        for entry in entries:
+            may_wait = may_wait and entry.kind is NORMAL and entry.data[:2] == BEGINNING_OF_WRITES
+        self.has_only_writes = may_wait
+        if may_wait:
+            self._around.apply_soon(self._hosted)
+        else:
+            self.apply()
+
+    def clear(self) -> None:
+        """What was not applied comes again, from the log or in a snapshot."""
+        self.committed.clear()
+        self.has_only_writes = False
+
     def apply(self) -> None:
         """Apply what is committed; where a merge has to wait for its right side here, up to it."""
         committed = self.committed
-        while committed and self._apply_batch():
+        while committed and (batch := self.gather()) is not None:
+            # Not synced: the log is.
+            self._around.store.write(batch.operations, sync=False)
+            self.stored(batch)
             committed.held_since = None
         if committed and committed.held_since is None:
             committed.held_since = self._around.now()
 
-    def _apply_batch(self) -> bool:
-        """Apply committed entries: one batch with the applied index, not synced (the log is).
+    def gather(self) -> Batch | None:
+        """What committed entries write, with the applied index. Store it, and then say `stored`.
 
-        False: not even the first can be applied now.
+        None: not even the first can be applied now.
         """
         hosted = self._hosted
         assert not hosted.rebuilding
         assert hosted.state is not None
-        before = hosted.state
-        batch = Batch([])
+        self.has_only_writes = False
+        batch = Batch(hosted.state, hosted.log.applied)
         timestamp = hosted.log.newest_timestamp
         taken = 0
         entries = self.committed.entries()
         for entry in entries:
-            if entry.kind is not RaftEntryKind.NORMAL or not entry.data:
+            if entry.kind is not NORMAL or not entry.data:
                 taken += 1
                 continue
             kind, stamp = read_header(entry.data)
             self._around.stamps.observe(stamp)
-            if kind is EntryKind.WRITES:
+            if kind is WRITES:
                 self._apply_writes(entry, batch)
             elif (applier := self._around.appliers.get(kind)) is not None:
                 if not applier(hosted, stamp, change_body(entry.data), batch):
@@ -123,12 +142,22 @@ class Applying(Generic[Hosted]):
                 break
             timestamp = stamp
             taken += 1
-            if batch.ends_here:
+            if kind is not WRITES and batch.ends_here:
                 break
         configuration = self.committed.take(taken)
-        if taken:
-            self._write_batch(batch, entries[taken - 1], timestamp, before, configuration)
-        return taken > 0
+        if not taken:
+            return None
+        if configuration is not None:
+            hosted.state = partition_changes.configured(
+                hosted.state, hosted.configuration, configuration
+            )
+            hosted.configuration = configuration
+        batch.term = entries[taken - 1].term
+        batch.is_changed = hosted.state is not batch.state_before or configuration is not None
+        batch.operations.append(hosted.log.apply(entries[taken - 1].index, timestamp))
+        if batch.is_changed:
+            batch.operations.append(hosted.record())
+        return batch
 
     def _apply_writes(self, entry: Entry, batch: Batch) -> None:
         group = self._hosted.commit.group_at(entry.index, entry.term)
@@ -158,35 +187,17 @@ class Applying(Generic[Hosted]):
             (batch.children if born else batch.strangers).append(changed.child)
         return True
 
-    def _write_batch(
-        self,
-        batch: Batch,
-        last_entry: Entry,
-        timestamp: int,
-        before: PartitionState,
-        configuration: Configuration | None,
-    ) -> None:
-        """Store what entries up to this one have done, and tell everybody whom it concerns."""
-        hosted = self._hosted
+    def stored(self, batch: Batch) -> None:
+        """The store has what `gather` returned: tell everybody whom it concerns."""
+        hosted, before = self._hosted, batch.state_before
         assert hosted.state is not None
-        last, term = last_entry.index, last_entry.term
-        if configuration is not None:
-            hosted.state = partition_changes.configured(
-                hosted.state, hosted.configuration, configuration
-            )
-            hosted.configuration = configuration
-        is_changed = hosted.state is not before or configuration is not None
-        begins_to_serve = hosted.log.applied < self._proposing.term_start <= last
-        batch.operations.append(hosted.log.apply(last, timestamp))
-        if is_changed:
-            batch.operations.append(hosted.record())
-        self._around.store.write(batch.operations, sync=False)
+        last = hosted.log.applied
         if hosted.state is not before:
             self._note_change_of_state(before)
         hosted.raft.applied(self._around.now(), last)
         for group in batch.groups:
             hosted.commit.applied(group)
-        hosted.commit.applied_up_to(last, term)
+        hosted.commit.applied_up_to(last, batch.term)
         if 0 < self._proposing.wall <= last:
             self._proposing.pass_barrier()
         for child in batch.children:
@@ -195,7 +206,7 @@ class Applying(Generic[Hosted]):
             self._around.lives.child_refused(child)
         if batch.absorbed is not None:
             self._around.lives.absorbed(batch.absorbed)
-        if is_changed:
+        if batch.is_changed:
             self._around.changed(hosted)
         if (hosted.state.followers or hosted.state.table.strong) and hosted.raft.leads:
             self._around.followed(hosted)
@@ -204,6 +215,7 @@ class Applying(Generic[Hosted]):
         if batch.when_stored is not None:
             batch.when_stored(last)
         if self._proposing.term_start:
+            begins_to_serve = batch.applied_before < self._proposing.term_start <= last
             epoch = hosted.state.descriptor.range_epoch
             self._mind_transactions(anew=begins_to_serve or epoch != before.descriptor.range_epoch)
 

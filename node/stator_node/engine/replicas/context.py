@@ -11,7 +11,7 @@ from typing import Protocol, TypeVar
 from stator_core.clock import HybridClock
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryKind
-from stator_core.raft.messages import InstallSnapshot, Message
+from stator_core.raft.messages import Message
 from stator_core.raft.settings import Settings
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.sync_loop import SyncLoop
@@ -78,13 +78,13 @@ class ReplicaContext(Protocol[Hosted_contra]):
         """Milliseconds since the epoch, for timestamps."""
 
     def send(self, partition: Hosted_contra, message: Message) -> None:
-        """Send a Raft message to the node of its receiver."""
-
-    def send_snapshot(self, partition: Hosted_contra, message: InstallSnapshot) -> None:
-        """Begin to send what is applied now, and `message` behind it."""
+        """Send a Raft message to its receiver; before an InstallSnapshot, all that is applied."""
 
     def process_soon(self, partition: Hosted_contra) -> None:
         """Call `partition.process()` in a later turn of the event loop."""
+
+    def apply_soon(self, partition: Hosted_contra) -> None:
+        """Apply its committed writes at the end of the pod's turn, with those of all others."""
 
     def followed(self, partition: Hosted_contra) -> None:
         """Something has been applied here that somebody may follow."""

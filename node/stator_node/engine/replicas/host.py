@@ -2,7 +2,8 @@
 
 In: Raft messages and requests from other pods (`transport/server.py`), and time. It finds the
 replica that a message is for, makes one where a leader has given this pod a replica, and lets those
-with events do their work once per turn of the event loop. Out: Raft messages through
+with events do their work once per turn of the event loop: one batch for their logs, one frame for
+each peer, one batch of applied writes. Out: Raft messages through
 `transport/links.py`, answers of requests (`partition_requests.py`), reports for the supervisor.
 Replicas come and go in `lifecycle.py`, whole states in `snapshots.py`. Invariant: damage that one
 replica finds stops no other.
@@ -13,7 +14,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
-from typing import Protocol
+from typing import Protocol, TypeVar, TypeVarTuple
 
 from stator_core.clock import HybridClock
 from stator_core.engine.partitions.changes import KINDS as OF_THE_PARTITION
@@ -26,6 +27,7 @@ from stator_core.raft.messages import (
     Heartbeat,
     InstallSnapshot,
     Message,
+    Quiesce,
     RequestVote,
 )
 from stator_core.raft.refusals import ReplicaDamaged
@@ -42,11 +44,15 @@ from stator_node.engine.storage.log_store import LockedLog, LogStore, ReplicaRec
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.engine.usage.meters import Meters
-from stator_node.interfaces import Clock, ItemStore, StorageFailed, StorageLocked
+from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
 
 logger = logging.getLogger(__name__)
 
+T = TypeVar("T")
+Arguments = TypeVarTuple("Arguments")
+
 TICK_SECONDS = 0.02
+TICK_SECONDS_EACH = 0.002  # of the partitions that are awake
 FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
 # A merge waits this long for its right side on this pod, which may be behind. Then something is
 # wrong with that, and the left one takes the whole state from its leader.
@@ -93,6 +99,7 @@ class PartitionHost:
         # end, and go on from what is there.
         self.on_storage_failed: Callable[[StorageFailed], None] = lambda _: None
         self._dirty: dict[int, HostedPartition] = {}
+        self._to_apply: list[HostedPartition] = []
         # Partitions for which time may matter: the others are quiet, and every turn of work that
         # could change that puts them back. An idle pod may have thousands.
         self._timed: set[int] = set()
@@ -105,7 +112,7 @@ class PartitionHost:
         self.snapshots: Snapshots = Snapshots(self, self.lives)
         self.appliers: dict[EntryKind, Applier[HostedPartition]] = {}
         self.register(EntryKind.SCRUB, Scrubbing(store, loop, self.rebuild).apply)
-        links.on_down = self._node_down
+        links.on_up, links.on_down = self._node_up, self._node_down
 
     def register(self, kind: EntryKind, applier: Applier[HostedPartition]) -> None:
         """Have entries of a kind applied; before `start`. Raises ValueError if it is taken."""
@@ -217,21 +224,32 @@ class PartitionHost:
 
     def send(self, partition: HostedPartition, message: Message) -> None:
         """Send a Raft message; what cannot be sent is lost, and Raft is told."""
+        if type(message) is InstallSnapshot:
+            self.snapshots.send(partition, message)
+            return
         partition_id, receiver = partition.partition_id, message.receiver
         node_id = partition.node_of(receiver) or self._peer_nodes.get((partition_id, receiver))
         if node_id is None:
             return
         data = raft_message_format.encode(message)
-        if not self.links.send_raft(node_id, partition_id, data):
+        if self.links.send_raft(node_id, partition_id, data):
+            return
+        if self.links.is_up(node_id):
             partition.raft.unreachable(self.now(), receiver)
-
-    def send_snapshot(self, partition: HostedPartition, message: InstallSnapshot) -> None:
-        self.snapshots.send(partition, message)
+        else:
+            partition.raft.disconnected(self.now(), receiver)
+            self.process_soon(partition)  # It may have woken.
 
     def process_soon(self, partition: HostedPartition) -> None:
         if self.partitions.get(partition.partition_id) is not partition:
             return  # Another has taken its place; this is the end of its last write.
         self._dirty[partition.partition_id] = partition
+        if not self._scheduled:
+            self._scheduled = True
+            self.loop.call_soon(self._process)
+
+    def apply_soon(self, partition: HostedPartition) -> None:
+        self._to_apply.append(partition)
         if not self._scheduled:
             self._scheduled = True
             self.loop.call_soon(self._process)
@@ -263,7 +281,9 @@ class PartitionHost:
                 return
             hosted = self.lives.begin_empty(partition_id, decoded.receiver)
         if hosted.replica_id == decoded.receiver:
-            self.guard(hosted, lambda: hosted.step(decoded))
+            self.guard(hosted, hosted.step, decoded)
+            if type(decoded) is Quiesce and not self.links.is_up(sender.sender_id):
+                hosted.raft.wake(self.now())  # Its last words: no link will go down after them.
         elif hosted.replica_id < decoded.receiver and isinstance(decoded, FROM_LEADERS):
             # A node has one replica of a partition: this one was removed before the other was made.
             self.lives.destroy(partition_id, hosted.replica_id, lambda: None)
@@ -271,20 +291,46 @@ class PartitionHost:
     # Turns of the event loop, and time.
 
     def _process(self) -> None:
-        self._scheduled = False
-        if self._stopped:
-            return
         dirty, self._dirty = self._dirty, {}
-        for hosted in dirty.values():
-            self.guard(hosted, hosted.process)
+        try:
+            if not self._stopped:
+                for hosted in dirty.values():
+                    self.guard(hosted, hosted.process)
+            if self._to_apply and not self._stopped:
+                self._apply_writes()
+        finally:
+            self._scheduled = bool(self._dirty or self._to_apply) and not self._stopped
+            if self._scheduled:
+                self.loop.call_soon(self._process)
 
-    def guard(self, hosted: HostedPartition, work: Callable[[], None]) -> None:
+    def _apply_writes(self) -> None:
+        """Store the committed writes of all partitions in one batch, not synced: the logs are."""
+        waiting, self._to_apply = self._to_apply, []
+        operations: list[Operation] = []
+        batches = []
+        for hosted in waiting:
+            applying = hosted.applying
+            if applying.has_only_writes and (batch := self.guard(hosted, applying.gather)):
+                operations += batch.operations
+                batches.append((hosted, batch))
+        try:
+            self.store.write(operations, sync=False)
+        except StorageFailed as error:
+            logger.error("the disk refuses: %s", error)
+            self.on_storage_failed(error)
+            return
+        for hosted, batch in batches:
+            self.guard(hosted, hosted.stored, batch)
+
+    def guard(
+        self, hosted: HostedPartition, work: Callable[[*Arguments], T], *arguments: *Arguments
+    ) -> T | None:
         """Run work of one replica; damage that it finds is that replica's alone."""
         if self.partitions.get(hosted.partition_id) is not hosted or hosted.stopped:
-            return
+            return None
         self._timed.add(hosted.partition_id)
         try:
-            work()
+            return work(*arguments)
         except ReplicaDamaged as damage:
             logger.error("partition %d: %s", hosted.partition_id, damage)
             self.guard(hosted, lambda: self.rebuild(hosted))
@@ -293,6 +339,7 @@ class PartitionHost:
         except StorageFailed as error:
             logger.error("partition %d: the disk refuses: %s", hosted.partition_id, error)
             self.on_storage_failed(error)
+        return None
 
     def _stop_replica(self, hosted: HostedPartition, refused: EntryRefused) -> None:
         """An entry that this code cannot apply: most likely peers run a newer version."""
@@ -319,7 +366,9 @@ class PartitionHost:
                 self._state_asking.ask(hosted, now)
             else:
                 self._tick_one(hosted, now)
-        self.loop.call_later(TICK_SECONDS, self._tick)
+        # The more there are, the rarer: commit indexes then ride on appends more often, too.
+        seconds = min(len(self._timed) * TICK_SECONDS_EACH, self.settings.heartbeat_interval / 1000)
+        self.loop.call_later(max(TICK_SECONDS, seconds), self._tick)
 
     def _tick_one(self, hosted: HostedPartition, now: int) -> None:
         held_since, deadline = hosted.held_since, hosted.deadline()
@@ -346,13 +395,24 @@ class PartitionHost:
         level = logging.DEBUG if self.is_ending else logging.INFO
         logger.log(level, "no link to node %s: %s", node_id, reason)
         now = self.now()
-        for hosted in tuple(self.partitions.values()):
-            if hosted.state is None:
-                continue
-            member = hosted.state.descriptor.replica_on(node_id)
-            if member is None:
-                continue
-            hosted.raft.unreachable(now, member.replica_id)
-            if hosted.raft.quiesced and hosted.raft.leader == member.replica_id:
+        for hosted, replica_id in self._replicas_on(node_id):
+            hosted.raft.disconnected(now, replica_id)
+            if hosted.raft.leader == replica_id:
                 hosted.raft.wake(now)
             self.process_soon(hosted)
+
+    def _node_up(self, node_id: str) -> None:
+        """A node can be reached again: leaders that went quiet without it bring it up to date."""
+        now = self.now()
+        for hosted, replica_id in self._replicas_on(node_id):
+            if hosted.raft.leads:
+                hosted.raft.connected(now, replica_id)
+                self.process_soon(hosted)
+
+    def _replicas_on(self, node_id: str) -> list[tuple[HostedPartition, int]]:
+        """The partitions that have a replica on that node too, with that replica's id."""
+        return [
+            (hosted, member.replica_id)
+            for hosted in self.partitions.values()
+            if hosted.state and (member := hosted.state.descriptor.replica_on(node_id))
+        ]

@@ -36,6 +36,7 @@ from stator_core.raft.messages import (
 from stator_core.raft.raft import Raft, Start
 from stator_core.raft.ready import Ready
 from stator_core.raft.refusals import Refusal, ReplicaDamaged
+from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas.applying import Applying
 from stator_node.engine.replicas.context import ReplicaContext
@@ -63,7 +64,12 @@ class HostedPartition:
         self.state: PartitionState | None = record.state
         self.configuration = record.configuration
         self.needs_snapshot = record.needs_snapshot
-        self.commit = RaftCommit(replica_context.store, self._propose_soon, self._has_lease)
+        self.rebuilding = record.needs_snapshot is not None  # stands still, and waits for a state
+        self.commit = RaftCommit(
+            replica_context.store,
+            lambda: replica_context.process_soon(self),
+            lambda: self._has_lease(replica_context.now()),
+        )
         self.raft = self._new_raft()
         self.last_active = replica_context.now()
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
@@ -80,11 +86,6 @@ class HostedPartition:
         self.applying: Applying[HostedPartition] = Applying(self, replica_context, self._proposing)
 
     # Looking.
-
-    @property
-    def rebuilding(self) -> bool:
-        """Whether this replica stands still and waits for a state."""
-        return self.needs_snapshot is not None
 
     @property
     def may_propose(self) -> bool:
@@ -138,14 +139,17 @@ class HostedPartition:
 
     def deadline(self) -> int | None:
         """When `tick` should be called, if nothing happens before; None: not at all."""
-        due = [each for each in (self.raft.deadline(), self.commit.deadline) if each is not None]
-        return min(due, default=None)
+        of_raft, of_writes = self.raft.deadline(), self.commit.deadline
+        if of_raft is None or of_writes is None:
+            return of_writes if of_raft is None else of_raft
+        return min(of_raft, of_writes)
 
     def tick(self) -> None:
         """Time has passed."""
-        self.commit.tick(self._around.now())
+        now = self._around.now()
+        self.commit.tick(now)
         if not self.rebuilding:
-            self.raft.tick(self._around.now())
+            self.raft.tick(now)
             self._around.process_soon(self)
 
     def confirm_lead(self) -> Pending[None] | None:
@@ -153,17 +157,21 @@ class HostedPartition:
 
         Fails with NotLeading where another replica leads.
         """
-        if self._has_lease():
+        now = self._around.now()
+        if self._has_lease(now):
+            if self.raft.lease_is_ending(now):
+                self.raft.extend_lease(now)
+                self._around.process_soon(self)
             return None
-        waiting = self._reading.ask(self.raft, self._around.now())
+        waiting = self._reading.ask(self.raft, now)
         if not waiting.done:
             self._around.process_soon(self)
         return waiting if self.commit.watch is None else self.commit.watch.waits(None, waiting)
 
-    def _has_lease(self) -> bool:
+    def _has_lease(self, now: int) -> bool:
         # While a split or a freeze is under way, peers may have applied it before this replica, and
         # another partition may serve: only what is committed by now says what is still held here.
-        return self.raft.lease_valid(self._around.now()) and not self._proposing.wall
+        return self.raft.lease_valid(now) and not self._proposing.wall
 
     def propose_change(self, kind: EntryKind, body: bytes) -> int:
         """Propose an entry of any kind but writes. Raises raft.refusals.Refusal."""
@@ -173,16 +181,25 @@ class HostedPartition:
         """Propose what waits, then do all that Raft wants done."""
         if self.rebuilding:
             return
-        self._proposing.add_named_learner()
-        if self.applying.committed:
+        proposing = self._proposing
+        if proposing.term_start:
+            proposing.add_named_learner()
+        if self.applying.committed.held_since is not None:
             self.applying.apply()
-        self._proposing.propose_writes()
-        while (ready := self.raft.ready()) is not None:
+        while True:
+            if self.commit.has_more():
+                proposing.propose_writes()
+            if (ready := self.raft.ready()) is None:
+                return
             self.handle(ready)
-            self._proposing.propose_writes()
+            if not ready.committed:
+                return  # Only applying makes more for Raft to do.
 
-    def _propose_soon(self) -> None:
-        self._around.process_soon(self)
+    def stored(self, batch: Batch) -> None:
+        """The pod has stored the writes that `applying.gather` returned."""
+        self.applying.stored(batch)
+        if self._reading.confirmed:
+            self._reading.answer(self.log.applied)
 
     # What a Ready wants.
 
@@ -191,18 +208,19 @@ class HostedPartition:
         if ready.soft_state is not None:
             self._lead_or_follow(ready.soft_state.role)
         for message in ready.messages:
-            self._send(message)
+            self._around.send(self, message)
         if ready.number:
             self._persist(ready)
         if ready.committed:
-            self.applying.committed.add(ready.committed, ready.configuration)
-            self.applying.apply()
+            self.applying.take(ready.committed, ready.configuration)
         for read in ready.read_states:
             self._reading.confirm(read.context, read.index)
         if self._reading.confirmed:
             self._reading.answer(self.log.applied)
 
     def _lead_or_follow(self, role: Role) -> None:
+        if self.applying.has_only_writes:
+            self.applying.apply()  # Their writers are answered as by the leader that it was.
         if role is Role.LEADER:
             self._proposing.lead()
         else:
@@ -211,12 +229,6 @@ class HostedPartition:
             self.commit.lead_no_more(self._around.now(), self.raft.term)
             self._reading.fail()
         self._around.changed(self)
-
-    def _send(self, message: Message) -> None:
-        if isinstance(message, InstallSnapshot):
-            self._around.send_snapshot(self, message)
-        else:
-            self._around.send(self, message)
 
     def _persist(self, ready: Ready) -> None:
         assert ready.snapshot is None, "snapshots are taken over beside Raft, see `take_over`"
@@ -231,9 +243,9 @@ class HostedPartition:
                 self._take_over_if_still()
                 return  # Nobody is told: Raft stands still.
             for message in ready.messages_after_persistence:
-                self._send(message)
-            raft.persisted(self._around.now(), ready.number)
-            self._around.process_soon(self)
+                self._around.send(self, message)
+            if raft.persisted(self._around.now(), ready.number):
+                self._around.process_soon(self)
 
         self._around.sync.append(operations, durable)
 
@@ -263,7 +275,7 @@ class HostedPartition:
                 self.raft.resign(self._around.now())
                 ready = self.raft.ready()
                 for message in () if ready is None else ready.messages:
-                    self._send(message)
+                    self._around.send(self, message)
         self.commit.stand_still()
         self._reading.fail()
 
@@ -276,7 +288,7 @@ class HostedPartition:
         """Do nothing more. What was not applied is undone: `record` is what the disk holds."""
         self.resign()
         self.stopped = True
-        self.applying.committed.clear()
+        self.applying.clear()
         self.state, self.configuration = record.state, record.configuration
         self.raft = self._new_raft()  # One that leads nobody, and that nobody will ask.
         self._proposing.lead_no_more()
@@ -290,8 +302,8 @@ class HostedPartition:
         Returns what must be durable before anything of the old state is touched.
         """
         self.resign()
-        self.applying.committed.clear()
-        self.needs_snapshot = max(until, self.needs_snapshot or 0)
+        self.applying.clear()
+        self.needs_snapshot, self.rebuilding = max(until, self.needs_snapshot or 0), True
         self.state = self.state or coming
         self._arrived = None
         return [self.record()]
@@ -320,7 +332,7 @@ class HostedPartition:
             operations = log.install(snapshot, timestamp)
         operations += log.reach_term(snapshot.term)
         self.state, self.configuration = state, snapshot.configuration
-        self.needs_snapshot, self._arrived = None, None
+        self.needs_snapshot, self.rebuilding, self._arrived = None, False, None
         operations.append(self.record())
         self._around.store.write(operations, sync=True)
         self.raft = self._new_raft()

@@ -60,6 +60,7 @@ class Proposing(Generic[Hosted]):
         self._around = replica_context
         self.term_start = 0  # the leader's first entry of its own term
         self.wall = 0  # index of a split or a freeze that this leader has proposed and not applied
+        self._state_all_known: PartitionState | None = None  # Raft knows all of its replicas
 
     def lead(self) -> None:
         """The replica has been elected."""
@@ -128,7 +129,7 @@ class Proposing(Generic[Hosted]):
     def add_named_learner(self) -> None:
         """Make a member of a replica that has been named and that Raft does not know yet."""
         hosted = self._hosted
-        if hosted.state is None or not hosted.may_propose:
+        if hosted.state is self._state_all_known or hosted.state is None or not hosted.may_propose:
             return
         known = hosted.configuration.members
         for member in hosted.state.descriptor.replicas:
@@ -137,3 +138,4 @@ class Proposing(Generic[Hosted]):
                 with contextlib.suppress(Refusal):  # Another change is under way: later.
                     hosted.raft.propose_change(self._around.now(), change)
                 return
+        self._state_all_known = hosted.state

@@ -15,8 +15,8 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor
 
+from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.interfaces import ItemStore, Operation, StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -32,6 +32,7 @@ class SyncLoop:
         store: ItemStore,
         loop: asyncio.AbstractEventLoop,
         failed: Callable[[StorageFailed], None],
+        thread: type[SyncThread] = SyncThread,
     ) -> None:
         """`failed` is told once, when the disk refuses."""
         self._store = store
@@ -42,7 +43,7 @@ class SyncLoop:
         self._syncing: list[Done] | None = None
         self._scheduled = False
         self._broken = False
-        self._thread = ThreadPoolExecutor(1, thread_name_prefix="sync")
+        self._thread = thread(self._sync, loop, self._synced)
 
     def append(self, operations: Sequence[Operation], done: Done) -> None:
         """Write `operations`; call `done` when they are durable."""
@@ -58,7 +59,7 @@ class SyncLoop:
 
     def close(self) -> None:
         """End the sync thread."""
-        self._thread.shutdown(wait=True)
+        self._thread.close()
 
     def _commit(self) -> None:
         """Called by the event loop, two turns after the first batch came."""
@@ -71,8 +72,10 @@ class SyncLoop:
         waiting = self._write()
         if waiting:
             self._syncing = waiting
-            syncing = self._loop.run_in_executor(self._thread, self._store.sync)
-            syncing.add_done_callback(self._synced)
+            self._thread.begin()
+
+    def _sync(self) -> None:
+        self._store.sync()
 
     def _write(self) -> list[Done]:
         """Who waits for what was written; nobody if the disk refuses."""
@@ -85,10 +88,9 @@ class SyncLoop:
             return []
         return waiting
 
-    def _synced(self, synced: asyncio.Future[None]) -> None:
+    def _synced(self, error: BaseException | None) -> None:
         waiting, self._syncing = self._syncing, None
         assert waiting is not None
-        error = synced.exception()
         if error is not None:
             self._break(error)
             return

@@ -20,7 +20,7 @@ from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats import log_format
 from stator_core.model.formats.log_format import entry_key, record_key
 from stator_core.raft.log import BOOTSTRAP_INDEX, BOOTSTRAP_TERM, size_of
-from stator_core.raft.messages import Configuration, Entry, HardState, SnapshotMetadata
+from stator_core.raft.messages import MEMBERSHIP, Configuration, Entry, HardState, SnapshotMetadata
 from stator_core.raft.refusals import Compacted
 from stator_node.interfaces import ItemStore, Operation, StorageLocked
 
@@ -135,6 +135,7 @@ class LogStore:
         """Open what is there; a replica without records is empty."""
         self.partition_id = partition_id
         self._store = store
+        self._applied_key = record_key(partition_id, b"A")
         self._hard_state = NEW_HARD_STATE
         self._before = (0, 0)  # index and term of the position before the first entry
         self.applied = 0
@@ -210,20 +211,30 @@ class LogStore:
     # What the shell writes. Each returns operations; the state shows them once `written` is called.
 
     def write(self, hard_state: HardState | None, entries: Sequence[Entry]) -> list[Operation]:
-        """Entries replace everything from their first index on."""
+        """Entries replace everything from their first index on.
+
+        A new commit index alone is not stored: the applied index follows it. But a change of
+        members takes it along, so that a restarted replica knows the one before to be committed.
+        """
         operations: list[Operation] = []
         self._under_way += 1
+        before = self._submitted_hard_state
         if hard_state is not None:
             self._submitted_hard_state = hard_state
-            operations.append(self._hard_state_operation(hard_state))
+        newest = self._submitted_hard_state
+        is_due = newest.term != before.term or newest.vote != before.vote or not entries
         for entry in entries:
             key = entry_key(self.partition_id, entry.index)
             operations.append(("log", key, log_format.encode_entry(key, entry)))
+            is_due = is_due or entry.kind is MEMBERSHIP
+        if is_due and (entries or hard_state is not None):
+            operations.append(self._hard_state_operation(newest))
         if entries:
             # A shorter log replaces a longer one: what is behind its end, even if its own write is
             # still under way, must not come back.
             last = entries[-1].index
-            operations += self._deleted(last + 1, self._submitted_last + 1)
+            if last < self._submitted_last:
+                operations += self._deleted(last + 1, self._submitted_last + 1)
             self._submitted_last = last
         return operations
 
@@ -247,7 +258,7 @@ class LogStore:
         `timestamp` is the newest among all entries up to there.
         """
         self.applied, self.newest_timestamp = index, timestamp
-        key = record_key(self.partition_id, b"A")
+        key = self._applied_key
         return ("log", key, log_format.encode_applied(key, index, timestamp))
 
     def install(self, snapshot: SnapshotMetadata, timestamp: int) -> list[Operation]:

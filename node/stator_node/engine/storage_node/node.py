@@ -18,6 +18,7 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.members import ClusterMembers
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.feeds import tombstone_sweep
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS
@@ -126,6 +127,7 @@ def build(
     *,
     ttl_round_seconds: float = ROUND_SECONDS,
     enforce_capacity: bool = False,
+    thread: type[SyncThread] = SyncThread,
 ) -> Node:
     """Put the parts of a pod together; `server.start` and `host.start` are the caller's.
 
@@ -144,7 +146,7 @@ def build(
         host.stop()
         node.ended.set()
 
-    sync = SyncLoop(store, loop, disk_failed)
+    sync = SyncLoop(store, loop, disk_failed, thread)
     host = PartitionHost(store, sync, links, clock, loop, settings, chance.randrange)
     host.on_storage_failed = disk_failed
     loads = PartitionLoads(store, clock, folder)

@@ -140,6 +140,9 @@ class PartitionRequests:
             self._execute(hosted, request, asked)
             return
         if not hosted.raft.leads:
+            if hosted.raft.quiesced:  # Its leader may lead no more, and be unable to say so.
+                hosted.raft.stay_awake(self._host.now())
+                self._host.keep_time(hosted)
             request.answer(Status.REDIRECT, redirect(hosted))
             return
         if hosted.state.frozen_for is not None:

@@ -66,7 +66,7 @@ def _send_state(host: PartitionHost, request: Request) -> None:
     message = hosted.snapshot_message(replica_id)
     if message is None or hosted.node_of(replica_id) is None:
         raise ValueError(f"replica {replica_id} gets no state from here")
-    host.send_snapshot(hosted, message)
+    host.send(hosted, message)
     request.answer(Status.RESULT, OK)
 
 

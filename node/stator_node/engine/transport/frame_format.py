@@ -40,8 +40,10 @@ CLOCK = Struct(">Q")
 # Bound once: a method of an imported name is bound anew at every call.
 read_frame_header = FRAME_HEADER.unpack_from
 request_header, read_request_header = REQUEST_HEADER.pack, REQUEST_HEADER.unpack_from
+partition_header, read_partition_header = PARTITION_HEADER.pack, PARTITION_HEADER.unpack_from
 answer_header, read_answer_header = ANSWER_HEADER.pack, ANSWER_HEADER.unpack_from
 REQUEST_BODY: Final = slice(REQUEST_HEADER.size, None)  # of a payload
+RAFT_MESSAGE: Final = slice(PARTITION_HEADER.size, None)
 ANSWER_BODY: Final = slice(ANSWER_HEADER.size, None)
 
 EVENTUAL: Final = 1  # REQUEST flag: any replica may answer, from what it has applied
@@ -70,6 +72,7 @@ class Status(IntEnum):
 # What every request passes, by itself: a member of an enumeration is looked up by name each time.
 REQUEST: Final = Kind.REQUEST
 ANSWER: Final = Kind.ANSWER
+RAFT: Final = Kind.RAFT
 RESULT: Final = Status.RESULT
 
 

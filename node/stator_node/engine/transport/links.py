@@ -24,7 +24,7 @@ from stator_node.engine.transport.frame_format import (
     ANSWER,
     ANSWER_BODY,
     CLOCK,
-    PARTITION_HEADER,
+    RAFT,
     REQUEST,
     FrameRefused,
     Hello,
@@ -33,6 +33,7 @@ from stator_node.engine.transport.frame_format import (
     decode_hello,
     decode_refusal,
     encode_hello,
+    partition_header,
     read_answer_header,
     request_header,
 )
@@ -355,9 +356,7 @@ class Links:
     def send_raft(self, node_id: str, partition_id: int, message: bytes) -> bool:
         """Send a Raft message; False where it was dropped, which Raft makes good."""
         link = self._links.get(node_id)
-        return link is not None and link.send(
-            Kind.RAFT, PARTITION_HEADER.pack(partition_id), message
-        )
+        return link is not None and link.send(RAFT, partition_header(partition_id), message)
 
     def ask(
         self,

@@ -20,7 +20,8 @@ from stator_node import open_files
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
     ANSWER,
-    PARTITION_HEADER,
+    RAFT,
+    RAFT_MESSAGE,
     REQUEST,
     REQUEST_BODY,
     FrameRefused,
@@ -31,6 +32,7 @@ from stator_node.engine.transport.frame_format import (
     decode_hello,
     decode_refusal,
     encode_hello,
+    read_partition_header,
     read_request_header,
 )
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
@@ -231,15 +233,21 @@ class _InboundOwner:
 
     def frame_received(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
         sender = self._sender
-        if sender is not None and kind == REQUEST:
+        if sender is not None and kind == RAFT:
+            (partition_id,) = read_partition_header(payload)
+            try:
+                self._server.inbound.raft_received(sender, partition_id, payload[RAFT_MESSAGE])
+            except Exception:
+                # One partition's failure must not cut off the others of this pair of nodes.
+                logger.exception(
+                    "a Raft message for partition %d could not be handled", partition_id
+                )
+        elif sender is not None and kind == REQUEST:
             self._hand_on_request(sender, Request(connection, payload))
         elif kind == Kind.REFUSED:
             connection.abort(f"refused by the other side: {decode_refusal(payload)}")
         elif sender is None:
             self._greet(connection, kind, payload)
-        elif kind == Kind.RAFT:
-            (partition_id,) = PARTITION_HEADER.unpack_from(payload)
-            self._hand_on_raft(sender, partition_id, payload[PARTITION_HEADER.size :])
         elif kind == Kind.PING:
             connection.send(Kind.PONG, payload)
         else:
@@ -249,13 +257,6 @@ class _InboundOwner:
         if self._patience is not None:
             self._patience.cancel()
         self._server.closed(connection, reason)
-
-    def _hand_on_raft(self, sender: Hello, partition_id: int, message: bytes) -> None:
-        try:
-            self._server.inbound.raft_received(sender, partition_id, message)
-        except Exception:
-            # One partition's failure must not cut off the others of this pair of nodes.
-            logger.exception("a Raft message for partition %d could not be handled", partition_id)
 
     def _hand_on_request(self, sender: Hello, request: Request) -> None:
         try:

@@ -46,5 +46,7 @@ def test_what_is_cleared_is_forgotten_with_its_wait() -> None:
 
 
 def test_a_batch_ends_with_a_digest_and_with_a_merge() -> None:
-    assert not Batch([]).ends_here
-    assert Batch([], when_stored=lambda _: None).ends_here
+    batch = Batch(None, 0)
+    assert not batch.ends_here
+    batch.when_stored = lambda _: None
+    assert batch.ends_here

@@ -384,3 +384,15 @@ def test_a_record_that_is_none_is_damage(content: bytes) -> None:
         read_replica(store, PARTITION)
     store.write([replica_operation(PARTITION, ReplicaRecord(1, None, VOTERS))], sync=True)
     assert read_replica(store, PARTITION) is not None
+
+
+def test_a_commit_index_is_stored_only_with_a_vote_or_a_change_of_members() -> None:
+    disk = Disk()
+    disk.write(entries(2, 3), HardState(2, 1, 1))
+    disk.begin(entries(4, 4), HardState(2, 1, 3))
+    disk.end()
+    assert disk.reopened().hard_state() == HardState(2, 1, 1)
+
+    disk.begin([Entry(5, 2, EntryKind.MEMBERSHIP, b"")])
+    disk.end()
+    assert disk.reopened().hard_state() == HardState(2, 1, 3)

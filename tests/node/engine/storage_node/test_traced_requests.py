@@ -50,7 +50,7 @@ async def test_a_refusal_is_named_on_both_sides(cluster):
 @on_two_tables
 async def test_a_strong_read_without_a_lease_shows_its_wait_for_the_quorum(cluster):
     traced = Traced(cluster)
-    cluster.leader().partitions[1]._has_lease = lambda: False
+    cluster.leader().partitions[1]._has_lease = lambda _: False
     await traced.call("GetItem", **at(HOME), ConsistentRead=True)
     assert traced.paths() == ["GetItem Home > try GetItem > leader GetItem > quorum"]
 
