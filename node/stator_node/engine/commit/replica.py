@@ -86,7 +86,7 @@ class Replica:
 
         `partition_id` is None where one replica holds all tables. `meters` are the process'.
         """
-        self._writes = writes
+        self.writes = writes
         self.meters = meters or Meters(clock)
         self.commit = commit
         self.store = commit.store
@@ -140,7 +140,7 @@ class Replica:
             if group is not None:
                 return commit.answer_after(group, evaluation.answer)
             return as_pending(evaluation.answer)
-        writes = self._writes
+        writes = self.writes
         identifier = table.identifier
         writes[identifier] = writes.get(identifier, 0) + 1
         group = commit.stage(evaluation.key, evaluation.value, evaluation.beside)
@@ -208,7 +208,7 @@ class Replica:
         for family, key, _ in operations:
             if family == "items":
                 identifier = identifier_of(key)
-                self._writes[identifier] = self._writes.get(identifier, 0) + 1
+                self.writes[identifier] = self.writes.get(identifier, 0) + 1
         self.commit.stage_together(operations)
 
     def get(self, table: Table, request: GetItem) -> bytes | Pending[bytes]:

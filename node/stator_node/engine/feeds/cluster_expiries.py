@@ -28,6 +28,7 @@ from stator_node.engine.feeds.expiry_sweep import (
     ROUND_SECONDS,
     Expiries,
     Pass,
+    SliceSizes,
     SweepCounts,
     SweepPass,
 )
@@ -87,8 +88,9 @@ class ClusterExpiries(Expiries):
         places = {place.partition_id: place for place in self._places()}
         for partition_id in self._counts.keys() - places.keys():
             del self._counts[partition_id]
+        counts, sizes = self._counts, SliceSizes(self._writes)
         return [
-            SweepPass(place, self._clock, self._counts.setdefault(partition_id, SweepCounts()))
+            SweepPass(place, self._clock, counts.setdefault(partition_id, SweepCounts()), sizes)
             for partition_id, place in places.items()
         ]
 

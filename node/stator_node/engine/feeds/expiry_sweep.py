@@ -4,10 +4,12 @@ In: the partitions that are written here (`local/expiries.py`, `cluster_expiries
 time. Each round takes the due entries of every partition's index by expiry, oldest first, in
 slices, and looks at each item again: one that still ends at that second is deleted as a client's
 DeleteItem would do it, marked as the service's own; an entry whose item is gone, moved or has got
-another value is taken away. One slice is under way at a time, and after it the sweep rests several
-times as long as it has worked, so that it takes a bounded share of the disk and of the loop.
-Nothing walks over items. Invariants: what is deleted was due by this process's clock in that very
-turn of the event loop; what fails is tried again in the next round.
+another value is taken away. One slice is under way at a time, and the loop is the others' while it
+becomes durable and for a rest after that. A slice grows by what clients have written to its table
+since the last one, so no load outruns the sweep. Nothing walks over items.
+
+Invariants: what is deleted was due by this process's clock in that very turn of the event loop;
+what fails is tried again in the next round.
 """
 
 from __future__ import annotations
@@ -15,7 +17,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
@@ -33,12 +35,11 @@ from stator_node.pending import Pending, rest, wait
 
 logger = logging.getLogger(__name__)
 
-SLICE_ENTRIES = 32
+SLICE_ENTRIES = 48  # where clients write nothing
+SLICE_ENTRIES_MAX = 8_192
+SLICE_BYTES_MAX = 16 * 1024 * 1024  # of items, which the feed may have to take
 ROUND_SECONDS = 5.0
-REST_FACTOR = 3
-# What a slice works itself, at most; for the rest of its time it waits for the disk, as others do.
-WORK_SECONDS_MAX = 0.005
-REST_SECONDS_MIN = 0.001
+REST_SECONDS = 0.001  # after each slice, which has also waited for the disk
 
 
 @dataclass(slots=True)
@@ -81,11 +82,32 @@ class Pass(Protocol):
         """Do a little. True: nothing is left. Raises what keeps it from going on."""
 
 
+class SliceSizes:
+    """How many entries the slices of one round take."""
+
+    def __init__(self, writes: Mapping[int, int]) -> None:
+        """`writes` counts by table identifier, the sweep's own deletes too."""
+        self._writes = writes
+        self._seen: dict[int, int] = {}
+
+    def next(self, table: Table) -> int:
+        written = self._writes.get(table.identifier, 0)
+        since = written - self._seen.get(table.identifier, written)
+        return min(SLICE_ENTRIES + since, SLICE_ENTRIES_MAX)
+
+    def begun(self, table: Table) -> None:
+        """A slice's deletes are staged: what is written from now on is the clients'."""
+        self._seen[table.identifier] = self._writes.get(table.identifier, 0)
+
+
 class SweepPass:
     """One walk over what is due in one partition."""
 
-    def __init__(self, place: SweptPartition, clock: Clock, counts: SweepCounts) -> None:
+    def __init__(
+        self, place: SweptPartition, clock: Clock, counts: SweepCounts, sizes: SliceSizes
+    ) -> None:
         self._place = place
+        self._sizes = sizes
         self._clock = clock
         self._counts = counts
         self._position = b""
@@ -106,19 +128,14 @@ class SweepPass:
         now = self._clock.now()
         start, end = expiry.due_bounds(self._place.partition_id, now)
         store = self._place.replica.commit.store
-        found = store.cursor("expiries", max(start, self._position), end).take(SLICE_ENTRIES)
-        if found:
-            if not self._position:
-                self._counts.backlog_seconds = now - expiry.read_key(found[0][0]).second
-            self._position = found[-1][0] + b"\0"
-            await self._take_away(table, found, now)
-        return len(found) < SLICE_ENTRIES
-
-    async def _take_away(
-        self, table: Table, found: Sequence[tuple[bytes, bytes]], now: float
-    ) -> None:
-        """Delete the items of these entries, or the entries."""
+        size = self._sizes.next(table)
+        found = store.cursor("expiries", max(start, self._position), end).take(size)
+        if not found:
+            return True
+        if not self._position:
+            self._counts.backlog_seconds = now - expiry.read_key(found[0][0]).second
         deleting, stale = self._begin(table, found, now)
+        self._sizes.begun(table)
         commit = self._place.replica.commit
         if stale:
             await wait(commit.answer_after(commit.stage_beside(stale), b""))
@@ -126,58 +143,55 @@ class SweepPass:
         for pending in deleting:
             await wait(pending)
             self._counts.deleted += 1
+        return len(found) < size and self._position > found[-1][0]
 
     def _begin(
         self, table: Table, found: Sequence[tuple[bytes, bytes]], now: float
     ) -> tuple[list[Pending[bytes]], list[Operation]]:
-        """In one turn: the deletes of items that still end when their entries say, and the rest."""
+        """In one turn: the deletes of items that still end when their entries say, and the rest.
+
+        Moves the position past the entries that it has looked at.
+        """
+        place, replica = self._place, self._place.replica
         deleting: list[Pending[bytes]] = []
         stale: list[Operation] = []
-        for key, stored in found:
+        item_bytes = 0
+        for key, entry in found:
+            if item_bytes >= SLICE_BYTES_MAX:
+                break
+            self._position = key + b"\0"
             try:
-                expiry.check(key, stored)
+                expiry.check(key, entry)
             except expiry.ExpiryDamaged as error:
                 logger.error("%s; its item decides", error)
             second, item_key = expiry.read_key(key)
-            if item_key in self._place.replica.commit.open.locks:
+            if item_key in replica.commit.open.locks:
                 continue  # A transaction holds it: the next round.
+            # As its newest write has it, one in flight too.
+            stored = replica.commit.item(item_key) if place.holds(item_key) else None
             try:
-                ends = self._second_of(table, item_key)
+                payload = b"{}" if stored is None else item_format.payload_of(item_key, stored)
             except Damaged as error:
-                self._place.damaged(error)
+                place.damaged(error)
                 continue
-            if ends != second:
+            item_bytes += len(payload)
+            item = orjson.loads(payload)
+            assert table.expires_by is not None
+            if expiry.second_of(item, table.expires_by) != second:
                 stale.append(("expiries", key, None))
-            elif expiry.is_due(ends, now):
-                attributes = keys.stored_key_attributes(table, None, item_key)
-                request = DeleteItem(table.name, attributes)
-                deleting.append(self._place.replica.write(table, request, by_service=True))
+            elif expiry.is_due(second, now):
+                request = DeleteItem(table.name, keys.key_of(table, item))
+                deleting.append(replica.write(table, request, by_service=True))
         return deleting, stale
-
-    def _second_of(self, table: Table, item_key: bytes) -> int | None:
-        """When the item ends by its newest write, one in flight too. Raises Damaged."""
-        assert table.expires_by is not None
-        if not self._place.holds(item_key):
-            return None
-        stored = self._place.replica.commit.item(item_key)
-        if stored is None:
-            return None
-        item = orjson.loads(item_format.payload_of(item_key, stored))
-        return expiry.second_of(item, table.expires_by)
 
 
 class Rounds:
     """Does passes in rounds: all that there are, a slice of each in turn, with rests in between."""
 
     def __init__(
-        self,
-        passes: Callable[[], Sequence[Pass]],
-        clock: Clock,
-        *,
-        round_seconds: float = ROUND_SECONDS,
+        self, passes: Callable[[], Sequence[Pass]], *, round_seconds: float = ROUND_SECONDS
     ) -> None:
         self._passes = passes
-        self._clock = clock
         self._round_seconds = round_seconds
         self._woken = asyncio.Event()
         self._warning = ""
@@ -204,7 +218,6 @@ class Rounds:
             self._complain(error)
         while left:
             for each in tuple(left):
-                began = self._clock.monotonic()
                 try:
                     is_over = await each.slice()
                 except Exception as error:  # noqa: BLE001  # Whatever it is: the next round.
@@ -213,9 +226,7 @@ class Rounds:
                     is_over = True
                 if is_over:
                     left.remove(each)
-                took = self._clock.monotonic() - began
-                pause = min(took, WORK_SECONDS_MAX) * REST_FACTOR
-                await asyncio.sleep(max(REST_SECONDS_MIN, pause))
+                await asyncio.sleep(REST_SECONDS)
         if not failures:
             self._warning = ""
 
@@ -235,8 +246,8 @@ class Expiries(ABC):
 
     def __init__(self, clock: Clock, round_seconds: float) -> None:
         self._clock = clock
-        self._filling = Rounds(self._fills, clock, round_seconds=round_seconds)
-        self._sweeping = Rounds(self._sweeps, clock, round_seconds=round_seconds)
+        self._filling = Rounds(self._fills, round_seconds=round_seconds)
+        self._sweeping = Rounds(self._sweeps, round_seconds=round_seconds)
 
     async def run(self) -> None:
         """Keep the indexes and sweep, until cancelled."""

@@ -26,6 +26,7 @@ from stator_node.engine.feeds.expiry_sweep import (
     ROUND_SECONDS,
     Expiries,
     Pass,
+    SliceSizes,
     SweepCounts,
     SweepPass,
 )
@@ -82,11 +83,13 @@ class LocalExpiries(Expiries):
         tables = tuple(self._catalog.tables.values())
         for identifier in self.counts.keys() - {table.identifier for table in tables}:
             del self.counts[identifier]
+        sizes = SliceSizes(self._replica.writes)
         return [
             SweepPass(
                 LocalSweptPartition(self._catalog, self._replica, table),
                 self._clock,
                 self.counts.setdefault(table.identifier, SweepCounts()),
+                sizes,
             )
             for table in tables
             if table.expires_by is not None and table.status in SERVING

@@ -14,9 +14,15 @@ from stator_core.model.formats import change_format
 from stator_core.model.formats.change_format import ChangeFlag
 from stator_core.model.keys import keys
 from stator_node.engine.commit.group_commit import REOPEN_SECONDS
-from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS, SLICE_ENTRIES, Rounds, SweepCounts
+from stator_node.engine.feeds import expiry_sweep
+from stator_node.engine.feeds.expiry_sweep import (
+    REST_SECONDS,
+    ROUND_SECONDS,
+    SLICE_ENTRIES,
+    Rounds,
+    SweepCounts,
+)
 from stator_node.interfaces import StorageDamaged, StorageFailed
-from stator_node.memory import ManualClock
 from support.expiring_table import NAME, ending, entries, expected_entries, expiring, names
 from support.one_node import Node, key, table_body
 from support.table_bodies import index
@@ -178,6 +184,46 @@ def test_many_go_in_slices_with_rests_and_others_are_served_in_between() -> None
     run(main())
 
 
+def test_however_much_clients_write_the_sweep_removes_more() -> None:
+    async def main() -> None:
+        node = Node(sync=False)
+        await expiring(node)
+        each = 3 * SLICE_ENTRIES
+        left = []
+        for turn in range(3):
+            node.clock.advance(1)
+            await asyncio.gather(*(ending(node, f"{turn}-{n}", -1) for n in range(each)))
+            if not turn:
+                sweeping = asyncio.ensure_future(node.expiries.round())
+            await asyncio.sleep(REST_SECONDS if turn else REST_SECONDS / 2)
+            left.append(len(names(node)))
+        await sweeping
+
+        assert left == [2 * SLICE_ENTRIES, SLICE_ENTRIES, 0]
+        await node.crash()
+
+    run(main())
+
+
+def test_a_slice_of_large_items_ends_early_and_the_next_goes_on(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def main() -> None:
+        node = Node(sync=False)
+        await expiring(node)
+        for number in range(5):
+            await ending(node, f"{number}", -1, text="x" * 1_000)
+        sweeping = asyncio.ensure_future(node.expiries.round())
+        await asyncio.sleep(REST_SECONDS / 2)
+        assert len(names(node)) == 3
+        await sweeping
+        assert names(node) == entries(node) == set()
+        await node.crash()
+
+    monkeypatch.setattr(expiry_sweep, "SLICE_BYTES_MAX", 2_000)
+    run(main())
+
+
 def test_a_full_disk_pauses_the_sweep_and_it_goes_on(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         node = Node(sync=False)
@@ -299,7 +345,7 @@ def test_rounds_outlive_whatever_keeps_a_round_from_beginning() -> None:
             asked += 1
             raise StorageFailed("No space left on device")
 
-        task = asyncio.ensure_future(Rounds(passes, ManualClock()).run())
+        task = asyncio.ensure_future(Rounds(passes).run())
         await asyncio.sleep(2.5 * ROUND_SECONDS)
         task.cancel()
         assert asked == 3
@@ -327,7 +373,7 @@ def test_rounds_take_turns_and_can_be_woken() -> None:
             made.append([long, short])
             return made[-1]
 
-        rounds = Rounds(passes, ManualClock())
+        rounds = Rounds(passes)
         task = asyncio.ensure_future(rounds.run())
         await asyncio.sleep(1)
         assert (long.left, short.left) == (0, 0)

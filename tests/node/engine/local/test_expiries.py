@@ -199,7 +199,7 @@ def test_a_kill_amid_the_sweep_loses_no_living_item_and_no_delete_is_doubled() -
             await ending(node, f"living {number}", 1000)
         node.clock.advance(2)
         sweeping = asyncio.ensure_future(node.expiries.round())
-        await asyncio.sleep(0.003)
+        await asyncio.sleep(0.0015)
         assert not sweeping.done()
         sweeping.cancel()
         again = Node(await node.crash())
