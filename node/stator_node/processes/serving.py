@@ -50,6 +50,7 @@ async def serving(
             role.settings, role.front, keys, role.clock, more, directory, role.turned_away
         )
         stack.push_async_callback(servers.close)
+        role.queues.append(servers.http.admission)
         yield servers
         logger.info("stopping: no new requests are taken")
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping, Set
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Set
 from dataclasses import dataclass
 from typing import Final, Protocol
 
+from stator_core.exposition import Family, one
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.operations.request_metrics import CountedExecutor
@@ -40,6 +41,15 @@ class KnownTables(Protocol):
     def with_policies(self) -> Set[str]: ...
     def check_informed(self) -> None:
         """Raises ServiceUnavailable while a table that is not among `tables` may exist."""
+
+
+class RequestQueue(Protocol):
+    """Where requests wait before they are begun: `http/admission.py`, `throttling/fairness.py`."""
+
+    @property
+    def waiting(self) -> int: ...
+    @property
+    def shed(self) -> int: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +88,8 @@ class GatewayRole(Role):
         self.ready: list[Callable[[], Awaitable[object]]] = []  # awaited before it says so
         self.stages: dict[str, Executor] = {}  # by name: each with all behind it, once it is made
         self._stages: dict[str, Stage] = {"counting": self._counting}
+        self.queues: list[RequestQueue] = []
+        self.add_metrics(self._queue_families)
 
     def add_stage(self, name: str, stage: Stage) -> None:
         if name not in STAGES or name in self._stages:
@@ -91,6 +103,14 @@ class GatewayRole(Role):
             if name in self._stages:
                 self.front = self._stages[name](self.front)
             self.stages[name] = self.front
+
+    def _queue_families(self) -> Iterator[Family]:
+        waiting = one(sum(queue.waiting for queue in self.queues))
+        said = "requests that wait for their table's turn"
+        yield Family("stator_gateway_waiting_requests", "gauge", said, waiting)
+        shed = one(sum(queue.shed for queue in self.queues))
+        said = "requests that were refused because they would have waited too long"
+        yield Family("stator_gateway_shed_requests_total", "counter", said, shed)
 
     def _counting(self, executor: Executor) -> Executor:
         counted = CountedExecutor(executor, self.clock, lambda: self.known.tables)

@@ -1,10 +1,10 @@
 """One HTTP connection: requests in, answers out in the same order, both within their limits.
 
 Made by `server.py` for each client and called by the event loop. A complete request goes through
-`RequestReader` to the `Executor`; the answer is written from where it became known, without a task.
-Invariants: at most one request is with the executor, the others wait in a bounded queue; a client
-that does not read is not read from; after a refusal nothing more is parsed; no exception leaves a
-callback.
+`Admission` and `RequestReader` to the `Executor`; the answer is written from where it became known,
+without a task. Invariants: at most one request is with them, the others wait in a bounded queue; a
+client that does not read is not read from; after a refusal nothing more is parsed; no exception
+leaves a callback.
 """
 
 from __future__ import annotations
@@ -16,7 +16,13 @@ from dataclasses import replace
 from functools import partial
 from typing import Protocol, cast
 
-from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.errors import (
+    DynamoDBError,
+    InternalServerError,
+    ServiceUnavailable,
+    ThrottlingException,
+)
+from stator_node.api.http.admission import Admission, UnderWay
 from stator_node.api.http.codings import accepted_coding, compress
 from stator_node.api.http.limits import (
     GZIP_ANSWER_BYTES_MIN,
@@ -49,6 +55,10 @@ from stator_node.pending import Pending
 
 TOO_SLOW = Answer(408, content_type=b"")
 NO_ROOM = Answer(503, error_body(ServiceUnavailable()))
+OVERLOADED = Answer(
+    400,
+    error_body(ThrottlingException("Too many requests are waiting. Nothing was begun: try again.")),
+)
 
 log = logging.getLogger(__name__)
 
@@ -57,6 +67,7 @@ class ConnectionOwner(Protocol):
     """What a connection needs of the server that made it."""
 
     limits: HttpLimits
+    admission: Admission
     executor: Executor
     turned_away: RefusalCallback
     answers: Answers
@@ -93,6 +104,7 @@ class HttpConnection(asyncio.Protocol):
         "_server",
         "_since",
         "_transport",
+        "_under_way",
         "_unparsed",
         "_write_paused",
         "held_bytes",
@@ -104,7 +116,7 @@ class HttpConnection(asyncio.Protocol):
         self._parser: RequestParser | None = None  # None: nothing more is parsed
         self._queue: deque[tuple[bytes, bytes, Headers, Body]] = deque()
         self._queued_bytes = 0
-        self._busy = False  # a request is with the executor
+        self._busy = False  # a request waits for admission, or is with the executor
         self._headers: Headers = {}  # of the request that is being answered
         self._operation = ""  # the same
         self._continue_due = False
@@ -255,6 +267,25 @@ class HttpConnection(asyncio.Protocol):
     def _serve(self, method: bytes, url: bytes, headers: Headers, body: Body) -> None:
         server = self._server
         self._headers = headers
+        under_way = server.admission.room()
+        if under_way is not None:
+            self._begin(method, url, body, under_way)
+        elif not (operation := server.reader.operation_in(headers)):  # A probe, or another service.
+            self._begin(method, url, body, set())
+        elif server.admission.enqueue(operation, body, partial(self._admitted, method, url, body)):
+            self._busy = True
+        else:
+            self._answer(OVERLOADED)
+
+    def _admitted(self, method: bytes, url: bytes, body: Body, under_way: UnderWay) -> None:
+        self._busy = False
+        if self._transport is not None:
+            self._begin(method, url, body, under_way)
+            if not self._busy:
+                self._work_soon()
+
+    def _begin(self, method: bytes, url: bytes, body: Body, under_way: UnderWay) -> None:
+        server, headers = self._server, self._headers
         operation = ""
         try:
             operation, document, caller = server.reader.read(method, url, headers, body, self._peer)
@@ -266,6 +297,8 @@ class HttpConnection(asyncio.Protocol):
             else:
                 self._busy = True
                 self._operation = operation
+                self._under_way = under_way
+                under_way.add(result)
                 result.listen(self._settle)
         except NotAnOperation as other:
             self._answer(other.answer)
@@ -280,6 +313,7 @@ class HttpConnection(asyncio.Protocol):
     def _settle(self, pending: Pending[bytes]) -> None:
         """The executor has finished the request that it was given."""
         self._busy = False
+        self._under_way.discard(pending)
         if self._transport is None:
             return
         try:
@@ -358,7 +392,9 @@ class HttpConnection(asyncio.Protocol):
         last = self._closing and not self._queue and self._refusal is None
         receipt = self._peer.receipt
         request_id, receipt.request_id = request_id or receipt.request_id, None
-        transport.write(self._server.answers.write(replace(answer, close=last), request_id))
+        if last:
+            answer = replace(answer, close=True)
+        transport.write(self._server.answers.write(answer, request_id))
         self._since = self._server.tick
         if last:
             transport.close()

@@ -20,6 +20,7 @@ from stator_core.errors import DynamoDBError
 JSON_TYPE = b"application/x-amz-json-1.0"
 PLAIN_JSON_TYPE = b"application/json"
 TEXT_TYPE = b"text/plain"
+PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
 CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
 # Browsers hide all other headers of an answer from scripts.
 CORS_HEADERS = (
@@ -73,7 +74,7 @@ class Answers:
             b"%b\r\n"
         ) % (
             answer.status,
-            HTTPStatus(answer.status).phrase.encode(),
+            PHRASES[answer.status],
             self._date,
             b"Content-Type: %b\r\n" % answer.content_type if answer.content_type else b"",
             len(body),

@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 
 from stator_node import open_files
+from stator_node.api.http.admission import Admission
 from stator_node.api.http.connection import HttpConnection
 from stator_node.api.http.limits import HttpLimits
 from stator_node.api.http.request import ExtraEndpoint, RequestReader, noting_invocations
@@ -47,6 +48,7 @@ class HttpServer:
         turned_away: RefusalCallback = ignore_refusal,
     ) -> None:
         self.limits = limits or HttpLimits()
+        self.admission = Admission()
         self.executor = executor
         self.turned_away = turned_away
         self.answers = Answers(RequestIds(random_bytes).next)

@@ -120,7 +120,7 @@ class Capacity(Feature):
         from stator_node.features.capacity.throttling.fairness import FairExecutor
 
         fair = FairExecutor(executor, role.clock)
-        role.add_metrics(fair.families)
+        role.queues.append(fair)
         if self._commit is not None:
             self._commit.is_shared = fair.is_shared
         return fair

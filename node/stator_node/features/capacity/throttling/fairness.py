@@ -1,8 +1,8 @@
 """Fairness at a gateway: one table's flood does not delay the other tables.
 
 Stands before the router where units are enforced. While several tables are in use, each has a slice
-of every turn of the loop; its further requests wait for later turns, in order. Nothing waits while
-there is nothing else to do. Refusals cost time too, so a table gets only so many a second, and the
+of every turn of the loop; its further requests wait for later turns, in order. Before that they
+pass a window (`window.py`). Refusals cost time too, so a table gets only so many a second, and the
 others are held back: that slows its clients. Invariant: a request that is shed was not begun.
 """
 
@@ -10,14 +10,13 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Iterator
 from functools import partial
 from math import inf
 from typing import Any, Final, NamedTuple
 
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import ThrottlingException, TransactionCanceledException
-from stator_core.exposition import Family, one
+from stator_node.features.capacity.throttling.window import Window
 from stator_node.interfaces import Caller, Clock, Executor
 from stator_node.pending import Pending, as_pending, failed, pass_on
 
@@ -31,6 +30,7 @@ REFUSALS_PER_SECOND: Final = 100
 REFUSALS_AT_ONCE: Final = 50
 HOLD_SECONDS_MAX: Final = 1.0
 HELD_TABLES_MAX: Final = 1_000
+WINDOWS_MAX: Final = 1_000
 OVERLOADED: Final = "Too many requests for this table are waiting. Nothing was begun: try again."
 THROTTLED_CODES: Final = ("ProvisionedThroughputExceeded", "ThrottlingError")
 OF_ITEMS: Final = frozenset({
@@ -57,10 +57,11 @@ class FairExecutor:
         self._loop = asyncio.get_running_loop()
         self._used: dict[str, float] = {}  # seconds in this turn, by table
         self._queues: dict[str, deque[Waiting]] = {}
+        self._windows: dict[tuple[str, str], Window] = {}  # by table and operation
         self._last = ""
         self._shared_until = -inf
         self._refused_until: dict[str, float] = {}  # when a table's refusals so far are paid for
-        self._shed = 0
+        self.shed = 0
 
     @property
     def operations(self) -> frozenset[str]:
@@ -75,13 +76,33 @@ class FairExecutor:
         table, now = table_of(body), self._now()
         if table != self._last:
             self._last, self._shared_until = table, now + NEIGHBOUR_SECONDS
+        if now >= self._shared_until:
+            found = self._in_turn(table, operation, body, caller, now)
+        else:
+            window = self._windows.get((table, operation)) or self._new_window(table, operation)
+            found = window.submit(partial(self._in_turn, table, operation, body, caller))
+        if isinstance(found, bytes):
+            return found
+        answer: Pending[bytes] = Pending()
+        found.listen(partial(self._hold_refusal, table, answer))
+        return answer
+
+    def _new_window(self, table: str, operation: str) -> Window:
+        if len(self._windows) >= WINDOWS_MAX:
+            self._windows = {key: each for key, each in self._windows.items() if each.waiting}
+        window = self._windows[table, operation] = Window(self._now)
+        return window
+
+    def _in_turn(
+        self, table: str, operation: str, body: dict[str, Any], caller: Caller, now: float
+    ) -> bytes | Pending[bytes]:
         queue = self._queues.get(table)
         if queue is None:
             if self._has_time(table, now):
                 return self._run(table, now, operation, body, caller)
             queue = self._queues[table] = deque()
         elif now - queue[0].since > WAIT_SECONDS_MAX:
-            return self._answered(table, self._overloaded())
+            return self._overloaded()
         queue.append(Waiting(now, operation, body, caller, Pending()))
         return queue[-1].answer
 
@@ -89,12 +110,10 @@ class FairExecutor:
         """Whether several tables are in use."""
         return self._now() < self._shared_until
 
-    def families(self) -> Iterator[Family]:
-        waiting = one(sum(map(len, self._queues.values())))
-        said = "requests that wait for their table's turn"
-        yield Family("stator_gateway_waiting_requests", "gauge", said, waiting)
-        said = "requests that were refused because they would have waited too long"
-        yield Family("stator_gateway_shed_requests_total", "counter", said, one(self._shed))
+    @property
+    def waiting(self) -> int:
+        at_windows = sum(len(window.waiting) for window in self._windows.values())
+        return at_windows + sum(map(len, self._queues.values()))
 
     def _has_time(self, table: str, now: float) -> bool:
         most = SLICE_SECONDS if now < self._shared_until else LONE_SLICE_SECONDS
@@ -111,7 +130,7 @@ class FairExecutor:
         except Exception as error:  # noqa: BLE001  # Who listens answers it.
             answer = failed(error)
         used[table] = used.get(table, 0.0) + self._now() - now
-        return answer if isinstance(answer, bytes) else self._answered(table, answer)
+        return answer
 
     def _next_turn(self) -> None:
         self._used = {}
@@ -121,19 +140,14 @@ class FairExecutor:
                 if not queue:  # Before the answer: its listener may send the next request.
                     del self._queues[table]
                 if now - since > WAIT_SECONDS_MAX:
-                    found = self._answered(table, self._overloaded())
+                    found = self._overloaded()
                 else:
                     found = as_pending(self._run(table, now, operation, body, caller))
                 found.listen(partial(pass_on, answer))
 
     def _overloaded(self) -> Pending[bytes]:
-        self._shed += 1
+        self.shed += 1
         return failed(ThrottlingException(OVERLOADED))
-
-    def _answered(self, table: str, found: Pending[bytes]) -> Pending[bytes]:
-        answer: Pending[bytes] = Pending()
-        found.listen(partial(self._hold_refusal, table, answer))
-        return answer
 
     def _hold_refusal(self, table: str, answer: Pending[bytes], found: Pending[bytes]) -> None:
         error = found.error

@@ -7,7 +7,8 @@ import pytest
 from stator_core.errors import ThrottlingException, ValidationException
 from stator_core.requests.transactions.actions import cancelled
 from stator_node.features.capacity.throttling.fairness import FairExecutor, table_of
-from stator_node.pending import as_pending, wait
+from stator_node.features.capacity.throttling.window import UNDER_WAY
+from stator_node.pending import Pending, as_pending, wait
 from support import virtual_time
 from support.one_node import CALLER
 from support.scripted_links import LoopClock
@@ -26,7 +27,7 @@ class Work:
         asyncio.get_running_loop().jumping.now += body.get("seconds", 0.000_1)
         if "error" in body:
             raise body["error"]
-        return b"{}"
+        return body.get("answer", b"{}")
 
 
 def on_fair(test):
@@ -79,14 +80,26 @@ async def test_a_table_without_neighbours_waits_for_no_turn(send, work, fair):
 
 
 @on_fair
+async def test_beside_a_neighbour_a_flood_waits_at_its_window(send, work, fair):
+    send("Quiet")
+    for number in range(100):
+        send("Flood", number, seconds=0, answer=Pending())
+
+    assert send("Quiet", 1, answer=b"{}").done
+    assert fair.waiting == 100 - UNDER_WAY
+
+
+@on_fair
 async def test_what_would_only_time_out_is_refused_and_not_begun(send, work, fair):
+    send("Flood")
+    await asyncio.sleep(2)
     flood = [send("Flood", number, seconds=0.3) for number in range(100)]
 
     assert max(await ends_of(flood)) < 3
 
     shed = [each for each in flood if isinstance(each.error, ThrottlingException)]
-    assert (len(work.begun), len(shed)) == (8, 92)
-    assert [family.samples[0][1] for family in fair.families()] == [0, 92]
+    assert (len(work.begun), len(shed)) == (1 + 8, 92)
+    assert (fair.waiting, fair.shed) == (0, 92)
 
 
 @on_fair

@@ -1,0 +1,153 @@
+"""Admission: under more load than it can serve, a gateway begins what it can and refuses the rest.
+
+Asked by `connection.py` before a request's JSON or signature is looked at, so that a refusal costs
+little. Usually there is room and the request begins at once. While too many have begun in one turn
+of the loop, or are under way, new ones wait by table and operation, and these queues take turns. So
+the loop goes on reading, and storage nodes get no more than they can take between two heartbeats.
+
+Invariants: a request that is refused was not begun; one that waits is begun, in its queue's order;
+none is refused while fewer than `WAITING_MIN` wait, however slow the machine; time counts in ticks
+of a timer, so a pause of the process is one tick.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections import deque
+from collections.abc import Callable
+from typing import Final
+
+BEGUN_PER_TURN_MAX: Final = 256
+UNDER_WAY_MAX: Final = 512  # the queues have equal shares
+WAITING_MIN: Final = 1_024
+WAITING_MAX: Final = 8_192  # with those under way, somewhat fewer than there may be connections
+WAITING_BYTES_MAX: Final = 64 * 1_048_576
+POLL_SECONDS: Final = 0.001  # while all who wait have their share under way
+TICK_SECONDS: Final = 0.1
+# With no answer for so long, what is under way waits for an election or a Region, and is no load.
+STALL_TICKS: Final = 4
+WAIT_TICKS: Final = 20  # no more may wait in a queue than it has begun in this time
+
+# Unchecked, and not always the table that the request is for: it only chooses the queue.
+_TABLE: Final = re.compile(rb'"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]{1,255})')
+
+UnderWay = set[object]  # who begins a request keeps it in here until it is answered
+Begin = Callable[[UnderWay], None]
+
+
+class Queue:
+    """The requests of one operation that name one table."""
+
+    __slots__ = ("begun", "stalled_ticks", "ticks", "under_way", "waiting", "waiting_max")
+
+    def __init__(self) -> None:
+        self.waiting: deque[tuple[Begin, int]] = deque()  # with the bytes of the body
+        self.under_way: UnderWay = set()
+        self.waiting_max = WAITING_MAX
+        self.begun = self.ticks = 0  # since `waiting_max` was set, or nobody waited
+        self.stalled_ticks = 0  # since it began one
+
+
+class Admission:
+    """Decides when the requests of one HTTP server begin."""
+
+    def __init__(self) -> None:
+        self.waiting = 0
+        self.shed = 0
+        self._waiting_bytes = 0
+        self._under_way: UnderWay = set()  # begun without waiting
+        self._begun = 0
+        self._queues: dict[tuple[str, bytes], Queue] = {}
+        self._timer: asyncio.TimerHandle | None = None  # None: there are no queues
+        self._stalled_ticks = 0  # since one of `_under_way` was answered
+
+    def room(self) -> UnderWay | None:
+        """Where a request that begins now is kept. None: it must be given to `enqueue`."""
+        begun = self._begun
+        if begun == BEGUN_PER_TURN_MAX or self._timer or len(self._under_way) >= UNDER_WAY_MAX:
+            return None
+        self._begun = begun + 1
+        if begun == BEGUN_PER_TURN_MAX // 2:  # Not at each turn: most have few requests.
+            asyncio.get_running_loop().call_soon(self._count_anew)
+        return self._under_way
+
+    def enqueue(self, operation: str, body: bytes | bytearray, begin: Begin) -> bool:
+        """Have `begin` called, later. False: never, the request is refused."""
+        if self._timer is None:
+            loop = asyncio.get_running_loop()
+            self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
+            self._stalled_ticks = 0
+            loop.call_soon(self._turn)
+        named = _TABLE.search(body)
+        key = operation, bytes(named[1]) if named else b""
+        queue = self._queues.get(key)
+        if queue is None:
+            queue = self._queues[key] = Queue()
+        own, is_heavy = len(queue.waiting), self._waiting_bytes > WAITING_BYTES_MAX
+        is_full = self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
+        if own >= queue.waiting_max or (is_full and own * len(self._queues) >= self.waiting):
+            self.shed += 1
+            return False
+        if is_heavy and own:  # Few and large: rather than hold more, the oldest goes ahead.
+            self._begin(queue)
+        queue.waiting.append((begin, len(body)))
+        self.waiting += 1
+        self._waiting_bytes += len(body)
+        return True
+
+    def _count_anew(self) -> None:
+        self._begun = 0
+
+    def _turn(self) -> None:
+        """Begin a turn's requests, one of each queue after the other."""
+        loop, queues = asyncio.get_running_loop(), self._queues
+        share = max(1, UNDER_WAY_MAX // max(1, len(queues)))
+        ready, begun = list(queues.values()), 0
+        while begun < BEGUN_PER_TURN_MAX and (
+            ready := [each for each in ready if each.waiting and len(each.under_way) < share]
+        ):
+            begun += len(ready)
+            for queue in ready:
+                self._begin(queue)
+        under_way = len(self._under_way)
+        for key, queue in tuple(queues.items()):
+            under_way += len(queue.under_way)
+            if not queue.waiting:
+                queue.waiting_max, queue.begun, queue.ticks = WAITING_MAX, 0, 0
+                if not queue.under_way:
+                    del queues[key]
+        if ready:
+            loop.call_soon(self._turn)
+        elif self.waiting or under_way > UNDER_WAY_MAX // 2:
+            loop.call_later(POLL_SECONDS, self._turn)
+        else:
+            assert self._timer is not None
+            self._timer.cancel()
+            self._timer = None
+            queues.clear()
+
+    def _begin(self, queue: Queue) -> None:
+        begin, size = queue.waiting.popleft()
+        self.waiting -= 1
+        self._waiting_bytes -= size
+        queue.begun += 1
+        queue.stalled_ticks = 0
+        begin(queue.under_way)
+
+    def _tick(self, were_under_way: int) -> None:
+        """The queues' requests may stand behind those that began without waiting."""
+        has_moved = len(self._under_way) < were_under_way
+        self._stalled_ticks = 0 if has_moved else self._stalled_ticks + 1
+        if self._stalled_ticks == STALL_TICKS:
+            self._under_way.clear()
+        loop = asyncio.get_running_loop()
+        self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
+        for queue in self._queues.values():
+            queue.ticks += 1
+            queue.stalled_ticks = 0 if has_moved else queue.stalled_ticks + 1
+            if queue.stalled_ticks == STALL_TICKS:
+                queue.under_way.clear()
+            if queue.ticks == WAIT_TICKS:
+                queue.waiting_max = max(WAITING_MIN, queue.begun)
+                queue.begun = queue.ticks = 0

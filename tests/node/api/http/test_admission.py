@@ -1,0 +1,176 @@
+"""Under too much load a gateway serves on and refuses early; a burst or a pause is no overload."""
+
+import asyncio
+import itertools
+from collections import Counter
+from functools import partial
+
+import orjson
+import pytest
+
+from stator_node.api.http import admission
+from stator_node.api.http.admission import UNDER_WAY_MAX, WAITING_MAX, WAITING_MIN, Admission
+from support import http_wire, virtual_time
+
+
+class Pool:
+    """Behind an admission: it serves so many requests a second, one after the other."""
+
+    def __init__(self, rate):
+        self.admission, self.loop, self.rate = Admission(), asyncio.get_running_loop(), rate
+        self.begun, self.refused, self.waits = [], [], {}
+        self.under_way = self.under_way_most = self.waiting_most = 0
+        self._numbers, self._free_at = itertools.count(), 0.0
+
+    def send(self, table="Flood", body=None):
+        request = table, next(self._numbers)
+        begin = partial(self._begin, request, self.loop.time())
+        body = body or orjson.dumps({"TableName": table})
+        if (under_way := self.admission.room()) is not None:
+            begin(under_way)
+        elif not self.admission.enqueue("PutItem", body, begin):
+            self.refused.append(request)
+        self.waiting_most = max(self.waiting_most, self.admission.waiting)
+
+    async def offer(self, rate, seconds, table="Flood"):
+        for _ in range(int(seconds * 10)):
+            for _ in range(rate // 10):
+                self.send(table)
+            await asyncio.sleep(0.1)
+
+    async def until_idle(self):
+        while self.admission.waiting or self.under_way:  # noqa: ASYNC110  # virtual time
+            await asyncio.sleep(0.1)
+
+    def _begin(self, request, since, under_way):
+        self.begun.append(request)
+        self.waits[request] = self.loop.time() - since
+        under_way.add(request)
+        if request[0] != "Stuck":
+            self.under_way += 1
+            self.under_way_most = max(self.under_way_most, self.under_way)
+            self._free_at = max(self._free_at, self.loop.time()) + 1 / self.rate
+            self.loop.call_at(round(self._free_at, 2), self._end, request, under_way)
+
+    def _end(self, request, under_way):
+        self.under_way -= 1
+        under_way.discard(request)
+
+
+@pytest.fixture(autouse=True)
+def few_polls(monkeypatch):
+    monkeypatch.setattr(admission, "POLL_SECONDS", 0.02)
+
+
+def on_pool(rate):
+    async def run(test):
+        await test(Pool(rate))
+
+    return lambda test: lambda: virtual_time.run(run(test))
+
+
+@on_pool(rate=1_000)
+async def test_at_twice_the_load_all_that_can_be_is_served_and_the_rest_refused(pool):
+    await pool.offer(2_000, 5)
+    begun, refused = len(pool.begun), len(pool.refused)
+    await pool.offer(2_000, 4)
+
+    assert len(pool.begun) - begun == pytest.approx(4_000, rel=0.05)
+    assert len(pool.refused) - refused == pytest.approx(4_000, rel=0.05)
+    assert pool.waits[pool.begun[-1]] == pytest.approx(2, abs=0.6)
+    assert pool.under_way_most <= 2 * UNDER_WAY_MAX
+    await pool.until_idle()
+    assert pool.begun == sorted(pool.begun)
+    assert sorted(pool.begun + pool.refused) == [("Flood", number) for number in range(18_000)]
+    assert pool.admission.shed == len(pool.refused)
+    assert pool.admission.room() is not None
+
+
+@on_pool(rate=100)
+async def test_slow_requests_do_not_pile_up_behind_the_gateway(pool):
+    await pool.offer(500, 8)
+
+    assert pool.under_way_most <= 2 * UNDER_WAY_MAX
+    assert pool.refused
+
+
+@on_pool(rate=1_000)
+async def test_a_burst_is_served_as_far_as_it_may_wait(pool):
+    for _ in range(WAITING_MAX + 300):
+        pool.send()
+    await pool.until_idle()
+
+    assert pool.waiting_most == WAITING_MAX
+    assert len(pool.refused) == 300 - admission.BEGUN_PER_TURN_MAX
+
+
+@on_pool(rate=1_000)
+async def test_a_pause_of_the_process_is_no_overload(pool):
+    await pool.offer(30_000, 0.1)
+    pool.rate, pool.loop.jumping.now = 20_000, pool.loop.time() + 60
+    await pool.offer(10_000, 0.5)
+
+    assert pool.waiting_most > 2 * WAITING_MIN
+    assert not pool.refused
+
+
+@on_pool(rate=1_000)
+async def test_few_are_never_refused_however_slowly_they_are_served(pool):
+    for _ in range(10):  # None is ever answered.
+        while pool.admission.waiting < WAITING_MIN and not pool.refused:
+            pool.send("Stuck")
+        await asyncio.sleep(0.7)
+
+    assert not pool.refused
+
+
+@on_pool(rate=1_000)
+async def test_a_neighbour_passes_a_table_whose_requests_are_refused(pool):
+    await asyncio.gather(pool.offer(4_000, 3, "Stuck"), pool.offer(50, 3, "Quiet"))
+
+    assert {table for table, _ in pool.refused} == {"Stuck"}
+    assert max(wait for (table, _), wait in pool.waits.items() if table == "Quiet") <= 0.021
+
+
+@on_pool(rate=1_000)
+async def test_large_requests_go_ahead_rather_than_fill_the_memory(pool):
+    body = b'{"RequestItems": {"Large": [' + bytes(admission.WAITING_BYTES_MAX // 8)
+    for _ in range(UNDER_WAY_MAX):
+        pool.send("Stuck")
+    await asyncio.sleep(0)
+    for _ in range(100):
+        pool.send("Large", body)
+
+    assert not pool.refused
+    assert Counter(table for table, _ in pool.begun)["Large"] >= 90
+
+
+def test_over_http_a_refusal_is_a_throttle_and_the_connection_goes_on(monkeypatch):
+    monkeypatch.setattr(admission, "UNDER_WAY_MAX", 1)
+    monkeypatch.setattr(admission, "WAITING_MAX", 1)
+    monkeypatch.setattr(admission, "TICK_SECONDS", http_wire.NEVER)
+    held = http_wire.Held()
+    executor = http_wire.ScriptedExecutor(GetItem=held)
+
+    async def main():
+        async with http_wire.serving(executor) as served:
+            queue = served.endpoint.admission
+            *taken, late = [await served.connect() for _ in range(4)]
+            for count, client in enumerate(taken, 1):
+                await client.send(http_wire.request("GetItem"))
+                await http_wire.until(lambda n=count: len(held.pending) == min(n, 2))
+            await http_wire.until(lambda: queue.waiting == 1)
+
+            refusal = await late.ask(http_wire.request("GetItem"))
+            assert refusal.error[:2] == (400, "ThrottlingException")
+            probe = http_wire.request(body=b"", method="GET", without=("x-amz-target",))
+            assert (await late.ask(probe)).status == 200
+            assert (len(executor.calls), queue.shed) == (2, 1)
+
+            for number in (1, 2, 0):
+                await http_wire.until(lambda n=number: len(held.pending) > n)
+                held.pending[number].resolve(b'{"n":%d}' % number)
+                assert (await taken[number].reply()).json == {"n": number}
+            assert (await late.ask(http_wire.request("PutItem"))).status == 200
+
+    http_wire.run(main())
