@@ -148,7 +148,7 @@ bench-transactions: setup $(DYNOXIDE) ## transactions, statements and deduplicat
 	$(BIN)/python benchmarks/transactions.py
 	$(BIN)/python benchmarks/transactions.py --zones 3
 
-bench-feeds: setup ## indexes, streams and time to live
+bench-feeds: setup ## indexes and streams
 	$(BIN)/python benchmarks/feed_consumers.py
 
 bench-backups: setup ## recovery, restore, export and import

@@ -1,13 +1,12 @@
-"""`make bench-feeds`: what indexes, streams and time to live cost, and how far they are behind.
+"""`make bench-feeds`: what indexes and streams cost, and how far they are behind.
 
-    python benchmarks/feed_consumers.py [--quick] [--only one|three] [--backfill N] [--expired N]
+    python benchmarks/feed_consumers.py [--quick] [--only one|three] [--backfill N]
 
 One process of Stator, then three zones: writes to a plain table beside writes to one with a stream
 and an ALL index, turn by turn; how long an answered write needs to be in the index, and in the
 stream, while writes go on; GetRecords from the beginning of a stream; an index added to a table
-with items; a sweep of expired items beside reads. Prints as it goes and, for a whole run, writes
-docs/performance.md. Aims: at least half of the plain rate; an index behind by less than
-a second at p99; the p99 of reads beside a sweep within 1.5 of that without one.
+with items. Prints as it goes and, for a whole run, writes docs/performance.md. Aims: at least half
+of the plain rate; an index behind by less than a second at p99.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ from load import Outcome
 from performance_page import Section
 from run import measure, middle
 from servers import ACCESS_KEY, SECRET, SIGNER, Server
-from workloads import ITEMS, create_table, fill, get_item, item, requests_of
+from workloads import ITEMS, create_table, fill, item, requests_of
 
 CLIENTS = (16, 64)
 ROUNDS = 3
@@ -45,24 +44,20 @@ INDEX = {
 }
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
 DEFINITIONS = [{"AttributeName": name, "AttributeType": "S"} for name in ("id", "name")]
-AIMS = (
-    "Aims: half of the plain rate; an index under a second behind at p99; a sweep raises the p99",
-    "of reads at most 1.5 times.",
-)
+AIMS = ("Aims: half of the plain rate, and an index under a second behind at p99.",)
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="What indexes, streams and time to live cost")
+    parser = argparse.ArgumentParser(description="What indexes and streams cost")
     parser.add_argument("--quick", action="store_true", help="short cells, small tables")
     parser.add_argument("--only", choices=("one", "three"), help="one process, or three zones")
     parser.add_argument("--backfill", type=int, default=1_000_000, help="items of the new index")
-    parser.add_argument("--expired", type=int, default=100_000, help="items that expire at once")
     parser.add_argument("--seconds", type=float, default=4.5, help="length of one cell in all")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     if options.quick:
-        options.backfill, options.expired, options.seconds = 20_000, 5_000, 1.5
-    section = Section("Indexes, streams and time to live", "make bench-feeds")
+        options.backfill, options.seconds = 20_000, 1.5
+    section = Section("Indexes and streams", "make bench-feeds")
     servers = {"one": stator_single(), "three": stator_zones()}
     parent = Path(tempfile.mkdtemp(prefix="stator-bench-feeds-", dir=options.folder))
     lines = [*AIMS, ""]
@@ -89,7 +84,6 @@ def measure_server(server: Server, parent: Path, options: argparse.Namespace) ->
         measure_lag(client, say)
         measure_records(client, say)
         measure_backfill(client, options.backfill, say)
-        measure_sweep(client, options.expired, options.seconds, say)
     finally:
         server.stop()
     lines.append("")
@@ -259,31 +253,6 @@ def measure_backfill(client: Client, count: int, say: Callable[[str], None]) -> 
     passed = time.perf_counter() - began
     say(
         f"an index over {count:,} items is filled in {passed:.1f} s ({count / passed:,.0f} items/s)"
-    )
-
-
-def measure_sweep(client: Client, count: int, seconds: float, say: Callable[[str], None]) -> None:
-    """Items that have all expired, from when time to live is enabled; reads beside it."""
-    client.create("expiring")
-    past = {"expires": {"N": str(int(time.time()) - 60)}}
-    items = ({"id": {"S": f"{number:08d}"}, **past} for number in range(count))
-    fill(client.port, SIGNER, "expiring", items)
-    reads = requests_of(get_item, SIGNER)
-    before = measure(client.port, reads, 16, seconds)
-    client.tables.update_time_to_live(
-        TableName="expiring",
-        TimeToLiveSpecification={"Enabled": True, "AttributeName": "expires"},
-    )
-    began = time.perf_counter()
-    beside: list[Outcome] = []
-    while client.tables.scan(TableName="expiring", Limit=1, ConsistentRead=True)["Count"]:
-        beside.append(measure(client.port, reads, 16, 1.0))
-    passed = time.perf_counter() - began
-    worst = sorted(outcome.percentile_ms(99) for outcome in beside)
-    say(
-        f"{count:,} expired items are gone {passed:.0f} s after time to live was enabled; p99 of "
-        f"GetItem beside it {worst[len(worst) // 2]:.2f} ms in the middle second, {worst[-1]:.2f} "
-        f"in the worst, without it {before.percentile_ms(99):.2f}"
     )
 
 

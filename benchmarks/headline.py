@@ -28,6 +28,15 @@ CASES: dict[str, Callable[[Run], Iterator[Line]]] = {
     "peers": cases.peers,
     "transaction": cases.transaction,
     "global": cases.global_table,
+    "neighbour-1": partial(cases.neighbour, kind=stator_single, where="one process"),
+    "neighbour-3": partial(cases.neighbour, kind=stator_zones, where="three zones"),
+    "expiry-1": partial(cases.expired_items, kind=stator_single, where="one process"),
+    "expiry-3": partial(cases.expired_items, kind=stator_zones, where="three zones"),
+    "expiry-100": partial(
+        cases.expired_items, kind=stator_zones, where="100 partitions", count=100
+    ),
+    "overload-1": partial(cases.twice_the_load, kind=stator_single, where="one process"),
+    "overload-3": partial(cases.twice_the_load, kind=stator_zones, where="three zones"),
     "no-sync": cases.no_sync,
 }
 YCSB = "ycsb"

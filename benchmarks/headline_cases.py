@@ -10,6 +10,9 @@ from collections.abc import Callable, Iterator
 
 import access
 import backups
+import capacity
+import expiry
+import overload
 import regions
 import transaction_workloads
 from cluster_events import TABLE, Zones
@@ -127,6 +130,45 @@ def global_table(run: Run) -> Iterator[Line]:
     yield by_rate("one process a Region, puts of a global table beside a plain one", "0.75", *turns)
 
 
+def neighbour(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
+    server, other = (run.start(kind(), "--enforce-capacity") for _ in range(2))
+    seen = capacity.measure(server, other, [capacity.AMPLE], 2.5 * run.seconds, run.rounds)
+    here, apart = seen[capacity.AMPLE]
+    case = f"{where}, a neighbour's p99 beside a flood, over that with the flood elsewhere"
+    yield _of(case, "at most 1.2", here.p99, apart.p99, "{:.1f} ms")
+    yield _of(f"{where}, that flood beside the one elsewhere", "0.8", here.rate, apart.rate)
+
+
+def expired_items(
+    run: Run, kind: Callable[[], Server], where: str, count: int = 1
+) -> Iterator[Line]:
+    server = run.start(kind(), *expiry.FLAGS)
+    create_table(server.port, SIGNER, TABLE)
+    if count > 1:
+        split_evenly(Zones(server), count)
+    found = expiry.measure(server, 3_000 * run.rounds, 2 * run.seconds)
+    yield _of(f"{where}, expired items removed beside puts", "1.0", found.removed, found.puts)
+    at_once = found.removed_beside_puts, found.puts_beside_sweep
+    yield _of(f"{where}, the same, both at once", "1.0", *at_once)
+    p99s = found.read_p99_ms_beside_sweep, found.read_p99_ms
+    yield _of(f"{where}, one reader's p99 beside that sweep, and without", "", *p99s, "{:.1f} ms")
+
+
+def twice_the_load(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
+    memory = overload.MEMORY_OF_ONE if kind is stator_single else overload.MEMORY_OF_ZONES
+    found = overload.measure(run.start(kind(), "--memory", memory), 2 * run.rounds * run.seconds)
+    served, refused = found.served, found.refused
+    case = f"{where}, at twice the greatest rate"
+    besides = f"{found.elections} elections, {found.errors} errors"
+    yield _of(f"{case}: served ({besides})", "0.9", served.operations_per_second, found.greatest)
+    yield _of(f"{case}: refused of offered", "", refused.operations_per_second, found.offered)
+    waits = refused.percentile_ms(99), served.percentile_ms(50)
+    yield _of(f"{case}: p99 of a refusal beside p50 of an answer", "", *waits, "{:,.0f} ms")
+    before, filled, after = found.megabytes
+    case += f": memory at the end, and with the queue just full ({before:,.0f} MB before)"
+    yield _of(case, "1.0", after, filled, "{:,.0f} MB")
+
+
 def no_sync(run: Run) -> Iterator[Line]:
     (peer,) = (each for each in servers() if each.name == "Dynoxide in memory")
     both = run.start(stator_single(), "--no-sync"), run.start(peer)
@@ -137,6 +179,10 @@ def no_sync(run: Run) -> Iterator[Line]:
         signed = requests_of(operation, SIGNER, 2_000)
         turns = run.turns(*(Load(each, signed, 0.05) for each in both), length=0.25)
         yield by_rate(f"`--no-sync` beside Dynoxide in memory: {name}", "1.0", *turns)
+
+
+def _of(case: str, aim: str, own: float, beside: float, form: str = "{:,.0f}/s") -> Line:
+    return Line(case, own / beside, aim, (form.format(own), form.format(beside)))
 
 
 def _partitioned(run: Run, count: int) -> Server:
