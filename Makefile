@@ -36,7 +36,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance conformance-zones guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
-	bench-quick bench-cluster-quick etcd format profile proto crds peers version clean
+	bench-quick bench-headline-quick etcd format profile proto crds peers version clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -132,17 +132,17 @@ bench: ## run every benchmark, and write docs/performance.md; the last one needs
 bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, peers and YCSB
 	$(BIN)/python benchmarks/headline.py
 
+bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter and printed only
+	$(BIN)/python benchmarks/headline.py --quick
+
 bench-peers: setup peers ## one process beside Dynoxide and dynalite
 	$(BIN)/python benchmarks/run.py
 
 bench-quick: setup peers ## the same in two minutes, printed only
 	$(BIN)/python benchmarks/run.py --quick
 
-bench-cluster: setup etcd ## three zones beside etcd
-	$(BIN)/python benchmarks/beside_etcd.py
-
-bench-cluster-quick: setup etcd ## the same in three minutes, printed only
-	$(BIN)/python benchmarks/beside_etcd.py --quick
+bench-cluster: setup ## a killed leader, a split and a moving replica
+	$(BIN)/python benchmarks/cluster_events.py
 
 bench-transactions: setup $(DYNOXIDE) ## transactions, statements and deduplicated retries
 	$(BIN)/python benchmarks/transactions.py

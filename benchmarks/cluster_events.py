@@ -1,4 +1,6 @@
-"""What three zones of Stator do on a bad day, and on a busy one: `cluster.py` asks, this measures.
+"""`make bench-cluster`: what a killed leader, a split and a moving replica cost three zones.
+
+    python benchmarks/cluster_events.py [--quick]
 
 `measure_recovery` kills the storage process that leads, by its own id, again and again, and times
 the first write that succeeds after it. `measure_changes` keeps writers going second by second while
@@ -8,10 +10,12 @@ asks it: `stator cluster`. Invariant: nothing is deleted here but a folder that 
 
 from __future__ import annotations
 
+import argparse
 import contextlib
 import os
 import signal
 import statistics
+import tempfile
 import threading
 import time
 from collections import Counter
@@ -22,6 +26,7 @@ from typing import Any
 
 from clusters import ZONES, node_folder, stator_zones, storage_pid
 from load import Connections, ask
+from performance_page import Section
 from servers import SIGNER, Server
 from stator_node.cli import cluster as cluster_command
 from stator_node.cli import commands
@@ -63,14 +68,6 @@ class Change:
             f"({self.worst / self.median:.2f}), seconds {self.began} to {self.ended} of "
             f"{len(self.seconds)}, {self.errors} errors"
         )
-
-
-class Events:
-    """What was measured."""
-
-    def __init__(self) -> None:
-        self.recoveries: list[float] = []
-        self.changes: list[Change] = []
 
 
 class Zones:
@@ -122,6 +119,28 @@ class Zones:
         raise TimeoutError(f"waited {HEAL_SECONDS:g} s for {what}")
 
 
+def main() -> None:
+    parser = argparse.ArgumentParser(description="A killed leader, a split and a moving replica")
+    parser.add_argument("--quick", action="store_true", help="three kills, printed only")
+    parser.add_argument("--folder", type=Path, help="where data folders are made")
+    options = parser.parse_args()
+    kills, seconds = (3, 8.0) if options.quick else (20, 12.0)
+    section = Section("Failover, splits and moves", "make bench-cluster")
+    with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
+        took = measure_recovery(Path(parent), kills)
+        changes = measure_changes(Path(parent), seconds)
+    lines = [
+        f"After `kill -9` of the leader ({kills} times), writes resume in",
+        f"{statistics.median(took):.2f} s at the median and {max(took):.2f} s at most.",
+        f"With {WRITERS} writers:",
+        "",
+        *(f"- {change.line()}" for change in changes),
+    ]
+    print("\n".join(lines))
+    if not options.quick:
+        section.write(lines)
+
+
 def started(parent: Path) -> Server:
     """A new cluster with a full table."""
     server = stator_zones()
@@ -135,9 +154,9 @@ def started(parent: Path) -> Server:
     return server
 
 
-def measure_recovery(parent: Path, kills: int, events: Events) -> None:
+def measure_recovery(parent: Path, kills: int) -> list[float]:
     """The seconds from kill -9 of the leader's process to the first write that succeeds."""
-    server = started(parent)
+    server, recoveries = started(parent), []
     try:
         zones = Zones(server)
         for number in range(kills):
@@ -145,10 +164,11 @@ def measure_recovery(parent: Path, kills: int, events: Events) -> None:
             leader = zones.wait("a leader", zones.leader_zone)
             os.kill(storage_pid(zones.data, leader), signal.SIGKILL)
             seconds = first_write(server.port, number)
-            events.recoveries.append(seconds)
+            recoveries.append(seconds)
             print(f"kill {number + 1} of {kills}, {leader}: {seconds:.2f} s", flush=True)
     finally:
         server.stop()
+    return recoveries
 
 
 def first_write(port: int, number: int) -> float:
@@ -189,9 +209,9 @@ class Writers:
             self._change.first_error = self._change.first_error or outcome.first_error
 
 
-def measure_changes(parent: Path, seconds: float, events: Events) -> None:
+def measure_changes(parent: Path, seconds: float) -> list[Change]:
     """Throughput second by second while a partition splits, and while a replica moves."""
-    server = started(parent)
+    server, changes = started(parent), []
     try:
         zones = Zones(server)
         zones.wait("three replicas", zones.is_whole)
@@ -209,12 +229,13 @@ def measure_changes(parent: Path, seconds: float, events: Events) -> None:
                 zones.wait(name, done)
                 change.ended = len(change.seconds)
                 time.sleep(max(0.0, seconds - QUIET_SECONDS))
-            events.changes.append(change)
+            changes.append(change)
             print(change.line(), flush=True)
             if change.first_error is not None:
                 print(f"  the first error: {change.first_error!r}", flush=True)
     finally:
         server.stop()
+    return changes
 
 
 def has_split(zones: Zones) -> bool:
@@ -246,3 +267,7 @@ def replace_follower(zones: Zones) -> None:
 def has_moved(zones: Zones) -> bool:
     held = {member["node_id"] for each in zones.partitions() for member in each["replicas"]}
     return not held & _gone and zones.is_whole()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,4 +1,4 @@
-"""The clusters that `cluster.py` measures, each of three storage processes on loopback.
+"""The clusters that benchmarks measure, each of three storage processes on loopback.
 
 Stator and the yardstick are `servers.Server`s: one command that starts its storage processes itself
 and ends them with it. `Etcd` is three members started here, each ended by its own id, and the Go
@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -68,7 +67,6 @@ class Etcd:
     processes: list[subprocess.Popen[bytes]] = field(default_factory=list)
     folder: Path | None = None
     leader: str = ""  # host:port for clients
-    generator_seconds: float = 0.0  # of processor, for each operation of the last cell
 
     @staticmethod
     def missing() -> str | None:
@@ -105,10 +103,9 @@ class Etcd:
         self._drive("put", 16, 0.1, "-fill")
 
     def measure(self, operation: str, clients: int, seconds: float) -> Outcome:
-        """One cell: `put`, `get` or `txn`. Raises RuntimeError."""
+        """One cell: `put` or `get`. Raises RuntimeError."""
         found = self._drive(operation, clients, seconds, "-warm-up", str(ETCD_WARM_UP_SECONDS))
         latencies = sorted(found["latencies"])
-        self.generator_seconds = found["processor_seconds"] / max(1, len(latencies))
         errors = b"see the log of the load generator" if found["errors"] else None
         return Outcome(found["seconds"], latencies, found["errors"], errors)
 
@@ -167,7 +164,3 @@ def storage_pid(data: Path, zone: str) -> int:
 
 def node_folder(data: Path, zone: str) -> Path:
     return data / f"node-{zone.removeprefix('zone-')}"
-
-
-def load_average() -> float:
-    return os.getloadavg()[0]

@@ -5,6 +5,7 @@ A case has servers of its own, and is short: after a minute the supervisor split
 
 from __future__ import annotations
 
+import contextlib
 import functools
 from collections.abc import Callable, Iterator
 
@@ -16,10 +17,11 @@ import overload
 import regions
 import transaction_workloads
 from cluster_events import TABLE, Zones
-from clusters import stator_single, stator_zones, yardstick_zones
-from comparison import Line, Load, Run, Turn, by_p50, by_rate, etcd_side
+from clusters import stator_zones, yardstick_zones
+from comparison import Line, Load, Run, Side, Turn, by_p50, by_rate, etcd_side, processes_of, timed
+from load import Connections
 from partitions import by_partition, check_count, split_evenly
-from servers import SIGNER, Server, servers
+from servers import SIGNER, Server, dynoxide_in_memory, stator_unsynced
 from stator_core.limits import TABLE_WRITE_UNITS_MAX
 from workloads import (
     ITEMS,
@@ -27,6 +29,7 @@ from workloads import (
     changing_puts,
     check,
     create_table,
+    delete_item,
     events,
     fill,
     item,
@@ -36,6 +39,7 @@ from workloads import (
     strong_read,
 )
 
+DELETES_EACH_TURN = 3_000
 TRANSACTIONS_EACH_TURN = 8_000  # more than a turn can send
 FEED_WARM_UP_SECONDS = 1.0  # so that a turn finds as much to archive or send as it leaves
 
@@ -170,15 +174,28 @@ def twice_the_load(run: Run, kind: Callable[[], Server], where: str) -> Iterator
 
 
 def no_sync(run: Run) -> Iterator[Line]:
-    (peer,) = (each for each in servers() if each.name == "Dynoxide in memory")
-    both = run.start(stator_single(), "--no-sync"), run.start(peer)
+    both = run.start(stator_unsynced()), run.start(dynoxide_in_memory())
+    case = "`--no-sync` beside Dynoxide in memory"
     for server in both:
         prepare(server.port, SIGNER)
         check(server.port, SIGNER)
     for name, operation in OPERATIONS.items():
         signed = requests_of(operation, SIGNER, 2_000)
         turns = run.turns(*(Load(each, signed, 0.05) for each in both), length=0.25)
-        yield by_rate(f"`--no-sync` beside Dynoxide in memory: {name}", "1.0", *turns)
+        yield by_rate(f"{case}: {name}", "1.0", *turns)
+    yield by_rate(f"{case}: DeleteItem", "1.0", *run.turns(*map(_deletes, both)))
+
+
+def _deletes(server: Server) -> Side:
+    """Each turn puts the items back, and deletes each once."""
+    signed = [SIGNER.request(*delete_item(number)) for number in range(DELETES_EACH_TURN)]
+
+    def turn(clients: int, seconds: float) -> Turn:
+        fill(server.port, SIGNER, TABLE, map(item, range(len(signed))))
+        with contextlib.closing(Connections(server.port, clients)) as opened:
+            return timed(processes_of(server), lambda: opened.run(signed, seconds, len(signed)))
+
+    return turn
 
 
 def _of(case: str, aim: str, own: float, beside: float, form: str = "{:,.0f}/s") -> Line:

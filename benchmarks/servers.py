@@ -140,21 +140,30 @@ def free_port() -> int:
         return port
 
 
+def dynoxide_in_memory() -> Server:
+    words = [str(DYNOXIDE), "serve", "--host", "127.0.0.1", "--port", "{PORT}"]
+    return Server("Dynoxide in memory", "nothing kept", words, DYNOXIDE)
+
+
+def stator_unsynced() -> Server:
+    """As tests run it, and like Dynoxide: it takes any key, and verifies no signature."""
+    words = [str(STATOR), "local", "--no-sync", "--folder", "{FOLDER}/data", "--port", "{PORT}"]
+    return Server("unsynced", "nothing synced", [*words, "--grpc-port", "{GRPC_PORT}"], STATOR)
+
+
 def servers() -> list[Server]:
     """Stator first, then what it is compared with."""
     stator = [str(STATOR), "local", "--folder", "{FOLDER}/data", "--port", "{PORT}"]
     stator += ["--grpc-port", "{GRPC_PORT}", "--access-keys", "{FOLDER}/access-keys"]
     yardstick = [sys.executable, str(ROOT / "benchmarks" / "yardstick.py"), "--port", "{PORT}"]
     yardstick += ["--folder", "{FOLDER}/data", "--access-key", ACCESS_KEY, "--secret", SECRET]
-    dynoxide = [str(DYNOXIDE), "serve", "--host", "127.0.0.1", "--port", "{PORT}"]
     # No waiting for states to change: that is a setting of dynalite's for tests of clients.
     dynalite = ["node", str(DYNALITE), "--host", "127.0.0.1", "--port", "{PORT}"]
     dynalite += ["--createTableMs", "0", "--deleteTableMs", "0", "--updateTableMs", "0"]
-    disk = [*dynoxide, "--db-path", "{FOLDER}/data/items.sqlite"]
+    disk = [*dynoxide_in_memory().words, "--db-path", "{FOLDER}/data/items.sqlite"]
     return [
         Server("Stator", "every write synced, signatures verified", stator, STATOR),
         Server("Dynoxide on disk", "every write synced", disk, DYNOXIDE),
-        Server("Dynoxide in memory", "nothing kept", dynoxide, DYNOXIDE),
         Server("dynalite on disk", "not synced", [*dynalite, "--path", "{FOLDER}/data"], DYNALITE),
         Server("dynalite in memory", "nothing kept", dynalite, DYNALITE),
         Server("yardstick", "synced, verified, no features", yardstick, Path(sys.executable)),

@@ -32,10 +32,7 @@ from workloads import ITEMS, create_table, fill, get_item, item, put_item, selec
 
 ROUNDS = 5
 WARM_UP_REQUESTS = 256
-AIMS = (
-    "Aims: transactions ahead of Dynoxide on disk everywhere and of Dynoxide in memory at 16 and",
-    "64 clients; a statement at most 1.3 of its GetItem's time.",
-)
+AIMS = ("Aims: transactions ahead of Dynoxide; a statement at most 1.3 of its GetItem's time.",)
 
 
 class Turn(NamedTuple):

@@ -88,7 +88,6 @@ def query(number: int) -> Request:
 
 
 def delete_item(number: int) -> Request:
-    """After the first time, of an item that is not there."""
     return "DeleteItem", {"TableName": "items", "Key": {"id": key_of(number % ITEMS)}}
 
 
@@ -150,7 +149,6 @@ OPERATIONS: dict[str, Callable[[int], Request]] = {
     "UpdateItem counter": update_item,
     "BatchWriteItem of ten": batch_write,
     "TransactWriteItems of two": transact_write,
-    "DeleteItem": delete_item,  # last: it takes away what the others read
 }
 
 

@@ -6,7 +6,7 @@ A gateway with the HTTP server of `yardstick.py`, and three storage processes th
 first leads for ever. Requests travel in frames of many, a batch is synced once by the leader and by
 each follower, followers sync before they acknowledge, the leader applies at a quorum and answers.
 No elections, no repair, no checks: what Stator costs above it is what Stator's features cost.
-`cluster.py` starts it beside Stator and prints the ratio. The storage processes end when their
+`headline.py` starts it beside Stator and prints the ratio. The storage processes end when their
 standard input does.
 """
 

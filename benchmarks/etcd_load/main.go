@@ -1,6 +1,6 @@
 // Drives etcd as load.py drives Stator: N clients in a closed loop, each with one request under way.
 //
-//	etcd_load -endpoint 127.0.0.1:2379 -operation put|get|txn -clients 64 -seconds 1 [-fill]
+//	etcd_load -endpoint 127.0.0.1:2379 -operation put|get -clients 64 -seconds 1 [-fill]
 //
 // Uses etcd's own Go client over gRPC, the cheapest that etcd offers: its JSON gateway would be
 // measured otherwise. Started by clusters.py, which gives it one core. Prints one JSON object: the
@@ -24,7 +24,6 @@ import (
 
 const items = 10_000
 const valueBytes = 1_000
-const transactionKeys = 3
 
 type result struct {
 	Seconds   float64 `json:"seconds"`
@@ -105,7 +104,7 @@ func processorSeconds() float64 {
 
 func main() {
 	endpoint := flag.String("endpoint", "", "host:port of one member")
-	operation := flag.String("operation", "put", "put, get (linearizable) or txn (three puts)")
+	operation := flag.String("operation", "put", "put or get (linearizable)")
 	clients := flag.Int("clients", 1, "requests under way at any time")
 	wireCount := flag.Int("connections", 8, "TCP connections at most")
 	seconds := flag.Float64("seconds", 1, "length of the run")
@@ -124,15 +123,7 @@ func main() {
 		}
 		return err
 	}
-	txn := func(wire *clientv3.Client, target int) error {
-		puts := make([]clientv3.Op, transactionKeys)
-		for position := range puts {
-			puts[position] = clientv3.OpPut(key((target+position*items/transactionKeys)%items), value)
-		}
-		_, err := wire.Txn(context.Background()).Then(puts...).Commit()
-		return err
-	}
-	one := map[string]func(*clientv3.Client, int) error{"put": put, "get": get, "txn": txn}[*operation]
+	one := map[string]func(*clientv3.Client, int) error{"put": put, "get": get}[*operation]
 	if one == nil {
 		fmt.Fprintln(os.Stderr, "no such operation:", *operation)
 		os.Exit(2)
