@@ -32,6 +32,7 @@ from stator_node.api.http.limits import (
     HttpLimits,
 )
 from stator_node.api.http.parser import Phase, Refused, RequestParser
+from stator_node.api.http.read_batch import ANSWER_BYTES_MAX, ReadBatch
 from stator_node.api.http.request import (
     STREAMS_TARGET_PREFIX,
     Body,
@@ -72,6 +73,7 @@ class ConnectionOwner(Protocol):
     turned_away: RefusalCallback
     answers: Answers
     reader: RequestReader
+    batch: ReadBatch
     held_bytes: int  # of all connections; each adds its own
     tick: float  # the monotonic time of the last sweep
 
@@ -120,7 +122,7 @@ class HttpConnection(asyncio.Protocol):
         self._headers: Headers = {}  # of the request that is being answered
         self._operation = ""  # the same
         self._continue_due = False
-        self._unparsed = b""  # what came while the queue was full
+        self._unparsed = b""  # what came while the queue was full, or waits for its `ReadBatch`
         self.held_bytes = 0  # as counted in the server's sum
         self._paused = False
         self._write_paused = False
@@ -153,13 +155,17 @@ class HttpConnection(asyncio.Protocol):
         if parser is None or self._closing:
             self._drain(len(data))
             return
-        if len(data) > PARSE_SLICE_BYTES or self._paused:
+        if len(data) > PARSE_SLICE_BYTES or self._paused or self._unparsed:
             self._parse_slices(self._unparsed + data)
-            return
-        self._parse(parser, data)
+        elif (batch := self._server.batch.received) is not None:
+            self._unparsed = data
+            batch.append(self)
+        else:
+            self._parse(parser, data)
 
     def eof_received(self) -> bool:
         """The client has finished sending; it may still wait for answers."""
+        self.parse_received()
         self._closing = True
         owed = self._busy or bool(self._queue)
         # TLS knows no half-closed connection.
@@ -177,6 +183,13 @@ class HttpConnection(asyncio.Protocol):
         self._work_soon()
 
     # ------------------------------------------------------------------------------ receiving
+
+    def parse_received(self) -> None:
+        """Go on with what waits for its batch, unless that was done."""
+        if self._unparsed and not self._paused:
+            data, self._unparsed = self._unparsed, b""
+            if self._parser is not None and not self._closing:
+                self._parse(self._parser, data)
 
     def _parse(self, parser: RequestParser, data: bytes | memoryview) -> None:
         """Parse one slice; its complete requests are answered or queued on the way."""
@@ -292,6 +305,7 @@ class HttpConnection(asyncio.Protocol):
             result = server.executor.execute(operation, document, caller)
             if not isinstance(result, Pending):
                 self._succeed(result)
+                server.batch.open()
             elif result.done:
                 self._succeed(result.result())
             else:
@@ -340,8 +354,21 @@ class HttpConnection(asyncio.Protocol):
         ):
             self._answer(Answer(200, body))
             return
-        transport.write(self._server.answers.usual(body, headers.get(b"content-type")))
-        self._since = self._server.tick
+        server = self._server
+        answer = server.answers.usual(body, headers.get(b"content-type"))
+        self._since = server.tick
+        if (batch := server.batch.answers) is None or len(body) > ANSWER_BYTES_MAX:
+            transport.write(answer)
+        else:
+            self._busy = True
+            batch.append((self, answer))
+
+    def send(self, answer: bytes) -> None:
+        """Write the answer that has waited for its batch."""
+        self._busy = False
+        if self._transport is not None:
+            self._transport.write(answer)
+            self._work_soon()
 
     def _fail(self, error: BaseException, operation: str) -> None:
         if isinstance(error, DynamoDBError):
@@ -473,6 +500,7 @@ class HttpConnection(asyncio.Protocol):
 
     def stop(self) -> None:
         """Finish what was received, then close."""
+        self.parse_received()
         self._closing = True
         if self._transport is not None and not self._busy and not self._queue:
             self._since = self._server.tick

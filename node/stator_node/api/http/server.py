@@ -17,6 +17,7 @@ from stator_node import open_files
 from stator_node.api.http.admission import Admission
 from stator_node.api.http.connection import HttpConnection
 from stator_node.api.http.limits import HttpLimits
+from stator_node.api.http.read_batch import ReadBatch
 from stator_node.api.http.request import ExtraEndpoint, RequestReader, noting_invocations
 from stator_node.api.http.response import Answers
 from stator_node.api.http.services.dispatcher import ServiceDispatcher
@@ -61,6 +62,7 @@ class HttpServer:
         self.reader = RequestReader(
             executor.operations, verify, region, self.limits, extra_endpoints, services.take
         )
+        self.batch = ReadBatch()
         self.held_bytes = 0
         self.tick = clock.monotonic()
         self.port = 0  # that is listened on, once started
