@@ -8,12 +8,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
+from itertools import repeat
 from typing import Any, Final, NamedTuple
 
 import orjson
 
 from stator_core.model.formats.transaction_format import Attempt
-from stator_core.requests.transactions.actions import Reason
+from stator_core.requests.transactions.action_parsing import Write, parse_action
+from stator_core.requests.transactions.actions import Action, Reason
 
 # The resolution of an attempt is its commit time, or one of these.
 ABORTED: Final = 0
@@ -63,17 +65,20 @@ class Finish(NamedTuple):
     resolution: int
 
 
-def step_body(attempt: Attempt, sent: Sequence[Any] = (), votes: Votes = NO_VOTES) -> bytes:
-    """`sent`: the actions, as `Action.sent`."""
+def step_body(attempt: Attempt, actions: Sequence[Action] = (), votes: Votes = NO_VOTES) -> bytes:
     told = votes.answers, [each.hex() for each in votes.anchors], votes.stamp, votes.all_agree
-    return orjson.dumps({"attempt": [each.hex() for each in attempt], "sent": sent, "votes": told})
+    sent, sizes = [each.sent for each in actions], [each.size for each in actions]
+    named = [*map(bytes.hex, attempt)]
+    return orjson.dumps({"attempt": named, "sent": sent, "votes": told, "sizes": sizes})
 
 
-def read_step(body: bytes) -> tuple[Attempt, list[Any], Votes]:
+def read_step(body: bytes) -> tuple[Attempt, list[Write], Votes]:
+    """Raises DynamoDBError. Earlier releases send no sizes."""
     members = orjson.loads(body)
     answers, anchors, stamp, all_agree = members["votes"]
     votes = Votes(answers, list(map(bytes.fromhex, anchors)), stamp, all_agree)
-    return Attempt(*map(bytes.fromhex, members["attempt"])), members["sent"], votes
+    writes = [*map(parse_action, members["sent"], members.get("sizes") or repeat(0))]
+    return Attempt(*map(bytes.fromhex, members["attempt"])), writes, votes
 
 
 def read_verdict(body: bytes) -> Verdict:

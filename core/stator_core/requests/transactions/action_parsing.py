@@ -40,20 +40,23 @@ Sent = tuple[str, Members, str, str]  # the arguments of `read_write`
 _BARE = Layer.NEW
 
 
-def parse_action(sent: Sequence[Any]) -> Write:
-    """The request of an `Action.sent`, also after a JSON round trip."""
+def parse_action(sent: Sequence[Any], size: int = 0) -> Write:
+    """The request of an `Action.sent`, also after a JSON round trip. `size`: `Action.size`."""
     kind, members, capacity, metrics = sent
-    return read_write(kind, from_gateway(members), capacity, metrics)[0]
+    return read_write(kind, from_gateway(members), capacity, metrics, size)[0]
 
 
-def read_write(kind: str, members: Members, capacity: str, metrics: str) -> tuple[Write, int]:
+def read_write(
+    kind: str, members: Members, capacity: str, metrics: str, size: int = 0
+) -> tuple[Write, int]:
     """The request, and the bytes that it adds to the payload. Raises DynamoDBError.
 
-    `capacity` and `metrics` are its ReturnConsumedCapacity and ReturnItemCollectionMetrics.
+    `capacity` and `metrics` are its ReturnConsumedCapacity and ReturnItemCollectionMetrics. An item
+    whose `size` is given has been checked before.
     """
     is_put = kind == "Put"
     item = members["Item" if is_put else "Key"]
-    size = validate_item(item)
+    size = size or validate_item(item)
     substitutions = Substitutions.parse(members, _BARE) if len(members) > 2 else None
     if is_put and size > ITEM_SIZE_BYTES_MAX:
         raise ValidationException(TOO_LARGE)
@@ -98,7 +101,8 @@ def read_get(members: Members) -> GetItem:
         if "ProjectionExpression" in members:
             projection = compile_projection(members["ProjectionExpression"], substitutions)
             substitutions.check_all_used(_BARE)
-    return GetItem(table_name_of(sent_name), key, projection, True, NONE, sent_name)
+    name = table_name_of(sent_name) if ":" in sent_name else sent_name
+    return GetItem(name, key, projection, True, NONE, sent_name)
 
 
 def refuse_empty_names(members: Members) -> None:

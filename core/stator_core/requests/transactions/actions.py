@@ -47,6 +47,11 @@ class Action:
     request: PutItem | UpdateItem | DeleteItem
     sent: Any
 
+    @property
+    def size(self) -> int:
+        """Of the item that it puts, else 0. It spares a storage node checking the item again."""
+        return self.request.item_size if type(self.request) is PutItem else 0
+
 
 class Token(NamedTuple):
     """Two digests of 16 bytes: of who asks under which client token, and of what is asked."""

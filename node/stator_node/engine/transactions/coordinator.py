@@ -42,7 +42,11 @@ from stator_node.pending import Pending, Tasks, wait
 ATTEMPTS_MAX = 5
 STEP_SECONDS_MIN = 1.0
 FINISH_SECONDS = 1.0  # then recovery takes over
-PIGGYBACK_SECONDS = 0.002
+# Locks of a commit end a little later, with those of others: by this share of the time that the
+# transaction took, within these bounds.
+PIGGYBACK_SHARE = 0.3
+PIGGYBACK_SECONDS_MIN = 0.002
+PIGGYBACK_SECONDS_MAX = 0.05
 SAME_TOKEN_TRIES_MAX = 25
 SAME_TOKEN_SECONDS = 0.02
 TOO_SLOW = "The transaction's partitions did not answer in time. Nothing was written: try again."
@@ -56,12 +60,15 @@ class Coordinator:
         self._calls = partition_calls
         self._stamps = HybridClock()
         self._tasks = Tasks()
-        self._committed: list[Finish] = []
+        self._under_way = 0
+        self._committed: dict[bytes, list[Finish]] = {}  # by anchor
         self._finishing: asyncio.TimerHandle | None = None
 
     def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
         self._check_versions()
-        self._finish()
+        anchors = (each.key[:ANCHOR_BYTES] for each in actions)
+        if not (self._under_way and self._committed.keys().isdisjoint(anchors)):
+            self._finish()
         return self._tasks.start(self._write(actions, token))
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
@@ -78,7 +85,8 @@ class Coordinator:
 
     async def _write(self, actions: Sequence[Action], token: Token | None) -> Written:
         partition_calls, clock = self._calls, self._calls.clock
-        deadline = clock.monotonic() + TOTAL_SECONDS_MAX
+        started = clock.monotonic()
+        deadline = started + TOTAL_SECONDS_MAX
         primary = min(each.key for each in actions)[:ANCHOR_BYTES]
         for _ in range(ATTEMPTS_MAX):
             began = self._stamps.next(int(clock.now() * 1000))
@@ -86,15 +94,15 @@ class Coordinator:
             run = AttemptRun(
                 partition_calls, Attempt(own_id, primary, *(token or ())), actions, deadline
             )
-            verdict = await run.to_verdict()
+            self._under_way += 1
+            try:
+                verdict = await run.to_verdict()
+            finally:
+                self._under_way -= 1
             self._stamps.observe(verdict.stamp)  # An attempt is late by the primary's clock.
             if verdict.outcome is Outcome.DONE:
                 # The client need not wait: whoever meets a lock asks the primary.
-                if run.anchors and self._finishing is None:
-                    self._finishing = partition_calls.loop.call_later(
-                        PIGGYBACK_SECONDS, self._finish
-                    )
-                self._committed += run.finishes(verdict.stamp)
+                self._finish_later(run.finishes(verdict.stamp), clock.monotonic() - started)
                 return Written(verdict.answers)
             await run.finish(ABORTED)
             if verdict.outcome is Outcome.REPLAYED:
@@ -105,12 +113,22 @@ class Coordinator:
                 break
         raise ServiceUnavailable(TOO_SLOW)
 
+    def _finish_later(self, finishes: list[Finish], took: float) -> None:
+        """Under load, many commits share one request to each partition, and one entry."""
+        for each in finishes:
+            self._committed.setdefault(each.anchor, []).append(each)
+        if finishes and self._finishing is None:
+            share = min(PIGGYBACK_SHARE * took, PIGGYBACK_SECONDS_MAX) if self._under_way else 0.0
+            seconds = max(share, PIGGYBACK_SECONDS_MIN)
+            self._finishing = self._calls.loop.call_later(seconds, self._finish)
+
     def _finish(self) -> None:
-        """Commits share a request to each partition, and a packet with the next transaction."""
+        """Sooner for a transaction that is alone, or that would meet these locks."""
         if self._finishing is not None:
             self._finishing.cancel()
-            self._tasks.start(fan_out.finish(self._calls, self._committed, FINISH_SECONDS))
-            self._finishing, self._committed = None, []
+            finishes = [each for of_anchor in self._committed.values() for each in of_anchor]
+            self._tasks.start(fan_out.finish(self._calls, finishes, FINISH_SECONDS))
+            self._finishing, self._committed = None, {}
 
 
 class AttemptRun:
@@ -164,7 +182,7 @@ class AttemptRun:
                 OperationCode.PREPARE,
                 sorted(numbers),
                 self._key,
-                lambda part: step_body(self._attempt, self._sent(part)),
+                lambda part: step_body(self._attempt, self._some(part)),
                 self._seconds(),
             )
             numbers = [each for part, answer in answers for each in self._note(part, answer)]
@@ -199,7 +217,7 @@ class AttemptRun:
         The primary is asked after a refusal too: it knows the token, and has reasons of its own.
         """
         votes = Votes(self._answers, list(self.anchors), self._stamp, not any(self.reasons))
-        body = step_body(self._attempt, self._sent(numbers), votes)
+        body = step_body(self._attempt, self._some(numbers), votes)
         keys = [self._attempt.primary, *map(self._key, numbers)]
         answer = fan_out.send(self._calls, OperationCode.DECIDE, keys, body, self._seconds())
         try:
@@ -217,8 +235,8 @@ class AttemptRun:
     def _key(self, number: int) -> bytes:
         return self._actions[number].key
 
-    def _sent(self, numbers: list[int]) -> list[Any]:
-        return [self._actions[number].sent for number in numbers]
+    def _some(self, numbers: list[int]) -> list[Action]:
+        return [self._actions[number] for number in numbers]
 
     def _seconds(self) -> float:
         return max(STEP_SECONDS_MIN, self._deadline - self._calls.clock.monotonic())

@@ -9,7 +9,6 @@ begun.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
 
 import orjson
 
@@ -22,7 +21,7 @@ from stator_core.model.expressions.translated import from_gateway
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
-from stator_core.requests.transactions.action_parsing import parse_action
+from stator_core.requests.transactions.action_parsing import Write
 from stator_core.requests.transactions.actions import Action
 from stator_node.engine.commit.raft_commit import size_of
 from stator_node.engine.commit.replica import Replica
@@ -60,8 +59,8 @@ class Participant:
         self._throttled = throttled
 
     def prepare(self, body: bytes) -> Pending[bytes]:
-        attempt, sent, _ = messages.read_step(body)
-        actions = self._actions(sent)
+        attempt, requests, _ = messages.read_step(body)
+        actions = self._actions(requests)
 
         def step(write_view: WriteView) -> bytes:
             write_view.throttled = self._throttled()
@@ -73,9 +72,9 @@ class Participant:
         return self._run(step)
 
     def decide(self, body: bytes) -> Pending[bytes]:
-        attempt, sent, votes = messages.read_step(body)
+        attempt, requests, votes = messages.read_step(body)
         self._fence.check_held(attempt.primary)
-        actions = self._actions(sent)
+        actions = self._actions(requests)
 
         def step(write_view: WriteView) -> bytes:
             write_view.throttled = self._throttled()
@@ -170,11 +169,11 @@ class Participant:
         epoch = hosted.state.descriptor.range_epoch
         return hosted.partition_id, epoch, hosted.raft.term, self._commit.deletions_near(key)
 
-    def _actions(self, sent: list[Any]) -> list[Action]:
+    def _actions(self, requests: list[Write]) -> list[Action]:
         table = self._serving()
         actions = [
             Action(table, keys.item_key(table, request.key_item()), request, None)
-            for request in map(parse_action, sent)
+            for request in requests
         ]
         self._fence.check_all([each.key for each in actions])
         return actions

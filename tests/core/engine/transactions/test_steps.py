@@ -133,6 +133,6 @@ def test_messages_are_read_as_they_were_meant():
     verdict = messages.Verdict(Outcome.CANCELLED, 2**63 + 1, [], [None, {"Code": "X"}])
     finishes = [messages.Finish(FIRST.primary, FIRST.id, 2**63 + 1)]
 
-    assert messages.read_step(messages.step_body(FIRST, [{}], VOTES)) == (FIRST, [{}], VOTES)
+    assert messages.read_step(messages.step_body(FIRST, [], VOTES)) == (FIRST, [], VOTES)
     assert messages.read_verdict(orjson.dumps(verdict)) == verdict
     assert messages.read_finishes(messages.finish_body(finishes)) == finishes

@@ -7,6 +7,8 @@ from dataclasses import replace
 import orjson
 import pytest
 
+from stator_core.engine.transactions.messages import read_step, step_body
+from stator_core.model.formats.transaction_format import Attempt
 from stator_core.requests.transactions.action_parsing import parse_action
 from support.transaction_bodies import (
     ALL_OLD,
@@ -53,3 +55,17 @@ def test_an_action_is_the_same_after_a_round_trip(action, after, metrics):
     assert again.return_values_on_condition_check_failure == "ALL_OLD"
     assert again.return_consumed_capacity == "INDEXES"
     assert again.return_item_collection_metrics == metrics
+
+
+@pytest.mark.parametrize("has_sizes", [True, False], ids=["this release", "earlier releases"])
+def test_a_step_gives_the_same_requests_with_sizes_and_without(has_sizes):
+    odd = {"n": {"N": "01.50"}, "s": {"SS": ["é", "a"]}, "t": {"BOOL": "yes"}}
+    actions = parsed(put(KEY | odd), delete(item(pk="b")), put(item(pk="c"))).actions(TABLES.get)
+    members = orjson.loads(step_body(Attempt(bytes(16), bytes(12)), actions))
+    assert [*map(bool, members["sizes"])] == [True, False, True]
+    if not has_sizes:
+        del members["sizes"]
+
+    _, requests, _ = read_step(orjson.dumps(members))
+
+    assert requests == [each.request for each in actions]

@@ -12,6 +12,7 @@ from stator_core.errors import (
     TransactionInProgressException,
 )
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.transactions.coordinator import PIGGYBACK_SECONDS_MAX
 from support.two_tables import AWAY, BOTH, HOME, add, codes_of, on_two_tables, put
 
 NAMES = "abcdefgh"
@@ -40,6 +41,43 @@ async def test_the_end_of_one_transaction_shares_its_entry_with_the_next(cluster
 
     assert log.applied - before < 30
     assert await cluster.counts() == (20, 20)
+
+
+async def slow_commit_beside_another(cluster):
+    """BOTH is committed after 0.1 s, beside one that stays under way. Gives what is sent then."""
+    await cluster.stop_before(OperationCode.DECIDE, cluster.write(add(HOME, "z")))
+    slow = await cluster.stop_before(OperationCode.DECIDE, cluster.write(*BOTH))
+    await asyncio.sleep(0.1)
+    cluster.go_on()
+    await slow
+    send, sent = cluster.partition_calls.send, []
+
+    def note(identifier, places, operation, *rest, **options):
+        sent.append((operation, len(places)))
+        return send(identifier, places, operation, *rest, **options)
+
+    cluster.partition_calls.send = note
+    return sent
+
+
+@on_two_tables
+async def test_commits_of_a_busy_gateway_share_the_request_that_ends_their_locks(cluster):
+    sent = await slow_commit_beside_another(cluster)
+
+    await cluster.write(add(HOME, "b"), add(AWAY, "b"))
+    await asyncio.sleep(PIGGYBACK_SECONDS_MAX)
+
+    assert [keys for code, keys in sent if code is OperationCode.FINISH] == [2]
+
+
+@on_two_tables
+async def test_a_busy_gateway_ends_locks_before_it_sends_what_would_meet_them(cluster):
+    sent = await slow_commit_beside_another(cluster)
+
+    await cluster.write(*BOTH)
+
+    assert [code for code, _ in sent[:2]] == [OperationCode.FINISH, OperationCode.PREPARE]
+    assert await cluster.counts() == (2, 2)
 
 
 @on_two_tables
