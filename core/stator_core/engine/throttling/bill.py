@@ -31,14 +31,20 @@ class Bill:
         self._is_throttled = False
 
     def write(self, table: Table, done: Evaluation, view: View) -> None:
-        self._add(table, lambda meter: meter.costs(done, view, ROUNDS))
+        if self._meter_of is not None:
+            meter = self._meter_of(table)
+            for cost in meter.costs(done, view, ROUNDS):
+                self._add(meter, cost)
 
     def failure(self, table: Table, key: bytes, view: View) -> None:
-        self._add(table, lambda meter: [meter.cost_of_failure(key, view, ROUNDS)])
+        if self._meter_of is not None:
+            meter = self._meter_of(table)
+            self._add(meter, meter.cost_of_failure(key, view, ROUNDS))
 
     def read(self, table: Table, key: bytes, size: int) -> None:
-        units = ROUNDS * capacity.read_units(size, True)
-        self._add(table, lambda meter: [(meter.reads, key, units)])
+        if self._meter_of is not None:
+            meter = self._meter_of(table)
+            self._add(meter, (meter.reads, key, ROUNDS * capacity.read_units(size, True)))
 
     def settle(self) -> None:
         for meter, cost in () if self._is_throttled else self._costs:
@@ -46,15 +52,11 @@ class Bill:
             if self._attempt != NO_DIGEST:
                 meter.note_attempt(self._attempt)
 
-    def _add(self, table: Table, costs: Callable[[Meter], list[Cost]]) -> None:
-        if self._meter_of is None:
-            return
-        meter = self._meter_of(table)
-        for cost in costs(meter):
-            try:
-                if not meter.has_admitted(self._attempt):
-                    meter.admit(*cost[:2])
-            except THROTTLED:
-                self._is_throttled = True
-                raise
-            self._costs.append((meter, cost))
+    def _add(self, meter: Meter, cost: Cost) -> None:
+        try:
+            if not meter.has_admitted(self._attempt):
+                meter.admit(cost[0], cost[1])
+        except THROTTLED:
+            self._is_throttled = True
+            raise
+        self._costs.append((meter, cost))

@@ -148,9 +148,12 @@ class BatchGetAnswer:
             return False
         wanted = self._request.tables[table]
         self._bytes += size
-        self._units[table] += capacity.read_units(size, wanted.consistent_read)
+        if self._request.return_consumed_capacity != NONE:
+            self._units[table] += capacity.read_units(size, wanted.consistent_read)
         if payload is not None:
-            self._found[table].append(wanted.project(payload))
+            self._found[table].append(
+                payload if wanted.projection is None else wanted.project(payload)
+            )
         return True
 
     def leave(self, table: int, key: int) -> None:
@@ -160,6 +163,8 @@ class BatchGetAnswer:
     def consumed_capacity(self) -> list[dict[str, Any]] | None:
         """One entry per table; None if the caller did not ask. Each item is rounded by itself."""
         mode = self._request.return_consumed_capacity
+        if mode == NONE:
+            return None
         entries = [
             capacity.consumed(wanted.sent_name, mode, units)
             for wanted, units in zip(self._request.tables, self._units, strict=True)

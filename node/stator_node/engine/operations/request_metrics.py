@@ -19,7 +19,13 @@ from stator_core.errors import DynamoDBError
 from stator_core.model.samples import events, of_table, series, value
 from stator_core.model.tables.table import Table
 from stator_node.engine.operations.request_counts import RequestCounts
-from stator_node.engine.operations.request_tables import OF_ONE_TABLE, Body, stream_of, tables_of
+from stator_node.engine.operations.request_tables import (
+    OF_ONE_TABLE,
+    ONLY_TABLE,
+    Body,
+    stream_of,
+    tables_of,
+)
 from stator_node.interfaces import Caller, Clock, Executor
 from stator_node.pending import Pending
 
@@ -51,7 +57,7 @@ class CountedExecutor:
         self._monotonic = clock.monotonic
         self._tables = tables
         self._counts = counts = RequestCounts(tables, clock)
-        self._usual = {operation: counts.usual[operation] for operation in OF_ONE_TABLE}
+        self._usual = {each: counts.usual[each] for each in (*OF_ONE_TABLE, *ONLY_TABLE)}
         self.families, self.samples = counts.families, counts.samples
 
     def execute(self, operation: str, body: Body, caller: Caller) -> bytes | Pending[bytes]:
@@ -93,13 +99,14 @@ class CountedExecutor:
         seconds = self._monotonic() - began
         usual = self._usual.get(operation)
         if usual is not None:
-            try:
-                usual[body["TableName"]].add(seconds)
+            find = ONLY_TABLE.get(operation)
+            sent = body.get("TableName", "") if find is None else find(body)
+            if (timing := usual.get(sent)) is not None:
+                timing.add(seconds)
                 return
-            except KeyError:
-                if table := self._existing(body.get("TableName", "")):
-                    self._counts.of_usual(operation, table).add(seconds)
-                    return
+            if table := self._existing(sent):
+                self._counts.of_usual(operation, table).add(seconds)
+                return
         if operation == "GetRecords":
             self._returned(body, seconds, answer)
             return

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from functools import lru_cache
 from itertools import islice
 from typing import Any, Final
 
@@ -18,6 +19,8 @@ from stator_core.model.feeds.stream import read_iterator
 Body = dict[str, Any]
 
 OF_ONE_TABLE: Final = ("GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan")
+STATEMENTS_KEPT: Final = 256
+SHORT_STATEMENT_CHARACTERS: Final = 1_024
 _COMMENT = r"--[^\r\n]*+|/\*.*?(?:\*/|\Z)"
 # Reading a statement a second time would cost as much as its item. These words are reserved.
 _TABLE_OF_STATEMENT = re.compile(
@@ -72,10 +75,36 @@ def _of_statement(asked: Body) -> str:
     text = asked.get("Statement")
     if not isinstance(text, str):
         return ""
+    return _table_in(text) if len(text) > SHORT_STATEMENT_CHARACTERS else _table_in_short(text)
+
+
+def _table_in(text: str) -> str:
     found = _TABLE_OF_STATEMENT.match(text, 0, STATEMENT_CHARACTERS_MAX)
     return (found[1] or found[2]) if found else ""
 
 
+_table_in_short = lru_cache(STATEMENTS_KEPT)(_table_in)
+
+
+def _only_of_batch(body: Body) -> str:
+    tables = body["RequestItems"]
+    return next(iter(tables)) if len(tables) == 1 else ""
+
+
+def _only_of_transaction(body: Body) -> str:
+    try:
+        (table,) = {each["TableName"] for entry in body["TransactItems"] for each in entry.values()}
+    except (KeyError, TypeError, ValueError):  # several tables, or members that are no actions
+        return ""
+    return table if isinstance(table, str) else ""
+
+
+# Of a request that has succeeded: the table that it names, or "" unless there is just one.
+ONLY_TABLE: Final[dict[str, Callable[[Body], str]]] = {
+    **dict.fromkeys(("BatchGetItem", "BatchWriteItem"), _only_of_batch),
+    **dict.fromkeys(("TransactGetItems", "TransactWriteItems"), _only_of_transaction),
+    "ExecuteStatement": _of_statement,
+}
 _FINDERS: Final[dict[str, Callable[[Body], list[Any]]]] = {
     **dict.fromkeys(OF_ONE_TABLE, lambda body: [body.get("TableName")]),
     **dict.fromkeys(("BatchGetItem", "BatchWriteItem"), _of_batch),

@@ -15,6 +15,7 @@ from stator_core.model.tables.arn import region_in_arns
 from stator_core.model.tables.table import Table
 from stator_core.requests.references.resolver import is_foreign
 from stator_core.requests.transactions import transact_get_items, transact_write_items
+from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.transaction_engine import TransactionEngine
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, then
@@ -28,7 +29,7 @@ class TransactionOperations:
         self._serving = serving
         self._engine = engine
 
-    def operations(self) -> dict[str, Callable[[dict[str, Any], Caller], Pending[bytes]]]:
+    def operations(self) -> dict[str, Callable[[dict[str, Any], Caller], Answer]]:
         """The operations by DynamoDB's names."""
         return {"TransactWriteItems": self._write, "TransactGetItems": self._get}
 
@@ -37,9 +38,10 @@ class TransactionOperations:
         actions = request.actions(self._serving)
         return then(self._engine.write(actions, request.token(caller.account)), request.answer)
 
-    def _get(self, body: dict[str, Any], caller: Caller) -> Pending[bytes]:
+    def _get(self, body: dict[str, Any], caller: Caller) -> Answer:
         request = transact_get_items.parse(body, partial(self._is_foreign, caller))
-        return then(self._engine.read(request.items(self._serving)), request.answer)
+        found = self._engine.read(request.items(self._serving))
+        return request.answer(found.result()) if found.done else then(found, request.answer)
 
     def _is_foreign(self, caller: Caller, arn: str) -> bool:
         """Transactions refuse another Region's ARN also where all Regions are one."""

@@ -45,11 +45,13 @@ class OneProcess:
         return then(durable, lambda _: written)
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
-        def read(_: bytes) -> list[Found]:
-            found = read_items(self._replica.store, items)
-            if any(refusals := charge_reads(self._replica, items, found)):
-                raise cancelled([None if each is None else reason_of(each) for each in refusals])
-            return [None if each is None else (each.payload, each.size) for each in found]
-
         durable = self._replica.read_durable([key[:ANCHOR_BYTES] for _, key in items], bytes)
-        return then(as_pending(durable), read)
+        if isinstance(durable, bytes):
+            return as_pending(self._found(items))
+        return then(durable, lambda _: self._found(items))
+
+    def _found(self, items: Sequence[tuple[Table, bytes]]) -> list[Found]:
+        found = read_items(self._replica.store, items)
+        if any(refusals := charge_reads(self._replica, items, found)):
+            raise cancelled([None if each is None else reason_of(each) for each in refusals])
+        return [None if each is None else each[:2] for each in found]

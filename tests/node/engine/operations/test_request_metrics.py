@@ -14,6 +14,7 @@ from stator_core.model.feeds.stream import ShardIterator
 from stator_core.model.keys.rules import EmptyKey
 from stator_core.model.samples import LATENCY_MILLISECONDS, series
 from stator_core.requests.transactions.actions import cancelled
+from stator_node.engine.operations import request_metrics
 from stator_node.engine.operations.request_metrics import CountedExecutor
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
@@ -164,6 +165,32 @@ def test_a_batch_is_one_request_of_the_gateway_and_one_of_each_table(gateway):
         1,
         1,
     ]
+
+
+@pytest.mark.parametrize(
+    "operation, body",
+    [
+        ("BatchGetItem", {"RequestItems": {"Music": {}}}),
+        ("BatchWriteItem", {"RequestItems": {ARN + "Music": []}}),
+        ("TransactGetItems", {"TransactItems": [{"Get": MUSIC}, {"Get": MUSIC}]}),
+        ("TransactWriteItems", {"TransactItems": [{"Put": MUSIC, "Update": None}]}),
+        ("TransactWriteItems", TWO_ACTIONS),
+        ("ExecuteStatement", {"Statement": "SELECT * FROM Music"}),
+    ],
+)
+def test_a_request_of_one_table_is_counted_as_one_of_several_is(monkeypatch, operation, body):
+    def counted():
+        gateway = Gateway("Music", "Films")
+        for seconds in (0.25, 0.5):
+            gateway.ask(operation, body, seconds=seconds)
+        return list(gateway.counted.families()), gateway.counted.samples()
+
+    monkeypatch.setattr(Gateway, "operations", frozenset({operation}))
+    fast = counted()
+    monkeypatch.setattr(request_metrics, "ONLY_TABLE", {})
+
+    assert fast == counted()
+    assert fast[1]
 
 
 def test_records_are_counted_by_their_stream_whatever_their_items_say(gateway):
