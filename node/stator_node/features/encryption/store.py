@@ -127,7 +127,8 @@ class EncryptedStore:
 
     def _get(self, key: bytes) -> bytes | None:
         entries, get = self._entries, self._store.get
-        stored = entries.stored_key("items", key)
+        known = entries.collection("items", key)
+        stored = known[1] + key[len(known[0]) :] if known else entries.stored_key("items", key)
         if stored is not None and (encrypted := get(stored)) is not None:
             return entries.value("items", key, encrypted)
         return get(key) if "items" in self.plain else None

@@ -76,11 +76,13 @@ class FairExecutor:
         table, now = table_of(body), self._now()
         if table != self._last:
             self._last, self._shared_until = table, now + NEIGHBOUR_SECONDS
-        if now >= self._shared_until:
-            found = self._in_turn(table, operation, body, caller, now)
-        else:
+        if now < self._shared_until:
             window = self._windows.get((table, operation)) or self._new_window(table, operation)
             found = window.submit(partial(self._in_turn, table, operation, body, caller))
+        elif not self._queues and self._used.get(table, 0.0) < LONE_SLICE_SECONDS:
+            found = self._run(table, now, operation, body, caller)  # as `_in_turn` would decide
+        else:
+            found = self._in_turn(table, operation, body, caller, now)
         if isinstance(found, bytes):
             return found
         answer: Pending[bytes] = Pending()
