@@ -35,7 +35,7 @@ from stator_node.pending import Pending, rest, wait
 
 logger = logging.getLogger(__name__)
 
-SLICE_ENTRIES = 48  # where clients write nothing
+SLICE_ENTRIES = 32  # where clients write nothing
 SLICE_ENTRIES_MAX = 8_192
 SLICE_BYTES_MAX = 16 * 1024 * 1024  # of items, which the feed may have to take
 ROUND_SECONDS = 5.0
