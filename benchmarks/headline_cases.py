@@ -17,7 +17,7 @@ import overload
 import regions
 import transaction_workloads
 from cluster_events import TABLE, Zones
-from clusters import stator_zones, yardstick_zones
+from clusters import stator_single, stator_zones, yardstick_zones
 from comparison import Line, Load, Run, Side, Turn, by_p50, by_rate, etcd_side, processes_of, timed
 from load import Connections
 from partitions import by_partition, check_count, split_evenly
