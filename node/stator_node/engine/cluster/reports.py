@@ -90,7 +90,7 @@ class ReportedReplica:
 
     def routes_like(self, other: ReportedReplica) -> bool:
         """Whether the two differ in nothing that a request is routed by."""
-        same = ("leads", "term", "shards")
+        same = ("leads", "term", "shards", "frozen_for")
         return (
             self.descriptor is other.descriptor
             and self.table is other.table

@@ -89,6 +89,7 @@ class ClusterView:
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
         self.maps: dict[int, PartitionMap] = {}
         self.hints = LeaderHints()
+        self.changes = 0  # grows when partitions, leaders or tables change; not with figures
         self.epoch = 0  # of the latest supervisor that any node has told of
         self.feeds: dict[int, FeedView] = {}  # by partition
         self._clock = clock
@@ -179,7 +180,7 @@ class ClusterView:
 
     def leader(self, partition: PartitionDescriptor) -> str | None:
         """The node that is said to lead."""
-        hint = self.hints.leader_of(partition.partition_id)
+        hint = self.hints.by_partition.get(partition.partition_id)
         return None if hint is None else hint.node_id
 
     def nearest(self, partition: PartitionDescriptor) -> str | None:
@@ -396,6 +397,7 @@ class ClusterView:
         for node_id in fresh - self._combined_at.keys():
             self._combined_at[node_id] = self._clock.monotonic()
         changed, self._changed = self._changed, set()
+        self.changes += len(changed)
         for identifier in changed:
             self._combine_table(identifier)
         if changed <= {SYSTEM_IDENTIFIER}:

@@ -308,8 +308,7 @@ class PartitionRequests:
 
     def _noter(self, partition_id: int) -> Callable[[int], None]:
         """Notes the place of each key that is read or written, for the planner."""
-        note = self._loads.note
-        return lambda place: note(partition_id, place)
+        return partial(self._loads.note, partition_id)
 
 
 def _range_of(hosted: HostedPartition) -> Callable[[], tuple[int, int]]:

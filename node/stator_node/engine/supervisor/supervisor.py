@@ -60,6 +60,9 @@ EFFECT_SECONDS = 2 * ROUND_SECONDS + 0.2
 ACTION_ROUNDS = 40  # after which an action that shows no effect is planned anew
 PLAN_RESTS = 4  # times as long as it took: clients and pods are to be heard meanwhile
 PLAN_REST_SECONDS_MAX = 2.0
+# While nothing changes and nothing is to do, a large pool's replicas are looked at more seldom.
+IDLE_SECONDS_EACH_REPLICA = 0.002
+IDLE_SECONDS_MAX = 10.0
 
 
 class Supervisor:
@@ -85,6 +88,8 @@ class Supervisor:
         self._tasks: set[asyncio.Task[bool]] = set()
         self.reasons: tuple[Reason, ...] = ()
         self._plan_at = 0.0  # not before this
+        self._idle_until = 0.0  # unless `_facts` returns something else than `_idle_with`
+        self._idle_with: tuple[object, ...] = ()
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all have leaders
         self.gone: set[int] = set()  # identifiers of tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord()
@@ -127,14 +132,27 @@ class Supervisor:
             self.reasons = (Reason("nothing is changed", why),)
             return
         await clear_empty(self._catalog, self._view, self._actions)
-        await self.descriptions.round()
+        facts = self._facts()
+        is_idle = self._clock.monotonic() < self._idle_until and facts == self._idle_with
+        if not is_idle:
+            await self.descriptions.round()
         self.descriptions.let_deleted_go(self.gone)
         deleted_tables.announce_gone(self._view, self._catalog, self._record.leaving)
         self.membership.forget_emptied()
+        if is_idle:
+            return
+        self._idle_until, self._idle_with = 0.0, facts
         await self.merges.round()
         await self.scrubs.round()
         if self._clock.monotonic() >= self._plan_at:
             self._plan()
+
+    def _facts(self) -> tuple[object, ...]:
+        """What a round must react to at once. Sizes, traffic and waiting times are not."""
+        catalog, record = self._catalog, self._record
+        tables = *catalog.tables.values(), *catalog.deleted.values()
+        wishes = set(record.leaving), set(self.membership.replaced), len(self._in_flight)
+        return self._view.changes, self.membership.states(), tables, wishes
 
     def _plan(self) -> None:
         """Decide what is next, and begin it. With thousands of partitions this takes its time."""
@@ -145,6 +163,9 @@ class Supervisor:
             self._begin(action)
         ended = self._clock.monotonic()
         self._plan_at = ended + min(PLAN_RESTS * (ended - began), PLAN_REST_SECONDS_MAX)
+        if not (decision.actions or self._in_flight or self.merges.any_frozen):
+            replicas = sum(len(node.replicas) for node in self._view.nodes.values())
+            self._idle_until = ended + min(replicas * IDLE_SECONDS_EACH_REPLICA, IDLE_SECONDS_MAX)
 
     async def carry_out(self, action: SplitPartition | MergePartitions | TransferLeader) -> bool:
         """Do what a person asks for, as if the planner had decided it. False: it was refused.

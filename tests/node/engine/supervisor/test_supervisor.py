@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
+
 from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.supervisor import supervisor
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address
 from support import virtual_hosts
@@ -27,6 +30,32 @@ def test_a_new_table_has_a_replica_in_every_zone_and_a_leader_before_it_is_activ
             assert members_of(cluster, 1) == {"n0", "n1", "n2"}
             assert cluster.has_leader()
             assert cluster.view.tables["Music"] == cluster.catalog.tables["Music"]
+
+    virtual_hosts.run(run())
+
+
+def test_an_idle_pool_is_planned_seldom_and_a_new_table_at_once(monkeypatch) -> None:
+    monkeypatch.setattr(supervisor, "IDLE_SECONDS_EACH_REPLICA", 100.0)  # As if it were large.
+    plans, decide = [], supervisor.placement.decide
+
+    def counted(*seen):
+        plans.append(seen)
+        return decide(*seen)
+
+    monkeypatch.setattr(supervisor.placement, "decide", counted)
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            await asyncio.sleep(2)
+            plans.clear()
+            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
+            await asyncio.sleep(2)
+            assert plans == []
+
+            began = cluster.clock.monotonic()
+            await cluster.create_table("Other")
+            assert cluster.clock.monotonic() - began < 2
 
     virtual_hosts.run(run())
 
