@@ -174,14 +174,18 @@ class Election:
         view, state = self._view, folder_copy.state_of(self._folder)
         is_heard = len(view.fresh()) == len(view.nodes) > 0
         if state is not FolderState.OWN:
-            if is_heard and not self._unanswered() and self._waited() > ORPHANED_SECONDS:
+            if is_heard and not self._around.unanswered() and self._waited() > ORPHANED_SECONDS:
                 raise RecordRefused(old_record.ORPHANED)
             raise NotYet(f"no node that answers knows of the system partition; {self._silent()}")
         if not old_record.is_there(self._folder):
             self._began_empty = True
             self._await_record_elsewhere()
             await old_record.rebuild(
-                self._folder, view, self._waited(), self._around.lost_seconds, self._unanswered()
+                self._folder,
+                view,
+                self._waited(),
+                self._around.lost_seconds,
+                self._around.unanswered(),
             )
         old_record.check(self._folder, view)
         if self._can_move():
@@ -235,7 +239,11 @@ class Election:
                     "another supervisor has begun to move its record in, and is waited for"
                 )
             await old_record.rebuild(
-                self._folder, self._view, -left, self._around.lost_seconds, self._unanswered()
+                self._folder,
+                self._view,
+                -left,
+                self._around.lost_seconds,
+                self._around.unanswered(),
             )
         old_record.check(self._folder, self._view)
         self._around.before_move()
@@ -244,10 +252,7 @@ class Election:
     def _nodes(self) -> int:
         """How many there are. An address where nobody answers may be that of a known one."""
         view = self._view
-        return max(len(view.nodes), len(view.fresh()) + self._unanswered())
-
-    def _unanswered(self) -> int:
-        return self._around.unanswered()
+        return max(len(view.nodes), len(view.fresh()) + self._around.unanswered())
 
     def _waited(self) -> float:
         return self._clock.monotonic() - self._began
