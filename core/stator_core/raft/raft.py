@@ -367,7 +367,7 @@ class Raft:
             if state.configuration.auto_leave:
                 leave_joint_if_due(state)
             for peer in state.others:
-                if peer.match < wanted_from:
+                if peer.match < wanted_from and not peer.is_disconnected:
                     wanted_from = peer.match + 1
         log.trim(wanted_from, state.settings.tail_bytes_max)
 

@@ -91,6 +91,7 @@ def test_partitions_go_quiet_without_a_lost_pod_and_bring_it_up_to_date():
             await lost.kill()
             await put(cluster)
             await quiet(cluster)
+            assert cluster.leader().partitions[1].raft.state.log.tail == []  # None is kept for it.
 
             await lost.start()
             last = cluster.leader().partitions[1].log.applied
