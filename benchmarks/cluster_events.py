@@ -96,27 +96,30 @@ class Zones:
         return zone
 
     def is_whole(self) -> bool:
-        """Whether each partition is led and each of its replicas is there and close behind."""
-        partitions = self.partitions()
-        return bool(partitions) and all(
-            each["leader"] is not None
-            and len(each["replicas"]) == ZONES
-            and all(
-                member["role"] == "VOTER" and member["lag"] is not None and member["lag"] < LAG_MAX
-                for member in each["replicas"]
-            )
-            for each in partitions
-        )
+        return are_whole(self.partitions())
 
-    def wait(self, what: str, reached: Callable[[], Any]) -> Any:
+    def wait(self, what: str, reached: Callable[[], Any], seconds: float = HEAL_SECONDS) -> Any:
         """Look until it is so. Raises TimeoutError."""
-        deadline = time.monotonic() + HEAL_SECONDS
+        deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             with contextlib.suppress(cluster_command.NotDone, cluster_file.ClusterFileRefused):
                 if found := reached():
                     return found
             time.sleep(LOOK_SECONDS)
-        raise TimeoutError(f"waited {HEAL_SECONDS:g} s for {what}")
+        raise TimeoutError(f"waited {seconds:g} s for {what}")
+
+
+def are_whole(partitions: list[dict[str, Any]]) -> bool:
+    """Whether each partition is led and each of its replicas is there and close behind."""
+    return bool(partitions) and all(
+        each["leader"] is not None
+        and len(each["replicas"]) == ZONES
+        and all(
+            member["role"] == "VOTER" and member["lag"] is not None and member["lag"] < LAG_MAX
+            for member in each["replicas"]
+        )
+        for each in partitions
+    )
 
 
 def main() -> None:

@@ -2,13 +2,12 @@
 
     python benchmarks/headline.py [--case NAME ...] [--quick] [--tree PATH] [--items N]
 
-Prints as it goes. Without options it writes the first section of docs/performance.md.
+Prints as it goes and, unless --case, --quick or --tree, writes docs/performance.md.
 """
 
 from __future__ import annotations
 
 import argparse
-import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -67,7 +66,7 @@ def main() -> None:
     if YCSB in chosen:
         print(row(*ycsb.COLUMNS))
         workloads = measure(YCSB, run, ycsb.workloads(run))
-        if not sys.argv[1:]:
+        if not (options.case or options.quick or options.tree):
             section.write(page(run, ratios, workloads))
 
 

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import bisect
 import contextlib
+import time
 from collections import defaultdict
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
-from cluster_events import Zones
+from cluster_events import Zones, are_whole
 from stator_core.model.keys.key_format import HASH_SPACE, Layout, hash_of
 from stator_core.model.tables.table import KeyAttribute
 from stator_node.cli import cluster as cluster_command
@@ -21,24 +23,42 @@ from workloads import key_of
 
 AT_ONCE = 32
 ROUNDS_MAX = 30
+SPREAD_AT = 32  # partitions
+SPREAD_SECONDS_MAX = 240.0
+REST_SECONDS_EACH = 0.001  # between two looks: a status costs the supervisor by the partition
 LAYOUT = Layout(0, (KeyAttribute("id", "S"),), ())
 
 
 def split_evenly(zones: Zones, count: int) -> None:
-    """In each round, every partition that has to be cut is cut in the middle."""
+    """In each round, every partition that has to be cut is cut in the middle.
+
+    Halves keep their leader, so leaders are spread while there are few, and again at the end.
+    """
     cuts = _cuts(count)
     for _ in range(ROUNDS_MAX):
+        partitions = zones.partitions()
         splits = []
-        for partition in zones.partitions():
+        for partition in partitions:
             start, end = (int(each, 16) for each in partition["range"])
             if inside := cuts[bisect.bisect_right(cuts, start) : bisect.bisect_left(cuts, end)]:
                 subject, at = str(partition["partition_id"]), f"{inside[len(inside) // 2]:x}"
                 splits.append(ClusterSettings(zones.data, "split", "json", None, subject, at))
         if not splits:
             break
+        if len(partitions) == SPREAD_AT:
+            _ask_all(_transfers(zones, partitions))
         _ask_all(splits)
-    zones.wait(f"{count} partitions", lambda: len(zones.partitions()) == count and zones.is_whole())
-    zones.wait("evenly spread leaders", lambda: _spread_leaders(zones))
+
+    def is_spread() -> bool:
+        partitions = zones.partitions()
+        if len(partitions) == count and are_whole(partitions):
+            if not (transfers := _transfers(zones, partitions)):
+                return True
+            _ask_all(transfers)
+        time.sleep(count * REST_SECONDS_EACH)
+        return False
+
+    zones.wait(f"{count} partitions with evenly spread leaders", is_spread, SPREAD_SECONDS_MAX)
 
 
 def check_count(zones: Zones, count: int) -> None:
@@ -59,23 +79,19 @@ def _cuts(count: int) -> list[int]:
     return [HASH_SPACE * number // count for number in range(1, count)]
 
 
-def _spread_leaders(zones: Zones) -> bool:
-    """Whether no node leads two partitions more than another; else asks for the transfers."""
-    if not zones.is_whole():
-        return False
-    partitions, led = zones.partitions(), defaultdict(list)
+def _transfers(zones: Zones, partitions: list[dict[str, Any]]) -> list[ClusterSettings]:
+    """Those after which no node leads two partitions more than another."""
+    led = defaultdict(list)
     for partition in partitions:
         led[partition["leader"]].append(str(partition["partition_id"]))
     nodes = [replica["node_id"] for replica in partitions[0]["replicas"]]
-    transfers = []
+    transfers: list[ClusterSettings] = []
     while True:
         fewest, *_, most = sorted(nodes, key=lambda node: len(led[node]))
         if len(led[most]) - len(led[fewest]) < 2:
-            break
+            return transfers
         led[fewest].append(moved := led[most].pop())
         transfers.append(ClusterSettings(zones.data, "transfer", "json", fewest, moved))
-    _ask_all(transfers)
-    return not transfers
 
 
 def _ask_all(commands: Iterable[ClusterSettings]) -> None:

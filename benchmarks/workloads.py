@@ -20,6 +20,7 @@ PARTITIONS = 1_000
 ITEMS_EACH = 10
 REQUESTS = 10_000  # signed in advance and sent round and round
 BATCH = 25
+FILLERS = 16
 READY_SECONDS = 30.0
 
 # 1 KB by DynamoDB's count: names and values, here with an attribute of most kinds.
@@ -225,7 +226,7 @@ def batches(table: str, items: Iterator[dict[str, Any]]) -> Iterator[Request]:
 
 def fill(port: int, signer: Signer, table: str, items: Iterator[dict[str, Any]]) -> None:
     """Write the items in batches over a few connections. Raises RuntimeError for any error."""
-    connections = Connections(port, 4)
+    connections = Connections(port, FILLERS)
     try:
         signed: list[bytes] = []
         for request in batches(table, items):
