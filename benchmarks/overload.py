@@ -1,6 +1,6 @@
 """What a server does when it is asked twice as much as it can serve. A case of `headline.py`.
 
-Puts of 1 KB. The greatest rate is that of 64 clients in a closed loop, before and after. In between
+Puts of 1 KB. The greatest rate is that of many clients in a closed loop, before and after. Between,
 requests are due at twice that rate whatever the server does, over as many connections as it takes.
 The figures are of the time after the queue has filled.
 """
@@ -22,7 +22,7 @@ from servers import SIGNER, Server
 from stator_node import open_files
 from workloads import create_table, put_item, requests_of
 
-CLIENTS = 64
+CLIENTS = 512  # with 64 the groups of writes are small, and the rate a third lower
 CONNECTIONS = 9_900  # a gateway takes 10,000
 FILL_SECONDS = 5.0
 TURN_SECONDS = 0.002  # the generator sends and receives in turns: it shares the processors
