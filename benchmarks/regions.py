@@ -93,6 +93,7 @@ class Pair:
         call(near, "UpdateTable", TableName=GLOBAL, ReplicaUpdates=[replica])
         look = lambda: call(near, "DescribeTable", TableName=GLOBAL)["Table"]
         until(look, "TableStatus", "ACTIVE")  # It is UPDATING until the replica is filled.
+        self.catch_up()
 
     def mark(self) -> None:
         item = MARK | {"count": {"N": str(len(self.marked) + 1)}}
