@@ -18,8 +18,8 @@ from collections import deque
 from collections.abc import Callable
 from typing import Final
 
-BEGUN_PER_TURN_MAX: Final = 256
-UNDER_WAY_MAX: Final = 512  # the queues have equal shares
+BEGUN_PER_TURN_MAX: Final = 512
+UNDER_WAY_MAX: Final = 1_024  # the queues have equal shares
 WAITING_MIN: Final = 1_024
 WAITING_MAX: Final = 8_192  # with those under way, somewhat fewer than there may be connections
 WAITING_BYTES_MAX: Final = 64 * 1_048_576

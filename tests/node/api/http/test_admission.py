@@ -71,7 +71,7 @@ def on_pool(rate):
 
 @on_pool(rate=1_000)
 async def test_at_twice_the_load_all_that_can_be_is_served_and_the_rest_refused(pool):
-    await pool.offer(2_000, 5)
+    await pool.offer(2_000, 7)
     begun, refused = len(pool.begun), len(pool.refused)
     await pool.offer(2_000, 4)
 
@@ -81,14 +81,14 @@ async def test_at_twice_the_load_all_that_can_be_is_served_and_the_rest_refused(
     assert pool.under_way_most <= 2 * UNDER_WAY_MAX
     await pool.until_idle()
     assert pool.begun == sorted(pool.begun)
-    assert sorted(pool.begun + pool.refused) == [("Flood", number) for number in range(18_000)]
+    assert sorted(pool.begun + pool.refused) == [("Flood", number) for number in range(22_000)]
     assert pool.admission.shed == len(pool.refused)
     assert pool.admission.room() is not None
 
 
 @on_pool(rate=100)
 async def test_slow_requests_do_not_pile_up_behind_the_gateway(pool):
-    await pool.offer(500, 8)
+    await pool.offer(500, 10)
 
     assert pool.under_way_most <= 2 * UNDER_WAY_MAX
     assert pool.refused
@@ -96,12 +96,12 @@ async def test_slow_requests_do_not_pile_up_behind_the_gateway(pool):
 
 @on_pool(rate=1_000)
 async def test_a_burst_is_served_as_far_as_it_may_wait(pool):
-    for _ in range(WAITING_MAX + 300):
+    for _ in range(admission.BEGUN_PER_TURN_MAX + WAITING_MAX + 30):
         pool.send()
     await pool.until_idle()
 
     assert pool.waiting_most == WAITING_MAX
-    assert len(pool.refused) == 300 - admission.BEGUN_PER_TURN_MAX
+    assert len(pool.refused) == 30
 
 
 @on_pool(rate=1_000)
@@ -126,7 +126,7 @@ async def test_few_are_never_refused_however_slowly_they_are_served(pool):
 
 @on_pool(rate=1_000)
 async def test_a_neighbour_passes_a_table_whose_requests_are_refused(pool):
-    await asyncio.gather(pool.offer(4_000, 3, "Stuck"), pool.offer(50, 3, "Quiet"))
+    await asyncio.gather(pool.offer(6_000, 3, "Stuck"), pool.offer(50, 3, "Quiet"))
 
     assert {table for table, _ in pool.refused} == {"Stuck"}
     assert max(wait for (table, _), wait in pool.waits.items() if table == "Quiet") <= 0.021
