@@ -55,7 +55,6 @@ class NodeRequests:
         self._reports = ReplicaReports(host, loads, items.read_positions, feeder, expiries)
         self._members = members
         self._host = host
-        self.raft_received = host.raft_received
         self._items = items
         self._loads = loads
         self._epochs = EpochRequests(host)
@@ -79,6 +78,9 @@ class NodeRequests:
         """Have requests with these codes answered. Raises ValueError if one is taken."""
         self._items.claim(handlers)
         self._handlers.update(handlers)
+
+    def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
+        self._host.raft_received(sender, partition_id, message)
 
     def request_received(self, _sender: Hello, request: Request) -> None:
         operation = request.operation
