@@ -111,12 +111,14 @@ def miss_peer(state: ReplicaState, replica: int) -> None:
 
 def miss_leader(state: ReplicaState) -> None:
     """Wake, and wait only for the promise to end and for the other followers to notice too."""
-    if not state.quiesced:
+    if state.leader == NO_REPLICA:
         return
-    settings, heard_at = state.settings, state.election_timer_start
     wake(state)
-    noticed_at = state.now + settings.heartbeat_interval
-    state.election_timer_start = max(heard_at, noticed_at - settings.election_timeout)
+    settings = state.settings
+    may_campaign_at = max(state.promise_until, state.now + settings.heartbeat_interval)
+    # One that was woken just before, by a request, has a whole timeout before it.
+    start = may_campaign_at - settings.election_timeout
+    state.election_timer_start = min(state.election_timer_start, start)
 
 
 def wake_by(state: ReplicaState, message: Message) -> None:
