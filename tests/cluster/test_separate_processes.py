@@ -240,10 +240,11 @@ def written(client: object, key: str) -> bool | None:
     return True
 
 
-def test_a_gateway_that_has_found_nobody_is_not_ready(pods: Pods) -> None:
+def test_a_gateway_that_has_found_nobody_is_not_ready(pods: Pods, monkeypatch) -> None:
     supervisor = pods.start_supervisor(awaited="/started")
     assert supervisor.health("/ready") == 503  # It does not know whether the cluster is new.
 
+    monkeypatch.setattr(type(supervisor), "ready_seconds", 20.0)
     with pytest.raises(Exception, match="not ready in"):
         pods.start_gateway()
 
