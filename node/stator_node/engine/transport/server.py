@@ -130,7 +130,7 @@ class FrameServer:
         return {each.sender_id for each in hellos if each and each.receiver_id is not None}
 
     async def start(self, host: str, port: int) -> None:
-        """Listen. Raises OSError."""
+        """Listen. Nothing is handed on before this returns. Raises OSError."""
         self._server = await Listener.open(self._serving(self._tls), host, port)
         self._sweeping = asyncio.get_running_loop().call_later(SWEEP_SECONDS, self._sweep)
 
@@ -165,6 +165,10 @@ class FrameServer:
     def opened(self, connection: FrameConnection) -> None:
         if self._stopped:
             connection.abort("this pod ends")  # It was accepted just before.
+        elif self._server is None:
+            # One address listens before the next. A node has not read its replicas yet, and would
+            # make an empty one over that which a message is for.
+            connection.abort("this pod starts")
         elif not open_files.has_capacity():
             connection.abort("too many open files")
         else:

@@ -141,6 +141,29 @@ def test_no_hello_in_time_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     run(story())
 
 
+def test_nobody_is_heard_before_the_start_has_returned(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A node reads its replicas only then."""
+    listen = server_module.Listener.open
+
+    async def slowly(*arguments):
+        listener = await listen(*arguments)
+        early = await RawPeer.open(listener.port)
+        early.send(hello_frame(hello_of("a")) + frame(Kind.RAFT, bytes(20)))
+        with pytest.raises((asyncio.IncompleteReadError, ConnectionResetError)):
+            await early.receive()
+        await early.close()
+        return listener
+
+    monkeypatch.setattr(server_module.Listener, "open", slowly)
+
+    async def story() -> None:
+        b = await Pod("b").start()
+        assert b.raft == []
+        await (await RawPeer.open(b.server.port, greeting=hello_of("a"))).close()
+
+    run(story())
+
+
 def test_a_peer_that_went_silently_is_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_module, "SWEEP_SECONDS", 0.01)
 
