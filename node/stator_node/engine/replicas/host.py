@@ -2,7 +2,7 @@
 
 In: Raft messages and requests from other pods (`transport/server.py`), and time. It finds the
 replica that a message is for, makes one where a leader has given this pod a replica, and lets those
-with events do their work once per turn of the event loop: one batch for their logs, one frame for
+with events do their work once per turn of the event loop: one batch for their logs, one write to
 each peer, one batch of applied writes. Out: Raft messages through
 `transport/links.py`, answers of requests (`partition_requests.py`), reports for the supervisor.
 Replicas come and go in `lifecycle.py`, whole states in `snapshots.py`. Invariant: damage that one
@@ -310,9 +310,13 @@ class PartitionHost:
         batches = []
         for hosted in waiting:
             applying = hosted.applying
-            if applying.has_only_writes and (batch := self.guard(hosted, applying.gather)):
-                operations += batch.operations
-                batches.append((hosted, batch))
+            try:
+                if applying.has_only_writes and (batch := self.guard(hosted, applying.gather)):
+                    operations += batch.operations
+                    batches.append((hosted, batch))
+            except Exception:
+                # Those gathered so far count their entries as applied: they must be stored.
+                logger.exception("partition %d could not apply", hosted.partition_id)
         try:
             self.store.write(operations, sync=False)
         except StorageFailed as error:
@@ -320,7 +324,10 @@ class PartitionHost:
             self.on_storage_failed(error)
             return
         for hosted, batch in batches:
-            self.guard(hosted, hosted.stored, batch)
+            try:
+                self.guard(hosted, hosted.stored, batch)
+            except Exception:
+                logger.exception("partition %d could not go on after applying", hosted.partition_id)
 
     def guard(
         self, hosted: HostedPartition, work: Callable[[*Arguments], T], *arguments: *Arguments

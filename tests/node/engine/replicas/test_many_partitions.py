@@ -67,6 +67,23 @@ def test_writes_to_many_partitions_share_batches_and_send_no_heartbeat(monkeypat
     virtual_hosts.run(run())
 
 
+def test_a_bug_in_one_replica_costs_no_other_of_the_batch_its_writes(caplog):
+    async def run():
+        async with SmallCluster(settings=QUIETING) as cluster:
+            await with_tables(cluster, 9)
+            pod = next(pod for pod in cluster.pods if pod is not cluster.leader(5))
+            pod.partitions[5].applying.gather = lambda: 1 / 0
+
+            await asyncio.gather(*(put(cluster, number) for number in range(9)))
+            await quiet(cluster)
+
+            keys = [key for key, _ in pod.store.cursor("items", b"\0\0\0\1", b"\xff")]
+            assert len(keys) == 8
+            assert "partition 5 could not apply" in caplog.messages
+
+    virtual_hosts.run(run())
+
+
 def test_reads_keep_a_quiet_leaders_lease_and_never_wait_for_a_quorum():
     async def run():
         async with SmallCluster(settings=QUIETING) as cluster:
