@@ -44,15 +44,19 @@ class Kubectl:
     ) -> str:
         """Run it with `given` on standard input. Raises KubectlFailed."""
         command = self.command(*words)
-        done = subprocess.run(
-            command,
-            env=os.environ | THRIFTY_GO,
-            input=given,
-            capture_output=True,
-            text=True,
-            timeout=seconds,
-            check=False,
-        )
+        for _ in range(3):
+            done = subprocess.run(
+                command,
+                env=os.environ | THRIFTY_GO,
+                input=given,
+                capture_output=True,
+                text=True,
+                timeout=seconds,
+                check=False,
+            )
+            # A starved API server takes too long to make its schemas. Nothing was sent then.
+            if not done.returncode or 'error validating data: Get "' not in done.stderr:
+                break
         if done.returncode:
             raise KubectlFailed(f"kubectl {' '.join(words)}: {done.stderr.strip()}")
         return done.stdout
