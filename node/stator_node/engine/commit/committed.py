@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from dataclasses import dataclass, field
 
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.raft.messages import Configuration, Entry
@@ -51,34 +52,21 @@ class Committed:
         self.held_since = None
 
 
+@dataclass(slots=True)
 class Batch:
     """What committed entries do together, in one write to the store."""
 
-    __slots__ = (
-        "absorbed",
-        "applied_before",
-        "children",
-        "groups",
-        "is_changed",
-        "operations",
-        "state_before",
-        "strangers",
-        "term",
-        "when_stored",
-    )
-
-    def __init__(self, state_before: PartitionState, applied_before: int) -> None:
-        self.state_before = state_before
-        self.applied_before = applied_before
-        self.term = 0  # of its last entry
-        self.is_changed = False  # the partition's state, or its members
-        self.operations: list[Operation] = []
-        self.groups: list[Group] = []  # whose writers wait here
-        self.children: list[PartitionState] = []
-        self.strangers: list[PartitionState] = []  # who have no replica here
-        self.absorbed: PartitionState | None = None
-        # Called with the index of the entry that asked, when the store holds it and nothing later.
-        self.when_stored: Callable[[int], None] | None = None
+    state_before: PartitionState
+    applied_before: int
+    term: int = 0  # of its last entry
+    is_changed: bool = False  # the partition's state, or its members
+    operations: list[Operation] = field(default_factory=list)
+    groups: list[Group] = field(default_factory=list)  # whose writers wait here
+    children: list[PartitionState] = field(default_factory=list)
+    strangers: list[PartitionState] = field(default_factory=list)  # who have no replica here
+    absorbed: PartitionState | None = None
+    # Called with the index of the entry that asked, when the store holds it and nothing later.
+    when_stored: Callable[[int], None] | None = None
 
     @property
     def ends_here(self) -> bool:
