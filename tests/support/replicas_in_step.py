@@ -29,8 +29,6 @@ class ReplicasInStep:
     def _connect(self) -> None:
         self._peers = [FramePeer(self._cluster, place) for place in self._cluster.nodes.values()]
         self._used_at = time.monotonic()
-        self._books = dict.fromkeys(self._peers)
-        self._replicas = {peer: {} for peer in self._peers}
 
     def close(self) -> None:
         for peer in self._peers:
@@ -61,20 +59,15 @@ class ReplicasInStep:
             self._connect()
         self._used_at = time.monotonic()
         for peer in self._peers:
-            peer.send(OperationCode.REPORT, self._books[peer])
-        for peer in self._peers:
-            self._take(peer, peer.answer().body)
-        held = [each for replicas in self._replicas.values() for each in replicas.items()]
+            peer.send(OperationCode.REPORT, None)  # Whole: in a delta, figures may be late.
+        held = [
+            (said["descriptor"]["partition_id"], said)
+            for peer in self._peers
+            for said in peer.answer().body["partitions"]
+        ]
         last = {partition_id: said["last"] for partition_id, said in held if said["leads"]}
         return all(
             said["applied"] >= last.get(partition_id, 0)
             and not any(lag["records"] for lag in said.get("index_lags", {}).values())
             for partition_id, said in held
         )
-
-    def _take(self, peer: FramePeer, report) -> None:
-        self._books[peer] = {"book": report["book"]}
-        replicas = self._replicas[peer]
-        replicas.update((said["descriptor"]["partition_id"], said) for said in report["partitions"])
-        for gone in replicas.keys() - set(report.get("held", replicas)):
-            del replicas[gone]

@@ -4,8 +4,8 @@ In: the replicas of the pod, and the version that the caller knows. Out: JSON of
 that have changed since. Called by `node_requests.py`, read by `cluster/view.py`. A pod has
 thousands of replicas. One whose leader, range, members or table have changed is described at once.
 Those of which only figures have changed take turns, so that reports cost the same however many are
-busy. Invariant: a caller that keeps what it was sent, and drops what is no longer held, has the
-whole report as of the last answer.
+busy. A caller that knows no version gets every figure as it is now. Invariant: a caller that keeps
+what it was sent, and drops what is no longer held, has the whole report as of the last answer.
 """
 
 from __future__ import annotations
@@ -78,8 +78,8 @@ class ReplicaReports:
 
         `held` is there where something has gone: the ids of all that is here.
         """
-        self._look()
         is_whole = known is None or known[0] != self._name
+        self._look(at_all_figures=is_whole)
         version = 0 if known is None or is_whole else known[1]
         changed = {
             partition_id: orjson.Fragment(said.written)
@@ -102,7 +102,7 @@ class ReplicaReports:
             if each.state and each.partition_id != SYSTEM_PARTITION
         ]
 
-    def _look(self) -> None:
+    def _look(self, *, at_all_figures: bool) -> None:
         """Find what has changed."""
         version = self._version + 1
         here = {key: each for key, each in self._host.partitions.items() if each.state is not None}
@@ -111,7 +111,8 @@ class ReplicaReports:
             self._version = self._went = version
         for partition_id, hosted in here.items():
             said = self._said.get(partition_id)
-            if said is None or said.facts is None or said.facts != self._facts(hosted):
+            is_news = said is None or said.facts is None or said.facts != self._facts(hosted)
+            if is_news or (at_all_figures and self._has_new_figures(hosted)):
                 self._renew(hosted, version)
         self._renew_figures(here, version)
 
@@ -126,12 +127,13 @@ class ReplicaReports:
                 return
             self._turns = self._turns or deque(here)
             hosted = here.get(self._turns.popleft())
-            if hosted is None:
-                continue
-            figures = self._said[hosted.partition_id].figures
-            if figures is None or figures != self._figures(hosted):
+            if hosted is not None and self._has_new_figures(hosted):
                 self._figures_allowed -= 1
                 self._renew(hosted, version)
+
+    def _has_new_figures(self, hosted: HostedPartition) -> bool:
+        figures = self._said[hosted.partition_id].figures
+        return figures is None or figures != self._figures(hosted)
 
     def _renew(self, hosted: HostedPartition, version: int) -> None:
         said, written = self._said.get(hosted.partition_id), orjson.dumps(self._describe(hosted))

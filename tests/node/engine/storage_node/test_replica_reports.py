@@ -135,6 +135,21 @@ def test_figures_take_turns_and_a_new_leader_does_not_wait(monkeypatch: pytest.M
     virtual_hosts.run(run())
 
 
+def test_a_whole_report_has_every_figure_as_it_is_now(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def run() -> None:
+        async with SmallCluster(settings=QUIETING) as cluster:
+            await cluster.create_table("One")
+            pod = cluster.leader(1)
+            await Reader(cluster, pod.node_id).rested()
+            monkeypatch.setattr(replica_reports, "FIGURES_AT_ONCE", 0)
+            await cluster.execute("PutItem", TableName="One", Item={"pk": {"S": "a"}})
+            newcomer = Reader(cluster, pod.node_id)
+            await newcomer.ask()
+            assert newcomer.replicas[1]["last"] == pod.partitions[1].raft.last_index
+
+    virtual_hosts.run(run())
+
+
 def test_what_has_gone_is_told_and_a_restarted_pod_begins_a_new_series() -> None:
     async def run() -> None:
         async with SmallCluster(settings=QUIETING) as cluster:
