@@ -165,7 +165,10 @@ def twice_the_load(run: Run, kind: Callable[[], Server], where: str) -> Iterator
     case = f"{where}, at twice the greatest rate"
     besides = f"{found.elections} elections, {found.errors} errors"
     yield _of(f"{case}: served ({besides})", "0.9", served.operations_per_second, found.greatest)
-    yield _of(f"{case}: refused of offered", "", refused.operations_per_second, found.offered)
+    yield _of(f"{case}: sent, of what was due", "", found.offered, found.due)
+    yield _of(
+        f"{case}: refused, of what was sent", "", refused.operations_per_second, found.offered
+    )
     waits = refused.percentile_ms(99), served.percentile_ms(50)
     yield _of(f"{case}: p99 of a refusal beside p50 of an answer", "", *waits, "{:,.0f} ms")
     before, filled, after = found.megabytes

@@ -1,7 +1,8 @@
 """What a server does when it is asked twice as much as it can serve. A case of `headline.py`.
 
 Puts of 1 KB. The greatest rate is that of many clients in a closed loop, before and after. Between,
-requests are due at twice that rate whatever the server does, over as many connections as it takes.
+requests are due at twice that rate whatever the server does, over as many connections as it takes,
+up to nearly all that a gateway allows.
 The figures are of the time after the queue has filled.
 """
 
@@ -36,6 +37,7 @@ class Figures:
     """Rates are a second."""
 
     greatest: float
+    due: float
     offered: float  # what was sent: less than was due, if no connection was free
     served: Outcome
     refused: Outcome
@@ -120,6 +122,7 @@ def measure(server: Server, seconds: float) -> Figures:
     served = Outcome(seconds, sorted(full.served), 0, None)
     return Figures(
         statistics.median(rates + closed_loop_rates(server, puts)),
+        rate,
         full.sent / seconds,
         served,
         replace(served, latencies=sorted(full.refused)),

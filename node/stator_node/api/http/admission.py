@@ -4,6 +4,8 @@ Asked by `connection.py` before a request's JSON or signature is looked at, so t
 little. Usually there is room and the request begins at once. While too many have begun in one turn
 of the loop, or are under way, new ones wait by table and operation, and these queues take turns. So
 the loop goes on reading, and storage nodes get no more than they can take between two heartbeats.
+A refusal takes a quarter of a write's time, most of it in system calls. So refusals are paced, or
+clients that try again at once would leave no time to serve.
 
 Invariants: a request that is refused was not begun; one that waits is begun, in its queue's order;
 none is refused while fewer than `WAITING_MIN` wait, however slow the machine; time counts in ticks
@@ -28,12 +30,15 @@ TICK_SECONDS: Final = 0.1
 # With no answer for so long, what is under way waits for an election or a Region, and is no load.
 STALL_TICKS: Final = 4
 WAIT_TICKS: Final = 20  # no more may wait in a queue than it has begun in this time
+REFUSALS_PER_TICK_MIN: Final = 100
+REFUSALS_PER_BEGUN: Final = 0.25  # so they take under a tenth of the time
 
 # Unchecked, and not always the table that the request is for: it only chooses the queue.
 _TABLE: Final = re.compile(rb'"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]{1,255})')
 
 UnderWay = set[object]  # who begins a request keeps it in here until it is answered
 Begin = Callable[[UnderWay], None]
+Refuse = Callable[[], None]
 
 
 class Queue:
@@ -61,6 +66,9 @@ class Admission:
         self._queues: dict[tuple[str, bytes], Queue] = {}
         self._timer: asyncio.TimerHandle | None = None  # None: there are no queues
         self._stalled_ticks = 0  # since one of `_under_way` was answered
+        self._refusals: deque[Refuse] = deque()  # that wait for a later tick
+        self._refusals_allowed = float(REFUSALS_PER_TICK_MIN)
+        self._begun_in_tick = 0
 
     def room(self) -> UnderWay | None:
         """Where a request that begins now is kept. None: it must be given to `enqueue`."""
@@ -72,8 +80,10 @@ class Admission:
             asyncio.get_running_loop().call_soon(self._count_anew)
         return self._under_way
 
-    def enqueue(self, operation: str, body: bytes | bytearray, begin: Begin) -> bool:
-        """Have `begin` called, later. False: never, the request is refused."""
+    def enqueue(
+        self, operation: str, body: bytes | bytearray, begin: Begin, refuse: Refuse
+    ) -> None:
+        """Have one of the two called: `begin` later, or `refuse`, maybe at once."""
         if self._timer is None:
             loop = asyncio.get_running_loop()
             self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
@@ -88,13 +98,19 @@ class Admission:
         is_full = self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
         if own >= queue.waiting_max or (is_full and own * len(self._queues) >= self.waiting):
             self.shed += 1
-            return False
+            self._refusals.append(refuse)
+            self._refuse_some()
+            return
         if is_heavy and own:  # Few and large: rather than hold more, the oldest goes ahead.
             self._begin(queue)
         queue.waiting.append((begin, len(body)))
         self.waiting += 1
         self._waiting_bytes += len(body)
-        return True
+
+    def _refuse_some(self) -> None:
+        while self._refusals and self._refusals_allowed >= 1:
+            self._refusals_allowed -= 1
+            self._refusals.popleft()()
 
     def _count_anew(self) -> None:
         self._begun = 0
@@ -119,7 +135,7 @@ class Admission:
                     del queues[key]
         if ready:
             loop.call_soon(self._turn)
-        elif self.waiting or under_way > UNDER_WAY_MAX // 2:
+        elif self.waiting or self._refusals or under_way > UNDER_WAY_MAX // 2:
             loop.call_later(POLL_SECONDS, self._turn)
         else:
             assert self._timer is not None
@@ -131,6 +147,7 @@ class Admission:
         begin, size = queue.waiting.popleft()
         self.waiting -= 1
         self._waiting_bytes -= size
+        self._begun_in_tick += 1
         queue.begun += 1
         queue.stalled_ticks = 0
         begin(queue.under_way)
@@ -151,3 +168,6 @@ class Admission:
             if queue.ticks == WAIT_TICKS:
                 queue.waiting_max = max(WAITING_MIN, queue.begun)
                 queue.begun = queue.ticks = 0
+        earned, self._begun_in_tick = self._begun_in_tick * REFUSALS_PER_BEGUN, 0
+        self._refusals_allowed = max(REFUSALS_PER_TICK_MIN, earned)
+        self._refuse_some()

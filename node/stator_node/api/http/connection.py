@@ -285,10 +285,15 @@ class HttpConnection(asyncio.Protocol):
             self._begin(method, url, body, under_way)
         elif not (operation := server.reader.operation_in(headers)):  # A probe, or another service.
             self._begin(method, url, body, set())
-        elif server.admission.enqueue(operation, body, partial(self._admitted, method, url, body)):
-            self._busy = True
         else:
-            self._answer(OVERLOADED)
+            self._busy = True
+            begin = partial(self._admitted, method, url, body)
+            server.admission.enqueue(operation, body, begin, self._not_admitted)
+
+    def _not_admitted(self) -> None:
+        self._busy = False
+        self._answer(OVERLOADED)
+        self._work_soon()
 
     def _admitted(self, method: bytes, url: bytes, body: Body, under_way: UnderWay) -> None:
         self._busy = False

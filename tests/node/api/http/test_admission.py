@@ -28,8 +28,8 @@ class Pool:
         body = body or orjson.dumps({"TableName": table})
         if (under_way := self.admission.room()) is not None:
             begin(under_way)
-        elif not self.admission.enqueue("PutItem", body, begin):
-            self.refused.append(request)
+        else:
+            self.admission.enqueue("PutItem", body, begin, partial(self.refused.append, request))
         self.waiting_most = max(self.waiting_most, self.admission.waiting)
 
     async def offer(self, rate, seconds, table="Flood"):
@@ -39,7 +39,7 @@ class Pool:
             await asyncio.sleep(0.1)
 
     async def until_idle(self):
-        while self.admission.waiting or self.under_way:  # noqa: ASYNC110  # virtual time
+        while self.admission.room() is None or self.under_way:  # noqa: ASYNC110  # virtual time
             await asyncio.sleep(0.1)
 
     def _begin(self, request, since, under_way):
@@ -84,6 +84,19 @@ async def test_at_twice_the_load_all_that_can_be_is_served_and_the_rest_refused(
     assert sorted(pool.begun + pool.refused) == [("Flood", number) for number in range(22_000)]
     assert pool.admission.shed == len(pool.refused)
     assert pool.admission.room() is not None
+
+
+@on_pool(rate=8_000)
+async def test_refusals_are_paced_by_what_is_begun_and_none_is_left_out(pool):
+    await pool.offer(40_000, 0.5)
+    refused = len(pool.refused)
+    await pool.offer(12_000, 1)
+
+    assert len(pool.refused) - refused == pytest.approx(2_000, rel=0.15)
+    assert pool.admission.shed > len(pool.refused)
+    await pool.until_idle()
+    assert pool.refused == sorted(pool.refused)
+    assert len(pool.begun) + len(pool.refused) == 32_000
 
 
 @on_pool(rate=100)
