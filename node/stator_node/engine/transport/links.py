@@ -47,7 +47,11 @@ CONNECT_SECONDS = 2.0  # from the first packet to the HELLO of the other side
 RECONNECT_SECONDS_MIN = 0.05
 RECONNECT_SECONDS_MAX = 2.0
 SWEEP_SECONDS = 0.1
-# With so many sweeps without a byte, though a PONG is due with each, a connection is dropped. Later
+# With more links they take turns, so that a pool at rest sends no more PINGs for each process. But
+# none waits for longer than the other side leaves a silent node its identity (`server.py`).
+PINGS_PER_SWEEP = 10
+SWEEPS_PER_PING_MAX = 10
+# With so many sweeps without a byte since a PING, a connection is dropped. That is later
 # than a Raft leader that hears nobody steps down (after 1.1 s): its last messages go by it.
 SILENT_SWEEPS_MAX = 13
 
@@ -85,6 +89,7 @@ class Link:
         self.links = links
         self._attempt = _Attempt(self)
         self._requests: dict[int, tuple[Answered, float]] = {}  # with their deadlines
+        self._unanswered: int | None = None  # sweeps since a PING after which nothing came
         self._woken = asyncio.Event()
         self._task = asyncio.get_running_loop().create_task(self._keep_up())
 
@@ -108,18 +113,24 @@ class Link:
         else:
             answered(*NOT_SENT)
 
-    def sweep(self, now: float) -> None:
+    def sweep(self, now: float, *, pings: bool) -> None:
         """End what has waited past its deadline; look whether the other side still lives."""
-        late = [number for number, (_, deadline) in self._requests.items() if deadline <= now]
-        for number in late:
-            self._settle(number, *LOST)
+        if self._requests:
+            late = [number for number, (_, deadline) in self._requests.items() if deadline <= now]
+            for number in late:
+                self._settle(number, *LOST)
         connection = self._attempt.connection
-        if not self.is_up or connection is None:
+        if not self.is_up or connection is None or not (pings or self._unanswered is not None):
             return
-        if connection.silent_for() > SILENT_SWEEPS_MAX:
+        is_silent = connection.silent_for() > 0
+        if self._unanswered is not None and is_silent:
+            self._unanswered += 1
+        else:
+            self._unanswered = 0 if pings else None
+        if (self._unanswered or 0) > SILENT_SWEEPS_MAX:
             seconds = SILENT_SWEEPS_MAX * SWEEP_SECONDS * self.links.patience
             connection.abort(f"silent for {seconds:g} s")
-        else:
+        elif pings:
             connection.send(Kind.PING, CLOCK.pack(int(now * 1000)))
 
     def close(self) -> None:
@@ -413,11 +424,12 @@ class Links:
                 connection.abort("closed")
 
     async def _sweep(self) -> None:
-        while True:
+        for sweep in itertools.count():
             await asyncio.sleep(SWEEP_SECONDS * self.patience)
-            now = self.clock.monotonic()
-            for link in tuple(self._links.values()):
-                link.sweep(now)
+            now, links = self.clock.monotonic(), tuple(self._links.values())
+            turns = min(-(-len(links) // PINGS_PER_SWEEP), SWEEPS_PER_PING_MAX)
+            for number, link in enumerate(links, sweep):
+                link.sweep(now, pings=number % turns == 0)
 
 
 def _pass_on(answered: Answered, done: Pending[Answer]) -> None:

@@ -42,7 +42,7 @@ logger = logging.getLogger(__name__)
 
 HELLO_SECONDS_MAX = 5.0
 SWEEP_SECONDS = 0.5
-SILENT_SWEEPS_MAX = 20  # peers send a PING every tenth of a second; then a connection is dropped
+SILENT_SWEEPS_MAX = 20  # peers send a PING at least every second; then a connection is dropped
 SILENT_SWEEPS_ALIVE = 2  # one that was silent for longer has no claim to its identity
 
 
