@@ -22,6 +22,7 @@ from stator_node.interfaces import Clock
 logger = logging.getLogger(__name__)
 
 SCRUB_SECONDS = 3_600.0
+GOLDEN_RATIO = 1.618_034  # its multiples' fractions lie evenly between 0 and 1
 FROZEN_SECONDS_MAX = 3.0  # then a merge is given up: clients go before tidiness
 
 
@@ -54,7 +55,9 @@ class Scrubs:
                     logger.error("partition %d on node %s differs", partition_id, node_id)
                     await self._actions.ask(node_id, partition_id, OperationCode.REBUILD, b"{}")
                     self._scrub_at[partition_id] = now
-            if now >= self._scrub_at.setdefault(partition_id, now + self._scrub_seconds):
+            # Not all at once: that would read all that the pool holds.
+            first = now + self._scrub_seconds * (0.5 + partition_id * GOLDEN_RATIO % 1)
+            if now >= self._scrub_at.setdefault(partition_id, first):
                 self._scrub_at[partition_id] = now + self._scrub_seconds
                 leaders = [node_id for node_id, replica in replicas if replica["leads"]]
                 for node_id in leaders:

@@ -13,7 +13,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Callable
+import math
+from collections.abc import Callable, Coroutine
+from functools import partial
 from typing import Any
 
 from stator_core.engine.placement import planner as placement
@@ -21,6 +23,7 @@ from stator_core.engine.placement.types import (
     Action,
     Configuration,
     CreatePartition,
+    Decision,
     DeletePartition,
     InFlight,
     MarkTableActive,
@@ -63,6 +66,8 @@ PLAN_REST_SECONDS_MAX = 2.0
 # While nothing changes and nothing is to do, a large pool's replicas are looked at more seldom.
 IDLE_SECONDS_EACH_REPLICA = 0.002
 IDLE_SECONDS_MAX = 10.0
+# From here on a plan is made in a thread: it may take longer than the supervisor's lease lasts.
+PLAN_IN_THREAD_REPLICAS = 3_000
 
 
 class Supervisor:
@@ -85,7 +90,7 @@ class Supervisor:
         self._configuration = configuration
         self._actions = ClusterActions(view)
         self._in_flight: list[InFlight] = []
-        self._tasks: set[asyncio.Task[bool]] = set()
+        self._tasks: set[asyncio.Task[object]] = set()
         self.reasons: tuple[Reason, ...] = ()
         self._plan_at = 0.0  # not before this
         self._idle_until = 0.0  # unless `_facts` returns something else than `_idle_with`
@@ -143,8 +148,8 @@ class Supervisor:
             return
         self._idle_until, self._idle_with = 0.0, facts
         await self.merges.round()
-        await self.scrubs.round()
         if self._clock.monotonic() >= self._plan_at:
+            await self.scrubs.round()
             self._plan()
 
     def _facts(self) -> tuple[object, ...]:
@@ -156,14 +161,33 @@ class Supervisor:
 
     def _plan(self) -> None:
         """Decide what is next, and begin it. With thousands of partitions this takes its time."""
-        began = self._clock.monotonic()
-        decision = placement.decide(self.specification(), self.observation(), self._clock.now())
+        began, observation = self._clock.monotonic(), self.observation()
+        decide = partial(placement.decide, self.specification(), observation, self._clock.now())
+        if len(observation.replicas) < PLAN_IN_THREAD_REPLICAS:
+            self._follow(decide(), began)
+        else:
+            self._plan_at = self._idle_until = math.inf
+            self._start(self._plan_in_thread(decide, began, observation.next_partition_id))
+
+    async def _plan_in_thread(self, decide: Callable[[], Decision], began: float, id_: int) -> None:
+        """Rounds go on meanwhile. `id_` is the first that the plan gives to a new partition."""
+        decision = None
+        try:
+            decision = await asyncio.get_running_loop().run_in_executor(None, decide)
+        except Exception:
+            logger.exception("a plan of the supervisor failed")
+        has_news, self._plan_at, self._idle_until = self._idle_until != math.inf, 0.0, 0.0
+        if decision is not None and id_ == self._record.next_partition_id:
+            with contextlib.suppress(StoreAway):  # The next round says so.
+                self._follow(decision, began, may_idle=not has_news)
+
+    def _follow(self, decision: Decision, began: float, *, may_idle: bool = True) -> None:
         self.reasons = decision.reasons
         for action in decision.actions:
             self._begin(action)
         ended = self._clock.monotonic()
         self._plan_at = ended + min(PLAN_RESTS * (ended - began), PLAN_REST_SECONDS_MAX)
-        if not (decision.actions or self._in_flight or self.merges.any_frozen):
+        if may_idle and not (decision.actions or self._in_flight or self.merges.any_frozen):
             replicas = sum(len(node.replicas) for node in self._view.nodes.values())
             self._idle_until = ended + min(replicas * IDLE_SECONDS_EACH_REPLICA, IDLE_SECONDS_MAX)
 
@@ -248,7 +272,10 @@ class Supervisor:
             at_once(action)
             return
         self._take_on(action)
-        task = asyncio.get_running_loop().create_task(self._execute(action))
+        self._start(self._execute(action))
+
+    def _start(self, work: Coroutine[Any, Any, object]) -> None:
+        task = asyncio.get_running_loop().create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 

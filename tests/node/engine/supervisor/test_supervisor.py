@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from stator_core.engine.placement.types import CreatePartition, NodeState, SplitPartition
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.supervisor import supervisor
 from stator_node.engine.supervisor.supervisor import Supervisor
@@ -30,6 +31,44 @@ def test_a_new_table_has_a_replica_in_every_zone_and_a_leader_before_it_is_activ
             assert members_of(cluster, 1) == {"n0", "n1", "n2"}
             assert cluster.has_leader()
             assert cluster.view.tables["Music"] == cluster.catalog.tables["Music"]
+
+    virtual_hosts.run(run())
+
+
+def test_rounds_go_on_beside_a_long_plan_which_gives_no_id_twice(monkeypatch) -> None:
+    monkeypatch.setattr(supervisor, "PLAN_IN_THREAD_REPLICAS", 0)
+
+    async def run() -> None:
+        loop, deciding = asyncio.get_running_loop(), asyncio.Event()
+        in_executor = loop.run_in_executor
+
+        async def slowly(decide):
+            decision = decide()
+            if any(isinstance(each, CreatePartition) for each in decision.actions):
+                deciding.set()
+                await asyncio.sleep(3)
+            return decision
+
+        loop.run_in_executor = lambda executor, work, *arguments: (
+            slowly(work)
+            if getattr(work, "func", None) is supervisor.placement.decide
+            else in_executor(executor, work, *arguments)
+        )
+        async with SmallCluster() as cluster:
+            await cluster.create_table("One")
+            deciding.clear()
+            creating = asyncio.create_task(cluster.create_table("Other"))
+            await deciding.wait()
+            await asyncio.sleep(2)
+            assert set(cluster.supervisor.membership.states().values()) == {NodeState.ALIVE}
+            one = cluster.leader(1).partitions[1].state.descriptor
+            split = SplitPartition(1, one.table_identifier, one.epochs, 1 << 63, 2)
+            assert await cluster.supervisor.carry_out(split)
+            await creating
+
+            held = cluster.pods[0].partitions
+            names = {number: each.state.table.name for number, each in held.items()}
+            assert names == {1: "One", 2: "One", 3: "Other"}
 
     virtual_hosts.run(run())
 
