@@ -184,20 +184,17 @@ class LeaderHints:
     def leader_of(self, partition_id: int) -> LeaderHint | None:
         return self.by_partition.get(partition_id)
 
-    def updated(self, hint: LeaderHint) -> LeaderHints:
-        """With the hint, if its term is later than what is known."""
+    def note(self, hint: LeaderHint) -> None:
+        """Keep the hint, if its term is later than what is known."""
         known = self.by_partition.get(hint.partition_id)
-        if known is not None and (known.term, known.node_id) >= (hint.term, hint.node_id):
-            return self
-        return LeaderHints({**self.by_partition, hint.partition_id: hint})
+        if known is None or (known.term, known.node_id) < (hint.term, hint.node_id):
+            self.by_partition[hint.partition_id] = hint
 
-    def without(self, hint: LeaderHint) -> LeaderHints:
-        """Forget a hint that turned out wrong, unless a later one has taken its place."""
-        if self.by_partition.get(hint.partition_id) != hint:
-            return self
-        rest = dict(self.by_partition)
-        del rest[hint.partition_id]
-        return LeaderHints(rest)
+    def forget(self, partition_id: int, node_id: str) -> None:
+        """This node turned out not to lead. A hint at another has come since, and stays."""
+        known = self.by_partition.get(partition_id)
+        if known is not None and known.node_id == node_id:
+            del self.by_partition[partition_id]
 
 
 # ------------------------------------------------------------------------------------------ reports
@@ -222,22 +219,19 @@ def from_reports(
     believed only where no led partition claims the hash: it may be a leftover that nobody has told
     of its end, or it may be electing.
     """
-    hints: dict[int, LeaderHint] = {}
+    hints = LeaderHints()
     by_table: dict[int, list[PartitionReport]] = {}
     for report in reports:
         by_table.setdefault(report.descriptor.table_identifier, []).append(report)
         if report.is_leader:
-            partition_id = report.descriptor.partition_id
-            known = hints.get(partition_id)
-            if known is None or (known.term, known.node_id) < (report.term, report.node_id):
-                hints[partition_id] = LeaderHint(partition_id, report.node_id, report.term)
+            hints.note(LeaderHint(report.descriptor.partition_id, report.node_id, report.term))
     maps = {
         identifier: PartitionMap(
             identifier, tuple(each for part in _overlapping(of_table) for each in _segments(part))
         )
         for identifier, of_table in by_table.items()
     }
-    return maps, LeaderHints(hints)
+    return maps, hints
 
 
 def _overlapping(reports: list[PartitionReport]) -> Iterator[list[PartitionReport]]:
@@ -256,7 +250,7 @@ def _overlapping(reports: list[PartitionReport]) -> Iterator[list[PartitionRepor
 def _segments(reports: list[PartitionReport]) -> tuple[Segment, ...]:
     """What `from_reports` makes of reports of one table."""
     first = reports[0].descriptor
-    if all(each.descriptor == first for each in reports[1:]):
+    if all(each.descriptor is first or each.descriptor == first for each in reports[1:]):
         return (Segment(first.range.start, first.range.end, first),)
     led = unled = PartitionMap(first.table_identifier)
     for report in reports:

@@ -7,6 +7,7 @@ a replica that rests is not sent again. Called by `view.py`, `supervisor.py` and
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -108,18 +109,22 @@ def replicas_in(report: Members) -> list[Members]:
 
 
 def parse_replica(
-    node_id: str, said: Members, started_at: float, before: ReportedReplica | None = None
+    node_id: str, said: Members, started_at: float, others: Sequence[ReportedReplica] = ()
 ) -> ReportedReplica:
-    """A replica of a node's report. What is as it was `before` is not read again.
+    """A replica of a node's report. It shares descriptor and table with `others` that have them.
 
     Raises ValueError, KeyError, TypeError for what is none.
     """
-    if before is not None and before.said["descriptor"] == said["descriptor"]:
-        descriptor = before.descriptor
+    for other in others:
+        if other.said["descriptor"] == said["descriptor"]:
+            descriptor, said["descriptor"] = other.descriptor, other.said["descriptor"]
+            break
     else:
         descriptor = partition_descriptor.from_json(said["descriptor"])
-    if before is not None and before.said["table"] == said["table"]:
-        described = before.table
+    for other in others:
+        if other.said["table"] == said["table"]:
+            described, said["table"] = other.table, other.said["table"]
+            break
     else:
         described = table.from_json(said["table"])
     return ReportedReplica(node_id, said, descriptor, described, started_at)

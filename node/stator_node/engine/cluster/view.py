@@ -14,6 +14,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Any
 
 import orjson
@@ -31,14 +32,17 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.reports import ReportedReplica, parse_replica, replicas_in
 from stator_node.engine.transport.frame_format import Hello, Status
-from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.interfaces import Clock
-from stator_node.pending import wait
+from stator_node.pending import Pending, wait
 
 logger = logging.getLogger(__name__)
 
 POLL_SECONDS = 0.25
 REPORT_SECONDS_MAX = 1.0
+WHOLE_REPORT_SECONDS = 0.1  # for each pod
+REPORTS_PER_SECOND = 40  # of a pool at rest to a gateway: with more pods they hold their reports
+HELD_SECONDS_MAX = 3.0
 REPORT_AGE_SECONDS_MAX = 5.0  # an older report says nothing of who leads
 # Before it serves, a gateway waits for the pods that it has found, but not for one that is silent.
 FIRST_REPORTS_SECONDS = 3.0
@@ -76,6 +80,7 @@ class NodeView:
     replicas: dict[int, ReportedReplica] = field(default_factory=dict)  # by partition
     book: list[Any] | None = None  # how much of its reports has been read
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
+    holds_report: bool = False  # it was asked for one, and answers when it has news
 
 
 class ClusterView:
@@ -95,6 +100,7 @@ class ClusterView:
         self._clock = clock
         self._zone = zone
         self._by_table: dict[int, dict[tuple[str, int], ReportedReplica]] = {}
+        self._by_partition: dict[int, ReportedReplica] = {}  # the one that was reported last
         self._changed: set[int] = set()  # identifiers of tables that have changed
         self._believed: set[str] = set()  # the nodes that reported a moment ago
         self._combined_at: dict[str, float] = {}  # since when `tables` has what a node holds
@@ -216,14 +222,11 @@ class ClusterView:
         known = self.maps.get(identifier) or PartitionMap(identifier)
         self.maps[identifier] = known.updated(descriptor)
         if leader is not None:
-            hint = LeaderHint(descriptor.partition_id, leader, term)
-            self.hints = self.hints.updated(hint)
+            self.hints.note(LeaderHint(descriptor.partition_id, leader, term))
 
     def forget_leader(self, partition_id: int, node_id: str) -> None:
         """This node was said to lead, and cannot be asked."""
-        hint = self.hints.leader_of(partition_id)
-        if hint is not None and hint.node_id == node_id:
-            self.hints = self.hints.without(hint)
+        self.hints.forget(partition_id, node_id)
 
     def statistics(self, table: Table) -> TableStatistics:
         """What the table's partitions have counted."""
@@ -275,10 +278,14 @@ class ClusterView:
             raise ServiceUnavailable(NOT_INFORMED)
 
     def _is_informed(self) -> bool:
-        heard = [node for node in self.nodes.values() if node.node_id in self._combined_at]
-        zones = {key: each["zone"] for node in heard for key, each in node.members.items()}
-        zones |= {node.node_id: node.zone for node in self.nodes.values()}
-        unheard = {zone for node_id, zone in zones.items() if node_id not in self._combined_at}
+        nodes = self.nodes
+        heard = [node for node in nodes.values() if node.node_id in self._combined_at]
+        unheard = {node.zone for node in nodes.values() if node.node_id not in self._combined_at}
+        unheard |= {
+            node.members[node_id]["zone"]
+            for node in heard
+            for node_id in node.members.keys() - nodes.keys()
+        }
         whole = [node for node in heard if node.zone not in unheard]
         if len({node.zone for node in whole}) > 1:
             return True
@@ -303,7 +310,14 @@ class ClusterView:
     async def run(self) -> None:
         """Ask every pod for its report, again and again."""
         while True:
-            await self.poll()
+            seconds = min(len(self.nodes) / REPORTS_PER_SECOND - POLL_SECONDS, HELD_SECONDS_MAX)
+            if seconds > 0 and self._is_informed():
+                self._combine()
+                for node in self.nodes.values():
+                    if not node.holds_report:
+                        self._ask_to_hold(node, seconds)
+            else:
+                await self.poll()
             await asyncio.sleep(POLL_SECONDS)
 
     async def poll(self, *, eagerly: bool = False) -> None:
@@ -314,6 +328,7 @@ class ClusterView:
         async def ask(node: NodeView) -> None:
             await self._ask(node, with_members=not is_informed)
             if eagerly or not is_informed:
+                await asyncio.sleep(0)  # Answers that came together are combined once.
                 self._combine()
 
         await asyncio.gather(*map(ask, tuple(self.nodes.values())))
@@ -330,13 +345,32 @@ class ClusterView:
 
     async def _ask(self, node: NodeView, *, with_members: bool) -> None:
         """`with_members`: one that is waited for may have been given up since the first report."""
-        book, more = node.book, {"members": True} if with_members else {}
-        asked = b"" if book is None else orjson.dumps({"book": book, **more})
-        answer = await wait(
-            self.links.request(node.node_id, 0, OperationCode.REPORT, 0, asked, REPORT_SECONDS_MAX)
-        )
-        # Two polls may be under way. A delta since an outdated version is incomplete.
-        if answer.status is Status.RESULT and node.book == book:
+        book = node.book
+        answer = await wait(self._request(node, {"members": True} if with_members else {}))
+        self._take_answer(node, book, answer)
+
+    def _ask_to_hold(self, node: NodeView, seconds: float) -> None:
+        """A pod of a release answers at once."""
+        book, node.holds_report = node.book, True
+
+        def answered(pending: Pending[Answer]) -> None:
+            node.holds_report = False
+            self._take_answer(node, book, pending.result())
+
+        self._request(node, {"hold": seconds}).listen(answered)
+
+    def _request(self, node: NodeView, more: dict[str, Any]) -> Pending[Answer]:
+        if node.book is None:  # All pods' whole reports may be read at once.
+            asked, seconds = b"", max(REPORT_SECONDS_MAX, len(self.nodes) * WHOLE_REPORT_SECONDS)
+        else:
+            asked = orjson.dumps({"book": node.book, **more})
+            seconds = REPORT_SECONDS_MAX + more.get("hold", 0)
+        return self.links.request(node.node_id, 0, OperationCode.REPORT, 0, asked, seconds)
+
+    def _take_answer(self, node: NodeView, book: list[Any] | None, answer: Answer) -> None:
+        # Two requests may be under way. A delta since an outdated version is incomplete.
+        is_current = node.book == book and self.nodes.get(node.node_id) is node
+        if answer.status is Status.RESULT and is_current:
             self._take(node, orjson.loads(answer.body))
 
     def _take(self, node: NodeView, report: dict[str, Any]) -> None:
@@ -349,8 +383,7 @@ class ClusterView:
         self.epoch = max(self.epoch, report.get(SUPERVISORS, {}).get("epoch", 0))
         for said in replicas_in(report):
             try:
-                before = node.replicas.get(said["descriptor"]["partition_id"])
-                replica = parse_replica(node.node_id, said, started_at, before)
+                replica = parse_replica(node.node_id, said, started_at, self._like(node, said))
             except (ValueError, KeyError, TypeError) as error:
                 logger.error("node %s reports what cannot be read: %r", node.node_id, error)
                 continue
@@ -362,6 +395,14 @@ class ClusterView:
         node.report = report
         node.book = report.get("book")
 
+    def _like(self, node: NodeView, said: dict[str, Any]) -> list[ReportedReplica]:
+        """This replica as it was before, another of its partition, and one of its table."""
+        descriptor = said["descriptor"]
+        partition_id = descriptor["partition_id"]
+        of_table = self._by_table.get(descriptor["table_identifier"], {}).values()
+        found = node.replicas.get(partition_id), self._by_partition.get(partition_id)
+        return [*filter(None, found), *islice(reversed(of_table), 1)]
+
     def _keep(self, node: NodeView, replica: ReportedReplica) -> None:
         partition_id = replica.descriptor.partition_id
         known = node.replicas.get(partition_id)
@@ -370,19 +411,19 @@ class ClusterView:
         is_news = known is None or not replica.routes_like(known)
         if known is not None and is_news:
             self._drop(node, partition_id)
-        node.replicas[partition_id] = replica
+        node.replicas[partition_id] = self._by_partition[partition_id] = replica
         identifier = replica.descriptor.table_identifier
         of_table = self._by_table.setdefault(identifier, {})
         of_table[node.node_id, partition_id] = replica
         if replica.said["leads"]:  # At once: the poll may still wait for the silent old leader.
-            hint = LeaderHint(partition_id, node.node_id, replica.said["term"])
-            self.hints = self.hints.updated(hint)
+            self.hints.note(LeaderHint(partition_id, node.node_id, replica.said["term"]))
         if is_news:
             self._changed.add(identifier)
 
     def _drop(self, node: NodeView, partition_id: int) -> None:
         identifier = node.replicas.pop(partition_id).descriptor.table_identifier
         del self._by_table[identifier][node.node_id, partition_id]
+        self._by_partition.pop(partition_id, None)
         self._changed.add(identifier)
 
     def _combine(self) -> None:
@@ -420,23 +461,25 @@ class ClusterView:
         if not replicas:
             self._by_table.pop(identifier, None)
             return
+        leaders = [each for each in replicas if self.leads(each)]
+        led = {id(each.descriptor) for each in leaders}  # A follower that shares one adds nothing.
         reports = [
             PartitionReport(each.node_id, each.descriptor, self.leads(each), each.said["term"])
-            for each in replicas
+            for each in (*leaders, *(it for it in replicas if id(it.descriptor) not in led))
         ]
         maps, hints = partition_map.from_reports(reports)
         self.maps.update(maps)
         for hint in hints.by_partition.values():
-            self.hints = self.hints.updated(hint)
+            self.hints.note(hint)
         if identifier == SYSTEM_IDENTIFIER:
             return  # It is no table, and has no feed.
         # A partition of an index: its table's own know the table better.
         own = [each for each in replicas if each.table.identifier == identifier]
         feeds = self._feeds[identifier] = {}
         for each in own:
-            feed = FeedView(each.said.get("applied", 0), each.descriptor, each.table, each.shards)
-            other = feeds.get(each.descriptor.partition_id)
-            if other is None or feed.applied > other.applied:
+            applied, other = each.said.get("applied", 0), feeds.get(each.descriptor.partition_id)
+            if other is None or applied > other.applied:
+                feed = FeedView(applied, each.descriptor, each.table, each.shards)
                 feeds[each.descriptor.partition_id] = feed
         # The name of one that was deleted may be another's by now.
         named = [each for each in own if each.table.status != DELETED]

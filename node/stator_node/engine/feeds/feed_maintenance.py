@@ -36,6 +36,7 @@ class FeedMaintenance:
         self._partitions = partitions
         self._clock = clock
         self._proposed: dict[int, tuple[int, int]] = {}  # by partition: term, index
+        self._empty_at: dict[int, int] = {}  # by partition: the applied index
 
     async def run(self) -> None:
         """Look, forever."""
@@ -59,9 +60,18 @@ class FeedMaintenance:
         if feed_retention.is_roll_due(state, now):
             self._propose(hosted, EntryKind.ROLL, b"{}")
         until = feed_retention.trimmable_until(state, now)
-        oldest = partial(oldest_change, hosted)
+        oldest = partial(self._oldest, hosted)
         if feed_retention.is_trim_due(state.shards, state.trimmed, until, oldest):
             self._propose(hosted, EntryKind.TRIM, partition_changes.trim_body(until))
+
+    def _oldest(self, hosted: HostedPartition) -> int | None:
+        """A feed that was empty is not read again before anything is applied."""
+        applied = hosted.log.applied
+        if self._empty_at.get(hosted.partition_id) == applied:
+            return None
+        if (found := oldest_change(hosted)) is None:
+            self._empty_at[hosted.partition_id] = applied
+        return found
 
     def _propose(self, hosted: HostedPartition, kind: EntryKind, body: bytes) -> None:
         index = hosted.propose_change(kind, body)

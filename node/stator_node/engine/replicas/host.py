@@ -103,6 +103,7 @@ class PartitionHost:
         # Partitions for which time may matter: the others are quiet, and every turn of work that
         # could change that puts them back. An idle pod may have thousands.
         self._timed: set[int] = set()
+        self._gone_quiet: set[int] = set()  # since `take_active`
         self._scheduled = False
         self._peer_nodes: dict[tuple[int, int], str] = {}  # (partition, replica): node
         self._state_asking = SnapshotRequests(links, self._peer_nodes)
@@ -123,6 +124,11 @@ class PartitionHost:
     def timed(self) -> int:
         """How many partitions are looked at whenever some time has passed."""
         return len(self._timed)
+
+    def take_active(self) -> set[int]:
+        """The partitions that have done any work since the last call."""
+        active, self._gone_quiet = self._timed | self._gone_quiet, set()
+        return active
 
     def start(self) -> None:
         """Take up the replicas that the disk holds. Raises log_format.LogDamaged."""
@@ -385,6 +391,7 @@ class PartitionHost:
             self.guard(hosted, hosted.tick)
         elif deadline is None and held_since is None:
             self._timed.discard(hosted.partition_id)
+            self._gone_quiet.add(hosted.partition_id)
 
     def _press(self, hosted: HostedPartition, held: int) -> None:
         """A merge waits for its right side, since so many milliseconds."""

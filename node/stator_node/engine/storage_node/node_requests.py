@@ -27,6 +27,7 @@ from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.snapshot_transfer import ChunkRefused
 from stator_node.engine.storage_node.control_requests import OK, Handler
 from stator_node.engine.storage_node.epoch_requests import EpochRequests
+from stator_node.engine.storage_node.held_reports import HeldReports
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.storage_node.partition_requests import PartitionRequests, redirect
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
@@ -53,6 +54,7 @@ class NodeRequests:
         expiries: ClusterExpiries,
     ) -> None:
         self._reports = ReplicaReports(host, loads, items.read_positions, feeder, expiries)
+        self._held_reports = HeldReports(host, self._reports)
         self._members = members
         self._host = host
         self._items = items
@@ -123,10 +125,19 @@ class NodeRequests:
     def _report(self, request: Request) -> None:
         """What the asker has not received yet, for supervisors, gateways and status pages."""
         known = known_version(request.body)
-        news = self._pod() | self._reports.since(known)
-        if known is None or orjson.loads(request.body).get("members"):
-            news["members"] = self._members.known  # for who starts, and must know whom to ask
-        request.answer(Status.RESULT, orjson.dumps(news))
+        asked = {} if known is None else orjson.loads(request.body)
+
+        def answer() -> None:
+            news = self._pod() | self._reports.since(known)
+            if known is None or asked.get("members"):
+                news["members"] = self._members.known  # for who starts, and must know whom to ask
+            request.answer(Status.RESULT, orjson.dumps(news))
+
+        if known is not None and isinstance(seconds := asked.get("hold"), int | float):
+            self._held_reports.hold(known, seconds, answer)
+        else:
+            self._reports.look(known)
+            answer()
 
     def report(self) -> dict[str, Any]:
         """What this pod holds, for its own metrics."""

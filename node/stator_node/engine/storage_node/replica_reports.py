@@ -30,11 +30,14 @@ from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 
 Members = dict[str, Any]
+Version = tuple[str, int]  # the name of a series of reports, and a number in it
 # So often, at most, is looked how those do that follow a partition which itself rests.
 CONSUMERS_MILLISECONDS = 1_000
 FIGURES_PER_SECOND = 40  # replicas that are described anew for their figures alone
 FIGURES_AT_ONCE = 20
-LOOKS_AT_ONCE = 100  # replicas of which it is looked whether their figures have changed
+# Of more replicas only the active ones are looked at each time. The others take turns, so many.
+LOOKS_AT_ONCE = 100
+TURN_MILLISECONDS = 250
 # With so many more entries applied a replica does not wait for its turn: copies are judged by that.
 ENTRIES_UNREPORTED_MAX = 250
 
@@ -68,18 +71,30 @@ class ReplicaReports:
         self._name = secrets.token_hex(8)
         self._version = 0
         self._went = 0  # the version in which a replica went away last
+        self._news = 0  # and the last in which more than figures changed
         self._said: dict[int, ReportEntry] = {}
         self._turns: deque[int] = deque()  # whose figures are looked at next
         self._figures_allowed = float(FIGURES_AT_ONCE)
-        self._looked_at = host.now()
+        self._looked_at = self._turn_at = host.now()
 
-    def since(self, known: tuple[str, int] | None) -> Members:
-        """The members of a report that have changed since a version.
+    def look(self, known: Version | None) -> None:
+        """Find what has changed, for a caller that knows this version."""
+        self._look(at_all_figures=known is None or known[0] != self._name)
+
+    def look_unless_within(self, seconds: float) -> None:
+        if self._host.now() - self._looked_at >= seconds * 1000:
+            self._look(at_all_figures=False)
+
+    def has_news(self, known: Version) -> bool:
+        """Whether a look has found more than figures changed since that version."""
+        return known[0] != self._name or known[1] < self._news
+
+    def since(self, known: Version | None) -> Members:
+        """The members of a report that have changed between a version and the last look.
 
         `held` is there where something has gone: the ids of all that is here.
         """
         is_whole = known is None or known[0] != self._name
-        self._look(at_all_figures=is_whole)
         version = 0 if known is None or is_whole else known[1]
         changed = {
             partition_id: orjson.Fragment(said.written)
@@ -103,37 +118,41 @@ class ReplicaReports:
         ]
 
     def _look(self, *, at_all_figures: bool) -> None:
-        """Find what has changed."""
-        version = self._version + 1
-        here = {key: each for key, each in self._host.partitions.items() if each.state is not None}
-        for partition_id in self._said.keys() - here.keys():
-            del self._said[partition_id]
-            self._version = self._went = version
-        for partition_id, hosted in here.items():
-            said = self._said.get(partition_id)
-            is_news = said is None or said.facts is None or said.facts != self._facts(hosted)
-            if is_news or (at_all_figures and self._has_new_figures(hosted)):
-                self._renew(hosted, version)
-        self._renew_figures(here, version)
-
-    def _renew_figures(self, here: dict[int, HostedPartition], version: int) -> None:
-        """Of as many replicas as the time since the last look allows."""
-        now = self._host.now()
-        earned = (now - self._looked_at) * FIGURES_PER_SECOND / 1000
-        self._figures_allowed = min(FIGURES_AT_ONCE, self._figures_allowed + earned)
+        version, partitions = self._version + 1, self._host.partitions
+        now, looked_at = self._host.now(), self._host.take_active()
+        is_small = len(partitions) <= LOOKS_AT_ONCE
+        if is_small or at_all_figures:
+            looked_at.update(partitions)
+        for partition_id in looked_at | (self._said.keys() - partitions.keys()):
+            self._look_at(partition_id, version, at_figures=at_all_figures)
+        if is_small or now - self._turn_at >= TURN_MILLISECONDS:
+            self._take_turns(version, now)
         self._looked_at = now
-        for _ in range(min(len(here), LOOKS_AT_ONCE)):
+
+    def _take_turns(self, version: int, now: int) -> None:
+        """Renew the figures of as many replicas as the time since the last turn allows."""
+        earned = (now - self._turn_at) * FIGURES_PER_SECOND / 1000
+        self._figures_allowed = min(FIGURES_AT_ONCE, self._figures_allowed + earned)
+        self._turn_at, partitions = now, self._host.partitions
+        for _ in range(min(len(partitions), LOOKS_AT_ONCE)):
             if self._figures_allowed < 1:
                 return
-            self._turns = self._turns or deque(here)
-            hosted = here.get(self._turns.popleft())
-            if hosted is not None and self._has_new_figures(hosted):
-                self._figures_allowed -= 1
-                self._renew(hosted, version)
+            self._turns = self._turns or deque(partitions)
+            self._figures_allowed -= self._look_at(self._turns.popleft(), version, at_figures=True)
 
-    def _has_new_figures(self, hosted: HostedPartition) -> bool:
-        figures = self._said[hosted.partition_id].figures
-        return figures is None or figures != self._figures(hosted)
+    def _look_at(self, partition_id: int, version: int, *, at_figures: bool) -> bool:
+        """True: it was described anew for its figures alone."""
+        hosted, said = self._host.partitions.get(partition_id), self._said.get(partition_id)
+        if hosted is None or hosted.state is None:
+            if self._said.pop(partition_id, None) is not None:
+                self._version = self._went = self._news = version
+        elif said is None or said.facts is None or said.facts != self._facts(hosted):
+            self._renew(hosted, version)
+            self._news = self._version
+        elif at_figures and (said.figures is None or said.figures != self._figures(hosted)):
+            self._renew(hosted, version)
+            return True
+        return False
 
     def _renew(self, hosted: HostedPartition, version: int) -> None:
         said, written = self._said.get(hosted.partition_id), orjson.dumps(self._describe(hosted))
@@ -218,7 +237,7 @@ class ReplicaReports:
         return members
 
 
-def known_version(asked: bytes) -> tuple[str, int] | None:
+def known_version(asked: bytes) -> Version | None:
     """The report series and version that a request knows, or None. Raises ValueError."""
     members = orjson.loads(asked) if asked else None
     if members is None:

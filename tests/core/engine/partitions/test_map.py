@@ -177,16 +177,22 @@ def test_bytes_that_are_no_map_are_refused(broken: object) -> None:
 def test_a_leader_hint_gives_way_to_a_later_term_only() -> None:
     early, late = LeaderHint(7, "n1", 3), LeaderHint(7, "n2", 4)
 
-    assert LeaderHints().updated(early).updated(late) == LeaderHints().updated(late).updated(early)
-    assert LeaderHints().updated(late).leader_of(7) == late
-    assert LeaderHints().leader_of(7) is None
+    for order in ((early, late), (late, early)):
+        hints = LeaderHints()
+        assert hints.leader_of(7) is None
+        for hint in order:
+            hints.note(hint)
+        assert hints.leader_of(7) == late
 
 
 def test_a_wrong_hint_is_forgotten_unless_a_later_one_took_its_place() -> None:
-    early, late = LeaderHint(7, "n1", 3), LeaderHint(7, "n2", 4)
+    hints, late = LeaderHints(), LeaderHint(7, "n2", 4)
+    hints.note(late)
 
-    assert LeaderHints().updated(early).without(early).leader_of(7) is None
-    assert LeaderHints().updated(late).without(early).leader_of(7) == late
+    hints.forget(7, "n1")
+    assert hints.leader_of(7) == late
+    hints.forget(7, "n2")
+    assert hints.leader_of(7) is None
 
 
 def test_the_nodes_own_reports_rebuild_the_map_and_its_leaders() -> None:

@@ -28,9 +28,9 @@ class Reader:
         self.book: list[Any] | None = None
         self.replicas: dict[int, dict[str, Any]] = {}
 
-    async def ask(self) -> list[int]:
+    async def ask(self, **more: Any) -> list[int]:
         """The ids of the partitions of which there was news."""
-        body = None if self.book is None else {"book": self.book}
+        body = None if self.book is None else {"book": self.book, **more}
         answer = await self._cluster.ask(self._node_id, 0, OperationCode.REPORT, body)
         report = orjson.loads(answer.body)
         news = {each["descriptor"]["partition_id"]: each for each in report["partitions"]}
@@ -146,6 +146,30 @@ def test_a_whole_report_has_every_figure_as_it_is_now(monkeypatch: pytest.Monkey
             newcomer = Reader(cluster, pod.node_id)
             await newcomer.ask()
             assert newcomer.replicas[1]["last"] == pod.partitions[1].raft.last_index
+
+    virtual_hosts.run(run())
+
+
+def test_a_held_report_comes_with_news_or_else_in_its_time() -> None:
+    async def run() -> None:
+        async with SmallCluster(settings=QUIETING) as cluster:
+            await cluster.create_table("One")
+            cluster.supervising.cancel()
+            pod, time = cluster.leader(1), asyncio.get_running_loop().time
+            reader = Reader(cluster, pod.node_id)
+            await reader.rested()
+
+            began, held = time(), asyncio.create_task(reader.ask(hold=1.5))
+            await cluster.execute("PutItem", TableName="One", Item={"pk": {"S": "a"}})
+            assert await held == [1]  # Figures are no news, but come with it.
+            assert 1.5 <= time() - began < 1.7
+
+            began, held = time(), asyncio.create_task(reader.ask(hold=1.5))
+            await asyncio.sleep(0.3)
+            pod.partitions[1].hand_over(lambda _: True)
+            assert await held == [1]
+            assert time() - began < 0.7
+            assert not reader.replicas[1]["leads"]
 
     virtual_hosts.run(run())
 
