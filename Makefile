@@ -123,7 +123,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline peers cluster transactions feeds backups regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline large-pool peers cluster transactions feeds backups regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -134,6 +134,9 @@ bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, pee
 
 bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter and printed only
 	$(BIN)/python benchmarks/headline.py --quick
+
+bench-large-pool: setup ## 100 storage pods with 20,000 partitions, by simulation; 12 GB of memory
+	PYTHONPATH=tests:benchmarks $(BIN)/python -m simulation.measure
 
 bench-peers: setup peers ## one process beside Dynoxide and dynalite
 	$(BIN)/python benchmarks/run.py

@@ -7,7 +7,6 @@ from random import Random
 
 from stator_core.engine.placement.types import Configuration
 from stator_core.features.capacity.strict.rules import EASY, STRICT
-from stator_node.clock import SystemClock
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
@@ -75,8 +74,8 @@ def cluster_control(
     """`clock` is that of tables, which tests may move. Raises as `control_role`, and TlsRefused."""
     store, is_pod = leadership.store, isinstance(settings, SupervisorSettings)
     catalog, hello = Catalog(store), replace(view.links.hello, epoch=leadership.epoch)
-    supervisor = Supervisor(leadership, catalog, view, SystemClock(), configuration)
-    partition_calls = PartitionCalls(view, SystemClock(), Random().random)
+    supervisor = Supervisor(leadership, catalog, view, view.links.clock, configuration)
+    partition_calls = PartitionCalls(view, view.links.clock, Random().random)
     if not is_pod:
         trace_partition_calls(settings.telemetry, partition_calls)  # Its gateway uses them too.
     data = ClusterData(view, partition_calls, supervisor, lambda: server.senders())

@@ -14,36 +14,10 @@ from stator_node.engine.storage_node import replica_reports
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
+from support.report_reader import Reader
 from support.small_cluster import FAST, SmallCluster
 
 QUIETING = replace(FAST, quiesce_after=200)
-
-
-class Reader:
-    """One who asks a pod again and again, and keeps what he hears."""
-
-    def __init__(self, cluster: SmallCluster, node_id: str) -> None:
-        self._cluster = cluster
-        self._node_id = node_id
-        self.book: list[Any] | None = None
-        self.replicas: dict[int, dict[str, Any]] = {}
-
-    async def ask(self, **more: Any) -> list[int]:
-        """The ids of the partitions of which there was news."""
-        body = None if self.book is None else {"book": self.book, **more}
-        answer = await self._cluster.ask(self._node_id, 0, OperationCode.REPORT, body)
-        report = orjson.loads(answer.body)
-        news = {each["descriptor"]["partition_id"]: each for each in report["partitions"]}
-        held = report.get("held", self.replicas.keys() | news.keys())
-        kept = {key: each for key, each in self.replicas.items() if key in held}
-        self.replicas = kept | news
-        self.book = report["book"]
-        return sorted(news)
-
-    async def rested(self) -> None:
-        """Ask until nothing is news any more."""
-        while await self.ask():  # noqa: ASYNC110  # Nobody tells.
-            await asyncio.sleep(0.05)
 
 
 def pod_of(cluster: SmallCluster, node_id: str) -> Any:
@@ -150,26 +124,21 @@ def test_a_whole_report_has_every_figure_as_it_is_now(monkeypatch: pytest.Monkey
     virtual_hosts.run(run())
 
 
-def test_a_held_report_comes_with_news_or_else_in_its_time() -> None:
+def test_a_pod_with_many_replicas_looks_at_once_at_those_that_did_work(monkeypatch) -> None:
+    monkeypatch.setattr(replica_reports, "LOOKS_AT_ONCE", 0)
+
     async def run() -> None:
         async with SmallCluster(settings=QUIETING) as cluster:
             await cluster.create_table("One")
             cluster.supervising.cancel()
-            pod, time = cluster.leader(1), asyncio.get_running_loop().time
-            reader = Reader(cluster, pod.node_id)
+            pod = cluster.leader(1)
+            reader, raft = Reader(cluster, pod.node_id), pod.partitions[1].raft
             await reader.rested()
-
-            began, held = time(), asyncio.create_task(reader.ask(hold=1.5))
-            await cluster.execute("PutItem", TableName="One", Item={"pk": {"S": "a"}})
-            assert await held == [1]  # Figures are no news, but come with it.
-            assert 1.5 <= time() - began < 1.7
-
-            began, held = time(), asyncio.create_task(reader.ask(hold=1.5))
-            await asyncio.sleep(0.3)
             pod.partitions[1].hand_over(lambda _: True)
-            assert await held == [1]
-            assert time() - began < 0.7
-            assert not reader.replicas[1]["leads"]
+            await cluster.until(lambda: raft.quiesced and not raft.leads)
+            await asyncio.sleep(1)
+            assert await reader.ask() == [1]
+            assert reader.replicas[1]["leader"] == cluster.leader(1).node_id
 
     virtual_hosts.run(run())
 

@@ -1,0 +1,71 @@
+"""What a large pool costs, and a tenth of it, by simulation: `make bench-large-pool`.
+
+For each storage pod there are 0.3 gateways, 25 tables and 200 partitions. Python's collector is
+off, since all simulated processes share one heap.
+"""
+
+from __future__ import annotations
+
+import argparse
+import gc
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
+
+from performance_page import Section, table
+from simulation.large_pool import LargePool, Size
+
+PODS = (10, 100)
+REST_SECONDS = 25.0  # two plans of the supervisor, and more
+
+
+def resident_megabytes() -> float:
+    return int(Path("/proc/self/statm").read_text().split()[1]) * 4_096 / 1e6
+
+
+def measure(size: Size, rest_seconds: float) -> dict[str, str]:
+    gc.disable()
+    pool = LargePool(size)
+    pool.start()
+    pool.world.is_timed = True
+    rest, before = pool.rest(rest_seconds), resident_megabytes()
+    serves_after, of_gateway = pool.add_gateway(), resident_megabytes() - before
+    led_after, known_after = pool.lose_zone()
+    return {
+        "storage pods, gateways": f"{size.pods}, {size.gateways}",
+        "tables, partitions": f"{size.tables:,}, {size.tables * size.partitions_each:,}",
+        "at rest, the supervisor's part of a core (aim: 50%)": f"{rest.cores['s']:.1%}",
+        "the busiest gateway's (5%)": f"{rest.cores['g']:.1%}",
+        "the busiest storage pod's (10%)": f"{rest.cores['n']:.1%}",
+        "cores of all together": f"{rest.all_cores:.2f}",
+        "messages a second of all together": f"{rest.messages:,.0f}",
+        "seconds until a new gateway has read an item (5)": f"{serves_after:.2f}",
+        "MB that its view of the pool takes": f"{of_gateway:.0f}",
+        "seconds until all partitions are led after a zone is lost (10)": f"{led_after:.2f}",
+        "until a gateway knows those leaders": f"{known_after:.2f}",
+    }
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="A large pool, by simulation")
+    parser.add_argument("--pods", type=int, action="append", help="printed only; may be repeated")
+    parser.add_argument("--gateways", type=int, help="0.3 for each pod")
+    parser.add_argument("--seconds", type=float, default=REST_SECONDS, help="of rest")
+    options, section = parser.parse_args(), Section("A large pool", "make bench-large-pool")
+    found = []
+    for pods in options.pods or PODS:
+        size = Size(pods, options.gateways or round(0.3 * pods), 25 * pods)
+        with ProcessPoolExecutor(1) as process:  # Its memory goes with it.
+            found.append(process.submit(measure, size, options.seconds).result())
+    first, *rows = ([name, *(each[name] for each in found)] for name in found[0])
+    lines = [
+        "Simulated: every process plays its whole role over empty tables, and takes as long as it",
+        "took this machine. Real ones also pay for system calls, TLS, RocksDB and their start.",
+        *table(first, rows),
+    ]
+    print("\n".join(lines))
+    if not (options.pods or options.gateways):
+        section.write(lines)
+
+
+if __name__ == "__main__":
+    main()
