@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import os
-import sys
 import time
 import uuid
 from collections.abc import Callable
@@ -22,12 +21,13 @@ from stator_node.cli.backups.listing import (
     time_text,
     window_cells,
 )
-from stator_node.cli.cluster import size
+from stator_node.cli.backups.progress import StatusLine, progress_text
 from stator_node.cli.settings import ArchiveSettings
 
 Json = dict[str, Any]
 PAUSE_SECONDS_MIN = 0.05
 PAUSE_SECONDS_MAX = 2.0
+BAR_SECONDS = 0.5
 PATIENCE_SECONDS = 600.0  # with a server that restarts, or still reads the store
 _FILLING = ("restore", "import")
 # By the kind of a job: the operation that ends it, and the member that names it.
@@ -57,7 +57,7 @@ class ArchiveCommand:
         self._call = call
         self._sleep = sleep
         self._now = now
-        self._said = ""
+        self._line = StatusLine(now)
         self._archive: Json = {}
 
     def run(self) -> int:
@@ -75,10 +75,10 @@ class ArchiveCommand:
                 raise Refused("this pool has no archive")
             actions[self._settings.action]()
         except Refused as error:
-            self._say(str(error))
+            self._line.say(str(error))
             return 1
         except KeyboardInterrupt:
-            self._say("interrupted; the server goes on with what it has begun")
+            self._line.say("interrupted; the server goes on with what it has begun")
             return 1
         return 0
 
@@ -94,7 +94,7 @@ class ArchiveCommand:
             for t in answer["Tables"]
         ]
         restores = [
-            (r["TargetTableName"], r["SourceTableName"], r["Status"], _progress(r))
+            (r["TargetTableName"], r["SourceTableName"], r["Status"], progress_text(r))
             for r in answer["Restores"]
         ]
         text = table_text("TABLE DAYS EARLIEST LATEST LAG", tables)
@@ -170,6 +170,8 @@ class ArchiveCommand:
     def _until_ended(self, operation: str, **members: Any) -> Json:
         """Begin a job and ask after it, by one token. Raises Refused where it fails."""
         token, pause = str(uuid.uuid4()), PAUSE_SECONDS_MIN
+        longest = BAR_SECONDS if self._line.is_terminal else PAUSE_SECONDS_MAX
+        self._line.begin()
         while True:
             answer = self._ask(operation, ClientToken=token, **members)
             job: Json = answer.get("Restore", answer)
@@ -178,10 +180,10 @@ class ArchiveCommand:
                 raise Refused(f"failed: {job['Message']}")
             if job["Status"] != "IN_PROGRESS":
                 return job
-            if pause == PAUSE_SECONDS_MAX:
-                self._say(_progress(job) if "Restore" in answer else job["Message"])
+            if pause == longest:
+                self._line.show(job)
             self._sleep(pause)
-            pause = min(1.5 * pause, PAUSE_SECONDS_MAX)
+            pause = min(1.5 * pause, longest)
 
     def _ask(self, operation: str, **members: Any) -> Json:
         deadline = self._now() + PATIENCE_SECONDS
@@ -191,26 +193,14 @@ class ArchiveCommand:
             except Unanswered as error:
                 if self._now() > deadline:
                     raise
-                self._say(f"waiting: {error}")
+                self._line.say(f"waiting: {error}")
                 self._sleep(PAUSE_SECONDS_MAX)
 
     def _print(self, answer: Json, text: str) -> None:
+        self._line.clear()
         if shown := json.dumps(answer) if self._settings.output == "json" else text.rstrip():
             print(shown, flush=True)
-
-    def _say(self, text: str) -> None:
-        if text != self._said:
-            print(f"stator: {text}", file=sys.stderr)
-        self._said = text
 
 
 def _fills(job: Json, table: str) -> bool:
     return job["Kind"] in _FILLING and job["TableName"] == table
-
-
-def _progress(restore: Json) -> str:
-    done = f"{restore['Percent']:.0f}%, {restore['Items']:,} items, {size(restore['Bytes'])}"
-    if tables := restore.get("Tables"):
-        finished = sum(each["Status"] == "COMPLETED" for each in tables)
-        done += f", {finished} of {len(tables)} tables"
-    return f"{done}: {restore['Message']}" if restore.get("Message") else done
