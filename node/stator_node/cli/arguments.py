@@ -73,6 +73,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         default=1,
         help="3 runs three storage processes and replicates every table over them (1)",
     )
+    options.add_split_operations(parser)
     group(parser, topics.CAPACITY).add_argument(
         "--strict",
         action="store_true",
@@ -106,6 +107,8 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
     tls = options.tls_of(parser, parsed)
     if tls is not None and parsed.zones == 1:
         parser.error("--tls-certificate is for the storage processes of --zones 3")
+    if parsed.split_operations is not None and parsed.zones == 1:
+        parser.error("--split-operations needs --zones 3: one process has no partitions to split")
     if parsed.zones > 1 and not parsed.sync:
         parser.error(
             "--no-sync is for one process: with --zones 3 a write is answered when two of three "

@@ -238,6 +238,15 @@ def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_split_operations(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.CAPACITY).add_argument(
+        "--split-operations",
+        type=_operations,
+        metavar="COUNT",
+        help="with --zones 3: a partition splits at so many reads and writes a second (3000)",
+    )
+
+
 def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.TIMING).add_argument(
         "--ttl-round-seconds",
@@ -335,6 +344,12 @@ def _seconds(text: str) -> float:
     if not 0 < seconds < float("inf"):
         raise argparse.ArgumentTypeError(f"{text} is no time to wait")
     return seconds
+
+
+def _operations(text: str) -> int:
+    if not re.fullmatch(r"[1-9][0-9]{0,8}", text):
+        raise argparse.ArgumentTypeError(f"{text} is no number of operations: 1 at least")
+    return int(text)
 
 
 def _memory(text: str) -> int:

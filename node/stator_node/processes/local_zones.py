@@ -15,6 +15,7 @@ import logging
 import os
 import random
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -249,7 +250,10 @@ async def _serve_clients(
 ) -> int:
     """Run the control and gateway roles. Returns the exit code."""
     clock = MovableClock(SystemClock()) if settings.test_clock else SystemClock()
-    control = cluster_control(settings, features, leadership, view, CONFIGURATION, clock)
+    placement = CONFIGURATION
+    if settings.split_operations is not None:  # Nodes report every operation as a read unit.
+        placement = replace(placement, split_read_units=settings.split_operations)
+    control = cluster_control(settings, features, leadership, view, placement, clock)
     role, partition_calls = control.role, control.data.partition_calls
     role.run(partial(lost.give_up, control.data.supervisor.membership))
     role.run(partial(_stop_if_replaced, leadership, stopped))

@@ -67,6 +67,7 @@ class LocalSettings:
     old_kms_socket: Path | None = None
     audit: AuditSettings | None = None
     pool_key: Path | None = None  # None: the account is not sealed
+    split_operations: int | None = None  # a second; None: as many as in a pool
 
 
 @dataclass(frozen=True, slots=True)

@@ -36,6 +36,8 @@ def refusal(capsys: pytest.CaptureFixture[str], *words: str) -> str:
         ("local --memory much", "write 512Mi or 4Gi"),
         ("local --account 12", "twelve digits"),
         ("local --nothing", "--nothing"),
+        ("local --split-operations 50", "--split-operations needs --zones 3"),
+        ("local --zones 3 --split-operations 0", "0 is no number of operations"),
         ("local --zones 3 --no-sync", "--no-sync is for one process"),
         ("local --zones 3 --tls-certificate a --tls-key b", "go together"),
         ("node --folder f --cluster-id c --zone z --tls-authority a", "go together"),

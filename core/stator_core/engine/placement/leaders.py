@@ -2,7 +2,7 @@
 
 In: the view and the ledger. Out: TransferLeader. A transfer costs the partition's clients a moment,
 so it needs a reason: a drain, a removal, or a node that leads at least two partitions more than the
-one that takes over.
+one that takes over: in all, or of the halves of a hot split.
 
 Invariant: only a voter that has caught up, on a node that is ALIVE, is asked to lead.
 """
@@ -47,6 +47,19 @@ def drain_leader(partition: Partition, view: ClusterView, ledger: Ledger) -> Non
         ledger.skip(partition.subject, "its leader must go, but another change is under way")
 
 
+def part_leader(partition: Partition, view: ClusterView, ledger: Ledger) -> None:
+    """Move the leader of a hot half to a node that leads clearly fewer of its table's halves."""
+    assert partition.leader is not None
+    here = partition.leader.node_id
+    for successor in successors(partition, view, ledger):
+        more = view.halves.more_leaders(partition, here, successor.node_id) or 0
+        if more >= view.configuration.leader_imbalance_min:
+            if view.is_settled(view.nodes[successor.node_id]):
+                if ledger.may_disturb(partition) and ledger.may_transfer(partition):
+                    _decide(partition, successor, ledger)
+                return
+
+
 def balance_leader(partition: Partition, view: ClusterView, ledger: Ledger) -> None:
     """Move the leader to a node that leads clearly fewer partitions."""
     assert partition.leader is not None
@@ -54,13 +67,16 @@ def balance_leader(partition: Partition, view: ClusterView, ledger: Ledger) -> N
     if view.state_of(here) is not NodeState.ALIVE:
         return
     # Asked of thousands of partitions, most of which lie well: successors are looked for last.
-    fewest = min(ledger.leader_count[node_id] for node_id in view.nodes)
+    fewest = min(ledger.leader_count[voter.node_id] for voter in partition.descriptor.voters)
     if ledger.leader_count[here] - fewest < view.configuration.leader_imbalance_min:
         return
     for successor in successors(partition, view, ledger):
         imbalance = ledger.leader_count[here] - ledger.leader_count[successor.node_id]
         if imbalance < view.configuration.leader_imbalance_min:
             return
+        more = view.halves.more_leaders(partition, here, successor.node_id)
+        if more is not None and more <= 0:
+            continue  # It would bring halves together again.
         if not view.is_settled(view.nodes[successor.node_id]):
             ledger.skip(partition.subject, f"{successor.node_id} should lead it once it is settled")
             continue

@@ -14,10 +14,10 @@ order nodes and reports are listed.
 
 from __future__ import annotations
 
-from stator_core.engine.placement.leaders import balance_leader, drain_leader
+from stator_core.engine.placement.leaders import balance_leader, drain_leader, part_leader
 from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.replicas import Purpose, ReplicaRules
-from stator_core.engine.placement.splits import SplitRules, desired_moves, heat, merge
+from stator_core.engine.placement.splits import SplitRules, desired_moves, heat, hot_halves, merge
 from stator_core.engine.placement.tables import TableRules
 from stator_core.engine.placement.types import (
     Action,
@@ -68,13 +68,17 @@ def decide(specification: Specification, observation: Observation, now: float) -
     for purpose in (Purpose.ZONE, Purpose.DRAIN, Purpose.SPACE):
         for partition in partitions:
             replicas.begin(partition, purpose)
+    halves = hot_halves(partitions, view)
+    for partition in halves:
+        part_leader(partition, view, ledger)
     for partition in partitions:
         balance_leader(partition, view, ledger)
     for identifier in sorted(view.tables):
         merge(view.tables[identifier], view, ledger)
-    for purpose in (Purpose.MERGE, Purpose.BALANCE):
-        for partition in partitions:
+    for purpose, moved in ((Purpose.MERGE, partitions), (Purpose.APART, halves)):
+        for partition in moved:
             replicas.begin(partition, purpose)
+    replicas.balance(partitions)
     for node in view.nodes.values():
         tables.remove(node)
     return ledger.decision()

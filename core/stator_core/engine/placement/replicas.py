@@ -12,6 +12,7 @@ a good copy leaves only when another good copy takes its place or the rest is wh
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import Enum
@@ -38,10 +39,11 @@ class Purpose(Enum):
     DRAIN = "empties a draining node"
     SPACE = "relieves a full node"
     MERGE = "brings a partition to the nodes of its neighbour, to merge them"
+    APART = "moves the halves of a hot split apart"
     BALANCE = "evens out the nodes"
 
 
-OF_CHOICE = frozenset({Purpose.SPACE, Purpose.MERGE, Purpose.BALANCE})
+OF_CHOICE = frozenset({Purpose.SPACE, Purpose.MERGE, Purpose.APART, Purpose.BALANCE})
 # Nodes that a partition should come to before it can merge; by partition id.
 DesiredMoves = Mapping[int, frozenset[str]]
 
@@ -65,6 +67,7 @@ class ReplicaRules:
         full = view.configuration.full_fraction
         self._are_draining = any(node.state is NodeState.DRAINING for node in nodes)
         self._are_full = any(used_fraction(node) > full for node in nodes)
+        self._fewest: tuple[int, dict[str, int]] = -1, {}  # after so many actions, by zone
         self._emptied_of_leaders_first = frozenset(
             partition.leader.node_id
             for partition in view.led.values()
@@ -210,7 +213,7 @@ class ReplicaRules:
                 return
         swap = self._swap(partition, purpose, self._open_nodes(partition, purpose), None)
         if swap is None:
-            if purpose is not Purpose.BALANCE:
+            if purpose not in (Purpose.APART, Purpose.BALANCE):
                 text = f"no node that {purpose.value} has room in a free zone"
                 self.ledger.skip(partition.subject, text)
             return
@@ -227,6 +230,47 @@ class ReplicaRules:
             )
         )
 
+    def balance(self, partitions: list[Partition]) -> None:
+        """Even out the numbers of replicas, so that traffic is evened out too.
+
+        Traffic says only which partitions go first: a move that it began would end with it.
+        """
+        heat = self.view.heat
+        movable = [each for each in partitions if self._has_emptier_node(each)]
+        movable.sort(key=lambda each: heat[each.partition_id])
+        traffic: defaultdict[str, float] = defaultdict(float)
+        for key, partition in self.view.led.items() if movable else ():
+            for replica in partition.descriptor.replicas:
+                traffic[replica.node_id] += heat[key]
+        for partition in reversed(movable):
+            own = heat[partition.partition_id]
+            if not own or len(self.ledger.moving) >= self.view.configuration.moves_of_choice_max:
+                break
+            nodes = self._open_nodes(partition, Purpose.BALANCE)
+            swap = self._swap(partition, Purpose.BALANCE, nodes, None)
+            if swap is not None and swap.victim is not None:
+                if traffic[swap.target.node_id] + own < traffic[swap.victim.node_id]:
+                    self.begin(partition, Purpose.BALANCE)
+                    traffic[swap.target.node_id] += own
+        for partition in movable:
+            self.begin(partition, Purpose.BALANCE)
+
+    def _has_emptier_node(self, partition: Partition) -> bool:
+        """Whether balancing may move it at all. Asked of thousands, so no node is looked at."""
+        view, count = self.view, self.ledger.replica_count
+        if self._fewest[0] != len(self.ledger.actions):
+            alive = (node for node in view.nodes.values() if node.state is NodeState.ALIVE)
+            in_order = sorted(alive, key=lambda node: -count[node.node_id])
+            self._fewest = len(self.ledger.actions), {n.zone: count[n.node_id] for n in in_order}
+        voters = partition.descriptor.voters
+        zones = [view.zone_of(voter.node_id) for voter in voters]
+        return any(
+            count[voter.node_id] - fewest >= view.configuration.replica_imbalance_min
+            for voter, own in zip(voters, zones, strict=True)
+            for zone, fewest in self._fewest[1].items()
+            if zone == own or zones.count(zone) < zones.count(own)
+        )
+
     def _is_called_for(self, purpose: Purpose) -> bool:
         """Whether the cluster as a whole gives a reason; mostly it gives none: a look costs."""
         match purpose:
@@ -236,13 +280,7 @@ class ReplicaRules:
                 return self._are_full
             case Purpose.MERGE:
                 return bool(self.desired)
-            case Purpose.BALANCE:
-                count = self.ledger.replica_count
-                counts = [count[node_id] for node_id in self.view.nodes]
-                # One that departs still counts where it is (`_serves`).
-                spread = max(counts) + 1 - min(counts)
-                return spread >= self.view.configuration.replica_imbalance_min
-            case Purpose.LOST | Purpose.MISSING | Purpose.ZONE:
+            case Purpose.LOST | Purpose.MISSING | Purpose.ZONE | Purpose.APART | Purpose.BALANCE:
                 return True  # It concerns one partition alone.
 
     def _open_nodes(self, partition: Partition, purpose: Purpose) -> list[Node]:
@@ -331,7 +369,7 @@ class ReplicaRules:
             case Purpose.MERGE:
                 moves = self.desired.get(partition.partition_id, frozenset())
                 return [each for each in voters if moves and each.node_id not in moves]
-            case Purpose.BALANCE:
+            case Purpose.APART | Purpose.BALANCE:
                 is_desired = partition.partition_id in self.desired
                 return [] if is_desired else self._in_state(voters, NodeState.ALIVE)
 
@@ -365,8 +403,13 @@ class ReplicaRules:
     ) -> bool:
         if purpose is Purpose.MERGE:
             return node.node_id in self.desired.get(partition.partition_id, frozenset())
-        if purpose is not Purpose.BALANCE or victim is None:
+        if purpose not in (Purpose.APART, Purpose.BALANCE) or victim is None:
             return True
+        more = self.view.halves.more_replicas(partition, victim.node_id, node.node_id)
+        if purpose is Purpose.APART:
+            return (more or 0) >= self.view.configuration.replica_imbalance_min
+        if more is not None and more <= 0:
+            return False  # It would bring halves together again.
         # The ledger counts a move under way as done; here it is weighed as if it had not begun.
         there = self.ledger.replica_count[node.node_id] - (learner is not None)
         departing = self.ledger.departing.get(partition.partition_id)

@@ -25,10 +25,14 @@ Pair = tuple[Partition, Partition]
 
 
 def heat(partition: Partition, view: ClusterView) -> float:
-    """Traffic as a part of what makes a partition split; reads and writes add up."""
-    limits = view.configuration
-    reads = partition.read_units / limits.split_read_units
-    return reads + partition.write_units / limits.split_write_units
+    """Traffic as a part of what makes a partition split."""
+    return view.heat[partition.partition_id]
+
+
+def hot_halves(partitions: list[Partition], view: ClusterView) -> list[Partition]:
+    """Those that were split lately and are too busy to merge: they are to move apart."""
+    least = view.configuration.merge_fraction
+    return [p for p in partitions if p.partition_id in view.halves.ids and heat(p, view) > least]
 
 
 def _rests(partition: Partition, view: ClusterView, seconds: float) -> bool:
@@ -57,9 +61,14 @@ class SplitRules:
         if not is_big and warmth < 1.0:
             return
         why_not = self._why_not(partition)
-        at_hash = leader.byte_median if is_big else leader.traffic_median
-        if not why_not and not is_big and leader.hot_key_share > limits.hot_key_share_max:
-            share = round(100 * leader.hot_key_share)
+        # Eventual reads go to the nearest replica, so the leader may have seen none of them.
+        busiest = max(
+            (leader, *partition.members.values()),
+            key=lambda each: each.read_units_per_second + each.write_units_per_second,
+        )
+        at_hash = leader.byte_median if is_big else busiest.traffic_median
+        if not why_not and not is_big and busiest.hot_key_share > limits.hot_key_share_max:
+            share = round(100 * busiest.hot_key_share)
             why_not = f"hot, but one key makes {share} % of the traffic: a split would not help"
         if not why_not and not self._cuts(partition, at_hash):
             why_not = f"too {'big' if is_big else 'hot'}, but no hash cuts it in halves"

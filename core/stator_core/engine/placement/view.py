@@ -10,6 +10,7 @@ Invariant: `led` holds only partitions whose leader can be believed; no rule act
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor, Replica
@@ -60,8 +61,47 @@ class Partition:
         return sum(report.write_units_per_second for report in self.members.values())
 
     @property
+    def range_since(self) -> float:
+        """When its range last changed. A replica that came later does not know."""
+        return max((report.range_since for report in self.members.values()), default=0.0)
+
+    @property
     def is_moving(self) -> bool:
         return self.descriptor.joint is not None or bool(self.descriptor.learners)
+
+
+class Halves:
+    """The partitions whose range has changed after `since`, counted by table and node.
+
+    They are spread by these counts and not by traffic, so a load that swings moves nothing back.
+    """
+
+    def __init__(self, partitions: Iterable[Partition], since: float) -> None:
+        self.ids: set[int] = set()
+        self._voters: Counter[tuple[int, str]] = Counter()
+        self._leaders: Counter[tuple[int, str]] = Counter()
+        for each in partitions:
+            if each.leader is not None and each.range_since > max(since, 0.0):
+                table = each.descriptor.table_identifier
+                self.ids.add(each.partition_id)
+                self._voters.update((table, voter.node_id) for voter in each.descriptor.voters)
+                self._leaders[table, each.leader.node_id] += 1
+
+    def more_replicas(self, partition: Partition, here: str, there: str) -> int | None:
+        """How many halves of its table one node holds more than another. None: it is no half."""
+        return self._more(self._voters, partition, here, there)
+
+    def more_leaders(self, partition: Partition, here: str, there: str) -> int | None:
+        """Likewise, how many more it leads."""
+        return self._more(self._leaders, partition, here, there)
+
+    def _more(
+        self, counts: Counter[tuple[int, str]], partition: Partition, here: str, there: str
+    ) -> int | None:
+        if partition.partition_id not in self.ids:
+            return None
+        table = partition.descriptor.table_identifier
+        return counts[table, here] - counts[table, there]
 
 
 class ClusterView:
@@ -90,6 +130,13 @@ class ClusterView:
         self.partitions = self._sorted_by_partition()
         self.maps = self._led_maps()
         self.led = self._led()
+        # Traffic as a part of what makes a partition split; reads and writes add up.
+        self.heat = {
+            key: each.read_units / self.configuration.split_read_units
+            + each.write_units / self.configuration.split_write_units
+            for key, each in self.led.items()
+        }
+        self.halves = Halves(self.led.values(), now - self.configuration.merge_rest_seconds)
 
     def _is_heard(self, report: ReplicaReport) -> bool:
         node = self.nodes.get(report.node_id)

@@ -2,12 +2,20 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 
 import pytest
 
 from stator_core.engine.placement.planner import explain, plan
-from stator_core.engine.placement.types import Action, AddLearner, MergePartitions, SplitPartition
+from stator_core.engine.placement.types import (
+    Action,
+    AddLearner,
+    MergePartitions,
+    RemoveReplica,
+    SplitPartition,
+)
+from support.placement_invariants import leader_node
 from support.placement_world import GIB, Group, World
 
 RANGE_CHANGES = (SplitPartition, MergePartitions)
@@ -194,3 +202,99 @@ def test_split_and_merge_do_not_take_turns() -> None:
         world.run(actions)
 
     assert kinds == ["SplitPartition"]
+
+
+# ------------------------------------------------------------------------- the halves move apart
+
+
+def settle(world: World) -> list[Action]:
+    """All that is done until nothing is left to do."""
+    done: list[Action] = []
+    while actions := planned(world):
+        world.run(actions)
+        done += actions
+        assert len(done) < 200
+    return done
+
+
+def among_cold_ones(machines: dict[str, str]) -> tuple[World, Group]:
+    """Where the numbers of replicas and leaders alone give no reason to move a half."""
+    world = World(machines)
+    (group,) = world.table("a1 b1 c1")
+    last = "2" if "a2" in machines else "1"
+    for identifier, zones in enumerate(("abc", "bca", "cab") if last == "2" else ("bca", "cab"), 2):
+        world.table(" ".join(zone + last for zone in zones), identifier=identifier)
+    return world, group
+
+
+def halves(world: World) -> list[Group]:
+    return [each for each in world.groups.values() if each.descriptor.table_identifier == 1]
+
+
+def test_the_halves_of_a_hot_partition_get_two_leaders() -> None:
+    world, group = among_cold_ones(THREE)
+    group.read_units = 4_000
+    settle(world)
+
+    assert len({leader_node(each) for each in halves(world)}) == 2
+
+
+def test_the_halves_of_a_hot_partition_share_no_node_and_stay_apart_while_load_swings() -> None:
+    world, group = among_cold_ones(SIX)
+    group.read_units = 4_000
+    settle(world)
+    left, right = halves(world)
+    assert not left.descriptor.node_ids & right.descriptor.node_ids
+
+    for minute in range(50):
+        left.read_units = right.read_units = 2_000 * (minute % 2)
+        world.tick(60)
+        assert planned(world) == ()
+
+
+def test_a_move_apart_ends_though_the_load_has_gone() -> None:
+    world, group = among_cold_ones(SIX)
+    group.read_units = 4_000
+    while not any(each.descriptor.learners for each in halves(world)):
+        actions = planned(world)
+        assert actions
+        world.run(actions)
+    for each in halves(world):
+        each.read_units = 0
+
+    assert not any(isinstance(each, RemoveReplica) for each in settle(world))
+    assert len({node for each in halves(world) for node in each.descriptor.node_ids}) > 3
+
+
+def test_cold_halves_stay_where_they_are() -> None:
+    world, group = among_cold_ones(SIX)
+    group.size_bytes = 10 * GIB
+    settle(world)
+
+    assert {each.descriptor.node_ids for each in halves(world)} == {frozenset(("a1", "b1", "c1"))}
+
+
+def test_a_partition_is_cut_where_the_follower_that_is_read_says() -> None:
+    world, _ = one_partition()
+    seen = world.observation()
+    reports = tuple(
+        replace(each, read_units_per_second=4_000, traffic_median=5)
+        if each.node_id == "b1"
+        else replace(each, traffic_median=None)
+        for each in seen.replicas
+    )
+    (action,) = plan(world.specification(), replace(seen, replicas=reports), world.now)
+
+    assert isinstance(action, SplitPartition)
+    assert action.at_hash == 5
+
+
+def test_new_nodes_get_their_share_of_the_busy_partitions() -> None:
+    world = World(SIX)
+    groups = [world.table("a1 b1 c1", identifier=number)[0] for number in range(1, 13)]
+    for group in groups[-4:]:
+        group.read_units = 2_000
+    settle(world)
+
+    busy = Counter(node for each in groups[-4:] for node in each.descriptor.node_ids)
+    assert busy == dict.fromkeys(SIX, 2)
