@@ -20,6 +20,7 @@ from stator_core.raft.settings import Settings
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster import metrics
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.view import RESOURCES
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
@@ -31,6 +32,7 @@ from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage_node.fence import Fence
 from stator_node.engine.storage_node.metrics import storage_families
 from stator_node.engine.storage_node.node import Node, build
+from stator_node.engine.storage_node.resource_use import ResourceUse
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds
@@ -122,6 +124,7 @@ async def _serve_folder(
             ttl_round_seconds=settings.ttl_round_seconds,
             enforce_capacity=settings.enforce_capacity,
         )
+        node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
         role = storage_role(features, node, objects.archive if objects else None, settings.regions)
         node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
         await _serve_until(settings, role, health, stopped, fence)

@@ -89,17 +89,25 @@ class KubernetesApi:
         return metadata
 
     async def items(
-        self, kind: str, namespace: str | None, labels: str = "", fields: str = ""
+        self,
+        kind: str,
+        namespace: str | None,
+        labels: str = "",
+        fields: str = "",
+        kept: Callable[[Object], Object] = lambda body: body,
     ) -> list[Object]:
-        """All objects with these labels and fields, as they were at one moment. Raises ApiError."""
+        """All objects with these labels and fields, as they were at one moment. Raises ApiError.
+
+        `kept`: what is needed of each, where there are too many to hold whole.
+        """
         selectors = {"labelSelector": labels, "fieldSelector": fields}
         query = {name: value for name, value in selectors.items() if value}
         for _ in range(LISTS_BEGUN_MAX - 1):
             try:
-                return [each async for each in self._pages(KINDS[kind], namespace, query)]
+                return [kept(each) async for each in self._pages(KINDS[kind], namespace, query)]
             except Gone:
                 continue
-        return [each async for each in self._pages(KINDS[kind], namespace, query)]
+        return [kept(each) async for each in self._pages(KINDS[kind], namespace, query)]
 
     async def _pages(
         self, kind: Kind, namespace: str | None, selectors: dict[str, str]

@@ -94,7 +94,7 @@ class PartitionPublisher:
         if known is not None and fresh and known.pool_uid == view.uid:
             return known
         labels = f"{naming.NAME_LABEL}=stator,{naming.POOL_LABEL}={view.name}"
-        found = await self.api.items("Partition", view.namespace, labels)
+        found = await self.api.items("Partition", view.namespace, labels, kept=_needed)
         read = _Known(view.uid, {each["metadata"]["name"]: each for each in found}, now)
         self._known[view.namespace, view.name] = read
         return read
@@ -112,15 +112,22 @@ class PartitionPublisher:
         name = action.body["metadata"]["name"]
         if action.is_new:
             self.metrics.wrote("Partition")
-            known.objects[name] = await self.api.apply(action.body)
+            known.objects[name] = _needed(await self.api.apply(action.body))
         metadata = known.objects[name]["metadata"]
         own = {key: metadata[key] for key in ("name", "namespace", "uid")}
         head = {"apiVersion": action.body["apiVersion"], "kind": "Partition", "metadata": own}
         self.metrics.wrote("Partition")
         try:
-            known.objects[name] = await self.api.apply_status({**head, "status": action.status})
+            written = await self.api.apply_status({**head, "status": action.status})
+            known.objects[name] = _needed(written)
         except (NotFound, Conflict):
             known.objects.pop(name, None)  # Somebody has deleted it: it is made again.
+
+
+def _needed(body: Object) -> Object:
+    """What is remembered of an object. Its managed fields alone are several times as large."""
+    metadata = {key: body["metadata"][key] for key in ("name", "namespace", "uid", "generation")}
+    return {"metadata": metadata, "status": body.get("status", {})}
 
 
 def _addresses(pod: Object) -> list[str]:

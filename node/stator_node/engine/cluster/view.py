@@ -49,6 +49,7 @@ FIRST_REPORTS_SECONDS = 3.0
 LOOK_SECONDS = 0.05
 TRANSACTIONS = "transactions"  # a member of the report of every node that knows them
 SUPERVISORS = "supervisors"  # likewise, of those that can hold the system partition
+RESOURCES = "resources"  # likewise, of those that tell their processor time and their disk's size
 NOT_INFORMED = "The storage pods that may know of it have not been heard yet: try again."
 
 

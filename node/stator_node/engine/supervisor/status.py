@@ -15,10 +15,10 @@ from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, Role
 from stator_core.engine.partitions.state import index_consumer
 from stator_core.engine.placement.types import NodeState
-from stator_core.engine.system.records import SYSTEM_NAME, SYSTEM_PARTITION
+from stator_core.engine.system.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.model.keys import key_format
 from stator_core.model.tables.status import DELETED, DELETED_MARK
-from stator_node.engine.cluster.view import ClusterView, NodeView
+from stator_node.engine.cluster.view import RESOURCES, ClusterView, NodeView
 from stator_node.printing import host_and_port
 
 Report = dict[str, Any]
@@ -46,6 +46,10 @@ def nodes_of(view: ClusterView, states: dict[str, NodeState], now: float) -> lis
                 "rebuilding": len(node.report.get("rebuilding", ())),
                 "size_bytes": sum(each["size_bytes"] for each in replicas),
                 "free_bytes": node.report.get("free_bytes", 0),
+                "operations_per_second": round(
+                    sum(e["operations_per_second"] for e in replicas), 1
+                ),
+                **node.report.get(RESOURCES, {}),
             }
         )
     return lines
@@ -67,9 +71,20 @@ def partitions_of(view: ClusterView, now: float, table: str | None = None) -> li
     return sorted(lines, key=lambda line: (line["table"], line["range"]))
 
 
+def partitions_with(view: ClusterView, now: float, identifiers: Iterable[int]) -> list[Report]:
+    """The lines of these tables and global indexes, at a cost that does not grow with others."""
+    fresh = {node.node_id for node in view.fresh()}
+    reports: dict[int, list[tuple[NodeView, Report]]] = {}
+    for identifier in identifiers:
+        for each in view.replicas_of(identifier):
+            said = view.nodes[each.node_id], each.said
+            reports.setdefault(each.descriptor.partition_id, []).append(said)
+    return [_partition(of_partition, view, fresh, now) for of_partition in reports.values()]
+
+
 def system_of(view: ClusterView, now: float) -> list[Report]:
     """The line of the system partition, if any node has reported it."""
-    return partitions_of(view, now, SYSTEM_NAME)
+    return partitions_with(view, now, (SYSTEM_IDENTIFIER,))
 
 
 def _name(replica: Report) -> str:

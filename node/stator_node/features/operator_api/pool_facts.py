@@ -7,6 +7,7 @@ that has just started lets nobody take a pod down.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -57,14 +58,16 @@ def pool_facts(
 
     `nodes`: those that are known; partitions may name others, which are added as REMOVED. Of each
     node: `named`, how many partitions it is a member of; `needed`, how many of them would have no
-    majority of good copies without it.
+    majority of good copies without it. `moving`: how many partitions are being copied.
     `tables`: the names of all tables and global indexes that are to be whole. Hashes of one that no
     partition is seen to hold count as a partition without a leader. The system partition is not
     in the total, and counts only where no other does: it too must be whole before a pod goes.
     """
     states = {node["node_id"]: node["state"] for node in nodes}
-    members = {each["node_id"] for line in partitions for each in line["replicas"]}
-    unmet = [_unmet(node_id) for node_id in sorted(members - states.keys())]
+    members = [(each["node_id"], line) for line in partitions for each in line["replicas"]]
+    named = Counter(node_id for node_id, _ in members)
+    needed = Counter(node_id for node_id, line in members if is_needed(node_id, line, states))
+    unmet = [_unmet(node_id) for node_id in sorted(named.keys() - states.keys())]
     of_tables = [line for line in partitions if line["table"] != SYSTEM_NAME]
     unseen = len(_uncovered(partitions, tables))
 
@@ -73,7 +76,11 @@ def pool_facts(
 
     return {
         "cluster_id": cluster_id,
-        "nodes": [_counted(each, partitions, states) for each in (*nodes, *unmet)],
+        "nodes": [
+            each | {"named": named[each["node_id"]], "needed": needed[each["node_id"]]}
+            for each in (*nodes, *unmet)
+        ],
+        "moving": sum(any(e["role"] == "LEARNER" for e in line["replicas"]) for line in partitions),
         "partitions": {
             "total": len(of_tables) + unseen,
             "leaderless": count(lambda line: line["leader"] is None),
@@ -81,13 +88,6 @@ def pool_facts(
         },
         "reasons": reasons,
     }
-
-
-def _counted(node: StatusRow, partitions: list[StatusRow], states: dict[str, str]) -> StatusRow:
-    node_id = node["node_id"]
-    naming = [line for line in partitions if any(e["node_id"] == node_id for e in line["replicas"])]
-    needed = sum(is_needed(node_id, line, states) for line in naming)
-    return node | {"named": len(naming), "needed": needed}
 
 
 def _unmet(node_id: str) -> StatusRow:

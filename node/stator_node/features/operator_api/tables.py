@@ -137,11 +137,19 @@ class OperatorTables:
     def _description(self, table: Table) -> Members:
         return description(table, self._shown(table), self._clock.now())
 
+    def _partitions(self, name: str | None) -> list[Members]:
+        """The operator asks of every table each minute: one is found without a look at all."""
+        table = None if name is None else self._catalog.tables.get(name)
+        if table is None:
+            return cluster_status.partitions_of(self._view, self._clock.now(), name)
+        identifiers = table.identifier, *(index.identifier for index in table.global_indexes)
+        return cluster_status.partitions_with(self._view, self._clock.now(), identifiers)
+
     def _partition_counts(self, table: str | None) -> dict[str, Members]:
         """Of a table, or of each, with its global indexes: how many partitions, what they lack."""
         states = {node: state.name for node, state in self._supervisor.membership.states().items()}
         counts: dict[str, Members] = {}
-        for line in cluster_status.partitions_of(self._view, self._clock.now(), table):
+        for line in self._partitions(table):
             name = line["table"].partition("/")[0]
             of_table = counts.setdefault(name, {"total": 0, "leaderless": 0, "lacking": 0})
             of_table["total"] += 1
