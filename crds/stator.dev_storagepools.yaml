@@ -123,6 +123,71 @@ spec:
                 minimum: 1
                 maximum: 100
                 default: 1
+              autoScaling:
+                type: object
+                description: Has the number of storage pods follow load and data. podsPerZone is then
+                  only the first size.
+                properties:
+                  minPodsPerZone:
+                    type: integer
+                    format: int64
+                    description: The fewest pods of a zone.
+                    minimum: 1
+                    maximum: 100
+                  maxPodsPerZone:
+                    type: integer
+                    format: int64
+                    description: The most pods of a zone.
+                    minimum: 1
+                    maximum: 100
+                  targetCpuPercent:
+                    type: integer
+                    format: int64
+                    description: What a pod is to take of the processor that it requests, or of one core
+                      if that is less. Over 100, pods are expected to get more than they request.
+                    minimum: 10
+                    maximum: 10000
+                    default: 70
+                  targetDiskPercent:
+                    type: integer
+                    format: int64
+                    description: How full volumes are to be.
+                    minimum: 10
+                    maximum: 70
+                    default: 60
+                  targetOperationsPerSecond:
+                    type: integer
+                    format: int64
+                    description: How many keys a pod is to read or write in a second. Without it, any
+                      number.
+                    minimum: 1
+                    maximum: 1000000
+                  scaleOutAfterSeconds:
+                    type: integer
+                    format: int64
+                    description: Pods are added when the load has been over a target for so long in all,
+                      within three times as long.
+                    minimum: 10
+                    maximum: 3600
+                    default: 120
+                  scaleInAfterSeconds:
+                    type: integer
+                    format: int64
+                    description: A pod leaves when it has not been needed for so long; the next a sixth
+                      of that later.
+                    minimum: 30
+                    maximum: 86400
+                    default: 3600
+                required:
+                - minPodsPerZone
+                - maxPodsPerZone
+                x-kubernetes-validations:
+                - rule: self.minPodsPerZone <= self.maxPodsPerZone
+                  message: minPodsPerZone is at most maxPodsPerZone
+                  fieldPath: .minPodsPerZone
+                - rule: self.scaleInAfterSeconds >= 3 * self.scaleOutAfterSeconds
+                  message: scaleInAfterSeconds is at least three times scaleOutAfterSeconds
+                  fieldPath: .scaleInAfterSeconds
               volume:
                 type: object
                 description: The volume of each storage pod.
@@ -417,6 +482,38 @@ spec:
                     minimum: 1
                     maximum: 100
                     default: 2
+                  autoScaling:
+                    type: object
+                    description: Has a HorizontalPodAutoscaler set the number of gateways, in place of
+                      replicas. It needs the cluster's metrics API.
+                    properties:
+                      minReplicas:
+                        type: integer
+                        format: int64
+                        description: The fewest gateways.
+                        minimum: 1
+                        maximum: 100
+                      maxReplicas:
+                        type: integer
+                        format: int64
+                        description: The most gateways.
+                        minimum: 1
+                        maximum: 100
+                      targetCpuPercent:
+                        type: integer
+                        format: int64
+                        description: What a pod is to take of the processor that it requests, or of one
+                          core if that is less. Over 100, pods are expected to get more than they request.
+                        minimum: 10
+                        maximum: 10000
+                        default: 70
+                    required:
+                    - minReplicas
+                    - maxReplicas
+                    x-kubernetes-validations:
+                    - rule: self.minReplicas <= self.maxReplicas
+                      message: minReplicas is at most maxReplicas
+                      fieldPath: .minReplicas
                   resources:
                     type: object
                     description: What a gateway pod has.
@@ -833,6 +930,62 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
+              autoScaling:
+                type: object
+                description: What spec.autoScaling has decided.
+                properties:
+                  zones:
+                    type: array
+                    description: The zones one by one.
+                    items:
+                      type: object
+                      description: A zone.
+                      properties:
+                        name:
+                          type: string
+                          description: Its name.
+                          maxLength: 63
+                        pods:
+                          type: integer
+                          format: int64
+                          description: How many pods it is to have.
+                          minimum: 1
+                          maximum: 100
+                        retryAt:
+                          type: string
+                          description: When a zone that had no room gets pods again.
+                          format: date-time
+                      required:
+                      - name
+                      - pods
+                    maxItems: 9
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - name
+                  lastDecision:
+                    type: object
+                    description: The last change of these numbers.
+                    properties:
+                      time:
+                        type: string
+                        description: When it was decided.
+                        format: date-time
+                      reason:
+                        type: string
+                        description: Why, in one word.
+                        maxLength: 64
+                      message:
+                        type: string
+                        description: Why, for people.
+                        maxLength: 2048
+                      announced:
+                        type: boolean
+                        description: Whether its Event has been posted.
+                    required:
+                    - time
+                    - reason
+                    - message
+                    - announced
               conditions:
                 type: array
                 description: What is so at present, each with its reason and what to do about it.

@@ -77,6 +77,10 @@ pool:
     # Whether requests over a table's units are throttled. Unless it is said here, a new pool does,
     # and one that is there keeps its setting. `helm template` cannot tell, and leaves it off.
     # enforceCapacity: true
+    # Storage pods follow load and data, and gateways their processor time, within these bounds.
+    # autoScaling: {minPodsPerZone: 1, maxPodsPerZone: 10}
+    # gateway:
+    #   autoScaling: {minReplicas: 2, maxReplicas: 20}
     # Backups need an archive. Make both Secrets yourself, and keep a copy of the keys elsewhere.
     # archive:
     #   url: s3://BUCKET/PREFIX

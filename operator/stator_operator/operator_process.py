@@ -38,6 +38,7 @@ from stator_operator.metrics import Metrics
 from stator_operator.operator_settings import OperatorSettings
 from stator_operator.partitions.publishing import PartitionPublisher
 from stator_operator.pools.apply import Writer
+from stator_operator.pools.demand import SAMPLE_SECONDS
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import CHILD_KINDS, Observer
 from stator_operator.pools.reconcile import PoolReconcile
@@ -106,9 +107,8 @@ class _Parts:
         adoption = TableAdoption(self.api, self.supervisors, self.table_observer, self.metrics)
         spreader = AccessKeyPropagator(self.api, self.metrics)
         doings = (ChangeListener(taker).once, adoption.once, publisher.once, spreader.once)
-        self.each_pool = EachPool(
-            self.api, settings.namespaces, (*doings, access.once, self.supervisors.follow)
-        )
+        further = (access.once, self.supervisors.follow, self._sample_load)
+        self.each_pool = EachPool(self.api, settings.namespaces, (*doings, *further))
         self.resync = Resync(
             self.api,
             tuple(reconciles),
@@ -121,18 +121,21 @@ class _Parts:
     def _wake_pool(self, namespace: str, name: str) -> None:
         self.queue.wake(Key("StoragePool", namespace, name))
 
+    async def _sample_load(self, namespace: str, name: str) -> float:
+        """The queue looks ever more seldom at what is quiet, and would miss a swinging load."""
+        key = Key("StoragePool", namespace, name)
+        if self.pools.sizes_itself(key):
+            self.queue.look(key)
+        return SAMPLE_SECONDS
+
     def _reconciles(self, status_writer: StatusWriter) -> dict[str, Reconcile]:
         """By kind. Each has its watches in `_watches`."""
         writer = Writer(self.api, Applied(), self.metrics, self.supervisors)
+        self.pools = PoolReconcile(
+            self.observer, writer, status_writer, self.settings.pods, time.monotonic, _wall
+        )
         return {
-            "StoragePool": PoolReconcile(
-                self.observer,
-                writer,
-                status_writer,
-                self.settings.pods,
-                time.monotonic,
-                _wall,
-            ),
+            "StoragePool": self.pools,
             "Table": TableReconcile(
                 self.table_observer, TableWriter(writer, self.supervisors), status_writer, _wall
             ),

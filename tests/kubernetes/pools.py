@@ -138,12 +138,10 @@ class Pool:
             each["message"] for each in conditions if each["type"] == "StandbyReady"
         ).split()[1]
 
-    def departures(self) -> set[str]:
-        """What claims are marked with on their pods' way out."""
-        return {
-            each["metadata"].get("annotations", {}).get(naming.DEPARTURE_ANNOTATION, "")
-            for each in self.storage("pvc").values()
-        } - {""}
+    def events(self, reason: str) -> list[str]:
+        """What the namespace's Events of that reason say."""
+        found = self.kubectl.items("events", self.own)
+        return [each["message"] for each in found if each["reason"] == reason]
 
 
 def is_serving(pod: Object) -> bool:

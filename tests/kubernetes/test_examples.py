@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from real_supervisor import NAMESPACE, play
+from scaling_world import DEFAULTS
 from support.blackbox import ROOT
 from testbed.chart import CHART, RELEASE, Helm, of_kind, the_one
 
@@ -63,6 +64,15 @@ def test_the_server_takes_the_chart_with_the_values_for_kind(
     objects = admitted(kubectl, "--filename=-", given=rendered)
 
     assert_fits_kind_and_the_tables(the_one(objects, "StoragePool"), manifests)
+
+
+def test_the_server_takes_a_pool_that_sizes_itself(kubectl, namespace, helm, tmp_path):
+    values = f"--values={EXAMPLES / 'kind-values.yaml'},{EXAMPLES / 'auto-scaling/values.yaml'}"
+    rendered = Helm(helm, tmp_path)("template", RELEASE, str(CHART), f"-n{namespace}", values)
+
+    pool = the_one(admitted(kubectl, "--filename=-", given=rendered), "StoragePool")
+
+    assert pool["spec"]["autoScaling"].items() >= DEFAULTS.items()
 
 
 def test_the_operator_and_a_supervisor_make_the_tables_ready(manifests):

@@ -166,7 +166,10 @@ def test_an_edited_child_is_put_back_and_a_deleted_one_made_again(
 def test_nothing_is_written_at_rest(
     operator: OperatorProcess, kubectl: Kubectl, namespace: str
 ) -> None:
-    kubectl.apply(pool(), namespace=namespace)
+    body = pool()
+    body["spec"]["autoScaling"] = {"minPodsPerZone": 1, "maxPodsPerZone": 3}
+    body["spec"]["gateway"] = {"autoScaling": {"minReplicas": 2, "maxReplicas": 4}}
+    kubectl.apply(body, namespace=namespace)
     until(lambda: len(children(kubectl, namespace)) == CHILDREN, "all children are there")
     until(lambda: bool(condition(kubectl, namespace, "Ready")), "there is a status")
 
@@ -182,6 +185,38 @@ def test_nothing_is_written_at_rest(
         return operator.figure("api_writes_total") == writes
 
     until(rests, "it has come to rest")
+
+
+def test_kubernetes_autoscaler_sets_the_gateways_and_is_not_fought(
+    operator: OperatorProcess, kubectl: Kubectl, namespace: str
+) -> None:
+    """There is no metrics API here, so it goes by its bounds alone."""
+    own, body = f"--namespace={namespace}", pool()
+
+    def put(**gateway: object) -> None:
+        body["spec"]["gateway"] = gateway
+        kubectl.apply(body, namespace=namespace)
+
+    def gateways() -> dict[str, Any]:
+        found = kubectl.items("deployments", "--field-selector=metadata.name=one-gateway", own)
+        return found[0]["spec"] if found else {}
+
+    put(replicas=3)
+    until(lambda: gateways().get("replicas") == 3, "there are three")
+    put(autoScaling={"minReplicas": 4, "maxReplicas": 6})
+    until(lambda: gateways()["replicas"] == 4, "the autoscaler has added one")
+    kubectl("scale", "deployment/one-gateway", "--replicas=5", own)
+    put(autoScaling={"minReplicas": 4, "maxReplicas": 6}, deduplicateRetries=True)
+    until(lambda: "--deduplicate-retries" in str(gateways()), "they have a new template")
+    assert gateways()["replicas"] == 5
+    until(
+        lambda: condition(kubectl, namespace, "GatewayAutoScaling").get("reason") == "NoMetrics",
+        "it is said that there are no metrics",
+    )
+
+    put(replicas=2)
+    until(lambda: gateways()["replicas"] == 2, "there are two")
+    assert kubectl.items("horizontalpodautoscalers", own) == []
 
 
 def test_a_gateways_pod_is_told_of_a_changed_access_key(

@@ -43,6 +43,15 @@ from testbed.cluster import MACHINE_CLASS, STORAGE_CLASS, Cluster
 from testbed.kubectl import KubectlFailed
 
 FURTHER_TABLES = 5  # partitions enough that a second pod in each zone is given some
+# The judged load stays under 20 operations a second on any machine; a BatchGetItem has 100.
+BY_OPERATIONS = {
+    "minPodsPerZone": 1,
+    "maxPodsPerZone": 2,
+    "targetOperationsPerSecond": 80,
+    "targetCpuPercent": 10_000,
+    "scaleOutAfterSeconds": 10,
+    "scaleInAfterSeconds": 30,
+}
 ZONE_LABEL = "topology.kubernetes.io/zone"
 GONE_SECONDS = 120.0
 # How long the API server is away; `STATOR_AWAY_SECONDS=600` is the ten minutes of the promise.
@@ -335,27 +344,31 @@ def sizes(pool: Pool) -> set[str]:
 # -------------------------------------------------------------------------- more pods, fewer, none
 
 
-def test_a_pool_grows_takes_a_scale_in_back_and_shrinks(pool: Pool, tmp_path: Path) -> None:
+def test_a_pool_grows_under_load_and_shrinks_after_it(pool: Pool, tmp_path: Path) -> None:
+    """By operations alone: how much processor a pod gets here is a matter of chance."""
     with pool.client() as client, under_load(pool, tmp_path, seed=7) as load:
         for number in range(FURTHER_TABLES):
             create_table(client, f"Further-{number}")
-        pool.change(podsPerZone=2)
-        pool.wait_until_well()
-        assert len(pool.storage("pods")) == 6
-        load.wait_for_success(60, MORE)
+        pool.change(autoScaling=BY_OPERATIONS, volume={"whenScaled": "Delete"})
+        keys = {"Further-0": {"Keys": [{"pk": {"S": str(key)}} for key in range(100)]}}
 
-        pool.change(podsPerZone=1)
-        wait_for(lambda: pool.departures() or None, "pods begin to leave", LIFE_SECONDS)
-        pool.change(podsPerZone=2)
-        wait_for(lambda: pool.departures() == set() or None, "it is taken back", LIFE_SECONDS)
-        pool.wait_until_well()
-        assert len(pool.storage("pods")) == 6
-        load.wait_for_success(60, MORE)
+        def has_grown() -> bool | None:
+            for _ in range(5):
+                surely(client.batch_get_item, RequestItems=keys)
+            return len(pool.storage("pods")) == 6 or None
 
-        pool.change(podsPerZone=1, volume={"whenScaled": "Delete"})
-        wait_for(lambda: len(pool.storage("pods")) == 3 or None, "pods are gone", LIFE_SECONDS)
-        wait_for(lambda: len(pool.storage("pvc")) == 3 or None, "volumes are gone", LIFE_SECONDS)
+        wait_for(has_grown, "each zone has a second pod", LIFE_SECONDS)
+        load.wait_for_success(60, MORE)
+        wait_for(lambda: len(pool.storage("pvc")) == 3 or None, "they have left", ROLLED_SECONDS)
+        pool.change(autoScaling=None)
         pool.wait_until_well()
+    assert len(pool.storage("pods")) == 3
+    grown, shrunk = " ".join(pool.events("ScaledOut")), pool.events("ScaledIn")
+    assert grown.count("from 1 to 2") == len(ZONES)
+    assert "operations a second" in grown
+    assert sorted(each.split(":")[0] for each in shrunk) == [
+        f"pods of {zone} from 2 to 1" for zone in ZONES
+    ]
 
 
 def test_a_pool_sleeps_and_wakes_with_all_that_was_written(own_pool: Pool, tmp_path: Path) -> None:

@@ -129,7 +129,9 @@ class PoolWorld:
                 self._restart(name, uid)
             case DrainNode(node_id):
                 pod = self.data.pod_names[node_id]
-                assert int(pod[-1]) >= self.pool.pods_per_zone, "a pod that stays keeps its data"
+                assert int(pod[-1]) >= self.pool.pods_in(self.data.zones[node_id]), (
+                    "a pod that stays keeps its data"
+                )
                 self.data.draining.add(node_id)
             case KeepNode(node_id):
                 assert node_id not in self.data.drained_by_people

@@ -19,6 +19,7 @@ from table_specs import Spec, index, key
 Object = dict[str, Any]
 Start = Callable[[], Object]
 ENTRY = {"name": "store", "key": "token"}
+_PODS = {"minPodsPerZone": 1, "maxPodsPerZone": 3}
 PATH = "../../team-b/secrets/x"
 
 
@@ -330,6 +331,32 @@ NEW = (
     Case("a pool's long name", pool, _set("metadata.name", "p" * 31), "a pool's name has at most"),
     Case(
         "a pool's name with a dot", pool, _set("metadata.name", "a.b"), "a pool's name has at most"
+    ),
+    Case("bounds of pods", pool, _set("autoScaling", _PODS)),
+    Case("no most pods", pool, _set("autoScaling.minPodsPerZone", 1), "maxPodsPerZone: Required"),
+    Case(
+        "fewest pods over most",
+        pool,
+        _set("autoScaling", _PODS | {"minPodsPerZone": 4}),
+        "minPodsPerZone is at most maxPodsPerZone",
+    ),
+    Case(
+        "pods that leave as soon as they come",
+        pool,
+        _set("autoScaling", _PODS | {"scaleInAfterSeconds": 120}),
+        "scaleInAfterSeconds is at least three times scaleOutAfterSeconds",
+    ),
+    Case(
+        "volumes that are to be full",
+        pool,
+        _set("autoScaling", _PODS | {"targetDiskPercent": 90}),
+        "should be less than or equal to 70",
+    ),
+    Case(
+        "fewest gateways over most",
+        pool,
+        _set("gateway.autoScaling", {"minReplicas": 3, "maxReplicas": 2}),
+        "minReplicas is at most maxReplicas",
     ),
     Case("two zones", pool, _set("zones", ["a", "b"]), "should have at least 3 items"),
     Case("one zone twice", pool, _set("zones", ["a", "b", "b"]), "Duplicate value"),

@@ -151,6 +151,15 @@
   - patch
   - delete
 - apiGroups:
+  - autoscaling
+  resources:
+  - horizontalpodautoscalers
+  verbs:
+  - get
+  - create
+  - patch
+  - delete
+- apiGroups:
   - ''
   resources:
   - services

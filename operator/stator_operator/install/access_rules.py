@@ -63,6 +63,7 @@ SERVED: Final = (
     AccessRule(GROUP, tuple(f"{each.plural}/status" for each in ACCESS_RESOURCES), ("patch",)),
     AccessRule("apps", ("deployments",), APPLY),
     AccessRule("apps", ("statefulsets",), (*APPLY, "delete")),  # replaced, its pods orphaned
+    AccessRule("autoscaling", ("horizontalpodautoscalers",), ("get", "create", "patch", "delete")),
     AccessRule("", ("services",), APPLY),
     # Read one by one, by the names that objects give them; never listed, never watched.
     AccessRule("", ("secrets",), ("get", "create", "patch")),

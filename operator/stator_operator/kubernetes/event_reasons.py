@@ -79,6 +79,16 @@ EVENTS: Final[dict[str, EventType]] = {
     "Active": "Normal",
     "ItemsGo": "Normal",
     "PoolStarts": "Normal",
+    # A pool that sizes itself. The first three are decisions, the others reasons of conditions.
+    "ScaledOut": "Normal",
+    "ScaledIn": "Normal",
+    "ScaleOutFailed": "Warning",
+    "NoRoomForPods": "Warning",
+    "AtMaximum": "Warning",
+    "NoMetrics": "Warning",
+    "LoadUnknown": "Normal",
+    "ScalingWaits": "Normal",
+    "WithinTargets": "Normal",
     # The archive, and what is asked of it.
     "StoreAway": "Warning",
     "NoSuchBucket": "Warning",

@@ -68,6 +68,7 @@ KINDS: Final = {
         Kind("AccessKey", API_VERSION, "accesskeys"),
         Kind("StatefulSet", "apps/v1", "statefulsets"),
         Kind("Deployment", "apps/v1", "deployments"),
+        Kind("HorizontalPodAutoscaler", "autoscaling/v2", "horizontalpodautoscalers"),
         Kind("Pod", "v1", "pods"),
         Kind("PersistentVolumeClaim", "v1", "persistentvolumeclaims"),
         Kind("Service", "v1", "services"),

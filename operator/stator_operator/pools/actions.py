@@ -17,9 +17,13 @@ Object = dict[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Apply:
-    """Have an object be like this, by server-side apply."""
+    """Have an object be like this, by server-side apply.
+
+    `if_unchanged`: only if it still is as it was read, since the body repeats what another wrote.
+    """
 
     body: Object
+    if_unchanged: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,6 +83,14 @@ class DeleteSet:
 
 
 @dataclass(frozen=True, slots=True)
+class DeleteAutoscaler:
+    """Delete the gateways' HorizontalPodAutoscaler."""
+
+    name: str
+    uid: str
+
+
+@dataclass(frozen=True, slots=True)
 class RestartPod:
     """Delete a pod, this very one: it comes back with the newest template.
 
@@ -113,7 +125,15 @@ class GiveUpNode:
 
 # What is done to objects of Kubernetes, and what to the nodes that run in them.
 ObjectAction = (
-    Apply | GrowClaim | MarkClaim | NotePoolKey | DeleteClaim | OrphanSet | DeleteSet | RestartPod
+    Apply
+    | GrowClaim
+    | MarkClaim
+    | NotePoolKey
+    | DeleteClaim
+    | OrphanSet
+    | DeleteSet
+    | DeleteAutoscaler
+    | RestartPod
 )
 NodeAction = DrainNode | KeepNode | GiveUpNode
 Action = ObjectAction | NodeAction

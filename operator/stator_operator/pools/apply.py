@@ -28,9 +28,11 @@ from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
 from stator_operator.objects.cert_manager import CERTIFICATE_VERSION
+from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.pools.actions import (
     Action,
     Apply,
+    DeleteAutoscaler,
     DeleteClaim,
     DeleteSet,
     DrainNode,
@@ -128,9 +130,10 @@ class Writer:
                 return await self._restart(key, action)
             case MarkClaim() | NotePoolKey():
                 return await self._mark(key, action)
-            case DeleteClaim(name, uid):
-                self.metrics.wrote("PersistentVolumeClaim")
-                await self.api.delete("PersistentVolumeClaim", key.namespace, name, uid)
+            case DeleteClaim(name, uid) | DeleteAutoscaler(name, uid):
+                kind = "PersistentVolumeClaim" if isinstance(action, DeleteClaim) else AUTOSCALER
+                self.metrics.wrote(kind)
+                await self.api.delete(kind, key.namespace, name, uid)
                 return None
 
     async def _apply(
@@ -143,7 +146,11 @@ class Writer:
             return None
         self.metrics.wrote(kind)
         try:
-            answer = await self.api.apply(body)
+            answer = await self.api.apply(_sent(action, before))
+        except Conflict:
+            if action.if_unchanged:
+                return None  # Its change has the pool looked at again.
+            raise
         except NotFound:
             if body["apiVersion"] != CERTIFICATE_VERSION:
                 raise
@@ -250,6 +257,13 @@ def _cannot_grow(action: GrowClaim, claim: Object, refused: Refused) -> Waiting:
         f" allowVolumeExpansion of StorageClass {of_class} to true, or have more pods by"
         f" spec.podsPerZone ({refused.message})",
     )
+
+
+def _sent(action: Apply, before: Object | None) -> Object:
+    if not action.if_unchanged or before is None:
+        return action.body
+    version = {"resourceVersion": before["metadata"]["resourceVersion"]}
+    return {**action.body, "metadata": action.body["metadata"] | version}
 
 
 def _template(body: Object) -> Object | None:

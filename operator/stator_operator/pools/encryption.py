@@ -24,7 +24,7 @@ def _encrypted(pool: Pool, observed: ObservedPool, keys: ObservedKeys | None) ->
         return Condition("Encrypted", False, "Encrypting", "; ".join(keys.left))
     # The volume of a pod that does not report may be plain, or need an older key.
     heard = [each for each in observed.nodes or () if each.is_heard]
-    if len(heard) < max(len(observed.pods), len(pool.zones) * pool.pods_per_zone):
+    if len(heard) < max(len(observed.pods), pool.pods):
         return Condition("Encrypted", None, "NotAsked", "not every storage pod is heard")
     return Condition("Encrypted", True, "AllEncrypted", f"in use are {'; '.join(keys.versions)}")
 

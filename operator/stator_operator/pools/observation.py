@@ -97,7 +97,8 @@ class ObservedNode:
     `pod`: where it last said that it runs; two nodes of one pod had two volumes. `is_heard`: it
     answers. `is_given_up`: it is not waited for any more. `replicas`: how many it holds, or
     partitions name it for. `needed`: partitions that would have no majority of good copies
-    without it.
+    without it. `cores`: the processor that it takes, and `disk_bytes`: the size of its file system;
+    earlier releases tell neither.
     """
 
     node_id: str
@@ -110,6 +111,17 @@ class ObservedNode:
     needed: int = 0
     used_bytes: int = 0
     free_bytes: int = 0
+    disk_bytes: int = 0
+    cores: float | None = None
+    operations_per_second: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class ObservedAutoscaler:
+    """The gateways' HorizontalPodAutoscaler, if it is ours. `reasons`: those of its conditions."""
+
+    uid: str
+    reasons: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,6 +169,7 @@ class ObservedPool:
     `lacking`: partitions without a replica that serves; None: nobody knows.
     `nodes`: those that the supervisor knows; None: it did not answer.
     `gateways`: how many serve; `linked_gateways`: how many have found the supervisor, if it says.
+    `gateway_replicas`: how many their Deployment is to have. `moving`: partitions being copied.
     """
 
     sets: tuple[ObservedSet, ...] = ()
@@ -170,6 +183,9 @@ class ObservedPool:
     linked_gateways: int | None = None
     archive: ObservedArchive | None = None
     keys: ObservedKeys | None = None
+    gateway_replicas: int = 0
+    autoscaler: ObservedAutoscaler | None = None
+    moving: int = 0
 
     def set_of(self, zone: str) -> ObservedSet | None:
         return next((each for each in self.sets if each.zone == zone), None)
@@ -192,6 +208,15 @@ class ObservedPool:
             each for each in found if not each.is_given_up
         ]
         return sorted(found, key=lambda each: (each.is_given_up, each.node_id))
+
+    def is_unused(self, pod_name: str) -> bool:
+        """Whether a pod is known to be silent, and to hold nothing that any partition counts on.
+
+        A node that nobody has met may be in any pod.
+        """
+        return self.nodes is not None and not any(
+            each.replicas or each.is_heard for each in self.nodes if each.pod in (pod_name, "")
+        )
 
 
 def ordinal_of(name: str) -> int:

@@ -18,8 +18,10 @@ from stator_operator.certificates.supervisor_tls import (
     identity_secret_name,
 )
 from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.errors import RoleLacksRule
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
+from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.secrets import secret_names
 from stator_operator.pools.supervisor_client import (
@@ -84,6 +86,7 @@ class Observer:
         zones = body["spec"].get("zones", ())
         sets = [("StatefulSet", naming.stateful_set_name(key.name, zone)) for zone in zones]
         children |= await self.named(key.namespace, sets, children)
+        children |= await self._autoscaler(key, body)
         names = [("Secret", name) for name in secret_names(body)]
         found = await self.named(key.namespace, names, {})
         secrets = {name: each for (_, name), each in found.items()}
@@ -103,6 +106,17 @@ class Observer:
             supervisor = await self._leader(key.namespace, key.name, pods, secrets)
             facts = await self._facts(supervisor)
         return PoolObservation(body, children, secrets, supervisor, facts, is_missing)
+
+    async def _autoscaler(self, key: Key, body: Object) -> Children:
+        """That of the gateways. A role of an earlier release does for a pool that wants none."""
+        try:
+            return await self.named(
+                key.namespace, [(AUTOSCALER, naming.gateway_name(key.name))], {}
+            )
+        except RoleLacksRule:
+            if "autoScaling" in body["spec"]["gateway"]:
+                raise
+            return {}
 
     async def pool_itself(self, key: Key) -> Object | None:
         """The pool's object and nothing about it. Raises ApiError."""

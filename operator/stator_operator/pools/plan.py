@@ -3,7 +3,7 @@
 In: a `Pool` and an `ObservedPool`. Out: actions that may all be carried out now, in this order, and
 the reasons why others must wait. Called again and again; whoever carries the actions out may stop
 between any two of them. Invariants: those of the parts, `sets.py`, `scale_in.py`,
-`replacement.py`, `supervisors.py` and `restarts.py`; a replacement goes before
+`gateways.py`, `replacement.py`, `supervisors.py` and `restarts.py`; a replacement goes before
 a restart, and never both; what belongs to somebody else, and a pool in maintenance, is left alone.
 """
 
@@ -13,7 +13,6 @@ from collections.abc import Iterator
 from typing import Any
 
 from stator_operator import naming
-from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.network_policies import gateway_policy, storage_policy
 from stator_operator.objects.pod_disruption_budgets import (
     gateway_budget,
@@ -27,6 +26,7 @@ from stator_operator.objects.supervisor import (
 )
 from stator_operator.pools.actions import Apply, Draft, Plan, Reason
 from stator_operator.pools.disruption import pods_to_stay
+from stator_operator.pools.gateways import plan_gateways
 from stator_operator.pools.observation import ObservedPod, ObservedPool
 from stator_operator.pools.replacement import plan_replacement, plan_successions
 from stator_operator.pools.restarts import plan_restart
@@ -48,6 +48,7 @@ def plan(pool: Pool, observed: ObservedPool) -> Plan:
         )
         return draft.plan()
     draft.do(*(Apply(body) for body in common_children(pool, pods_to_stay(pool, observed))))
+    plan_gateways(pool, observed, draft)
     for zone in pool.zones:
         if not is_foreign(pool, observed.set_of(zone)):
             plan_scale_in(pool, zone, observed, draft)
@@ -73,7 +74,6 @@ def common_children(pool: Pool, staying: int) -> Iterator[Object]:
     yield gateway_service(pool)
     yield gateway_budget(pool)
     yield gateway_policy(pool)
-    yield gateway_deployment(pool)
     if pool.region is not None:
         yield region_service(pool, pool.region)
 

@@ -15,10 +15,12 @@ from typing import Any
 
 from stator_operator import naming
 from stator_operator.kubernetes.kinds import Object
+from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.objects.stateful_set import DATA
 from stator_operator.pools.observation import (
     Departure,
     ObservedArchive,
+    ObservedAutoscaler,
     ObservedClaim,
     ObservedKeys,
     ObservedNode,
@@ -57,6 +59,11 @@ def observed_pool(
         for found in sets
         if found["metadata"]["name"] == naming.stateful_set_name(pool.name, zone)
     }
+    of_gateways = {
+        each["kind"]: each
+        for each in workloads
+        if each["metadata"]["name"] == naming.gateway_name(pool.name) and _is_gateway(pool, each)
+    }
     unsettled = any(not is_current(found) for found in by_zone.values())
     return ObservedPool(
         sets=tuple(_observed_set(pool, zone, found) for zone, found in by_zone.items()),
@@ -80,7 +87,20 @@ def observed_pool(
         linked_gateways=None if facts is None else facts.get("gateways"),
         archive=_archive(facts["archive"]) if facts and "archive" in facts else None,
         keys=_keys(facts["encryption"]) if facts and "encryption" in facts else None,
+        gateway_replicas=of_gateways.get("Deployment", {}).get("spec", {}).get("replicas", 0),
+        autoscaler=_autoscaler(pool, of_gateways.get(AUTOSCALER)),
+        moving=0 if own_facts is None else own_facts.get("moving", 0),
     )
+
+
+def _autoscaler(pool: Pool, found: Object | None) -> ObservedAutoscaler | None:
+    """One that a person made is not ours, whatever labels it has."""
+    owner = None if found is None else controller(found)
+    if found is None or owner is None or not is_same_owner(owner, pool.owner()):
+        return None
+    conditions = found.get("status", {}).get("conditions", ())
+    reasons = frozenset(each.get("reason", "") for each in conditions)
+    return ObservedAutoscaler(found["metadata"]["uid"], reasons)
 
 
 def _archive(said: dict[str, Any]) -> ObservedArchive:
@@ -111,6 +131,9 @@ def _nodes(pool: Pool, facts: dict[str, Any] | None) -> tuple[ObservedNode, ...]
             needed=each["needed"],
             used_bytes=each["size_bytes"],
             free_bytes=each["free_bytes"],
+            disk_bytes=each.get("disk_bytes", 0),
+            cores=each.get("cores"),
+            operations_per_second=each.get("operations_per_second", 0.0),
         )
         for each in facts["nodes"]
     )

@@ -17,8 +17,11 @@ from stator_operator.kubernetes.errors import RoleLacksRule
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
+from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.pools.actions import Apply, Draft, Plan, Reason, Waiting
 from stator_operator.pools.apply import Writer, role_lacks_rule
+from stator_operator.pools.auto_scaling import Memory, Scaled, scale
+from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.observe import Observer, PoolObservation
 from stator_operator.pools.ownership import separate
 from stator_operator.pools.plan import plan
@@ -28,6 +31,7 @@ from stator_operator.pools.reading import (
     observed_pool,
     with_new_templates,
 )
+from stator_operator.pools.scaling_record import ScalingRecord, record_of
 from stator_operator.pools.secrets import Create, SecretsPlan, certificate_end, plan_secrets
 from stator_operator.pools.status import pool_status
 from stator_operator.pools.zones import NODES_UNREADABLE, chosen_zones
@@ -52,6 +56,12 @@ class PoolReconcile:
     # Since when each pool has been whole, by uid. Forgotten with the process: then it is waited
     # for anew, which is slow and never wrong.
     _whole_since: dict[str, float] = field(default_factory=dict)
+    # Likewise, the load of each pool that sizes itself.
+    _memories: dict[Key, Memory] = field(default_factory=dict)
+
+    def sizes_itself(self, key: Key) -> bool:
+        """Whether the pool's load is to be sampled, though nothing happens."""
+        return key in self._memories
 
     async def __call__(self, key: Key) -> float | None:
         """Look at the pool once. Raises ApiError."""
@@ -62,6 +72,7 @@ class PoolReconcile:
             raise
         if found is None:
             self.writer.applied.forget(key)
+            self._memories.pop(key, None)
             self._forget_metrics(key)
             return None
         if "deletionTimestamp" in found.body["metadata"]:
@@ -71,7 +82,11 @@ class PoolReconcile:
         pool = self._pool(found)
         observed = observed_pool(
             pool,
-            [*found.of_kind("StatefulSet"), *found.of_kind("Deployment")],
+            [
+                *found.of_kind("StatefulSet"),
+                *found.of_kind("Deployment"),
+                *found.of_kind(AUTOSCALER),
+            ],
             found.of_kind("Pod"),
             found.of_kind("PersistentVolumeClaim"),
             found.facts,
@@ -79,17 +94,41 @@ class PoolReconcile:
             self.wall(),
             None if found.supervisor is None else found.supervisor.pod,
         )
+        before, scaled = found.body.get("status", {}), None
+        if pool.auto_scaling is None:
+            self._memories.pop(key, None)
+        else:
+            record = record_of(pool, observed, before)
+            pool = replace(pool, pods_by_zone=record.pods)  # A new decision is written first.
+            scaled = await self._scale(key, found, pool, observed, record)
         wanted = _without_account(pool) if found.lacks_service_account else plan(pool, observed)
         secrets = plan_secrets(pool, found.secrets, self.wall().timestamp(), observed.claims)
         end = certificate_end(pool.name, found.secrets)
         self.status_writer.metrics.certificate_ends(key.namespace, key.name, end)
         done, retemplated = await self._carry_out(key, wanted, secrets, found)
         observed = with_new_templates(pool, observed, retemplated)
-        before = found.body.get("status", {})
         now = self.wall().strftime("%Y-%m-%dT%H:%M:%SZ")
-        status = pool_status(pool, observed, done, before, now)
+        status = pool_status(pool, observed, done, before, now, scaled)
         await self.status_writer.write(found.body, status)
         return AGAIN_SECONDS if _is_under_way(done, status) else None
+
+    async def _scale(
+        self,
+        key: Key,
+        found: PoolObservation,
+        pool: Pool,
+        observed: ObservedPool,
+        record: ScalingRecord,
+    ) -> Scaled:
+        """Announce the decision that is on record, or take the next."""
+        memory = self._memories.get(key, Memory())
+        scaled = scale(pool, observed, record, memory, self.wall().timestamp())
+        self._memories[key] = scaled.memory
+        if record.last is None or record.last.is_announced:
+            return scaled
+        await self.status_writer.poster.post(found.body, [record.last.announcement()])
+        announced = replace(record.last, is_announced=True)
+        return replace(scaled, record=replace(scaled.record, last=announced))
 
     async def _say_role_lacks_rule(self, key: Key, refused: RoleLacksRule) -> None:
         """What the operator may not see, as far as it may say so: nothing else can be said now."""

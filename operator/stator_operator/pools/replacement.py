@@ -70,12 +70,15 @@ def _is_wanted(claim: ObservedClaim, pool: Pool, observed: ObservedPool) -> bool
     pod = observed.pod_called(claim.pod_name)
     if pod is None or pod.is_fenced or pod.is_in_maintenance:
         return False
-    if claim.departure is not Departure.NONE and claim.ordinal >= pool.pods_per_zone:
+    if claim.departure is not Departure.NONE and claim.ordinal >= pool.pods_in(claim.zone):
         return False  # It leaves; what it holds has its place elsewhere.
     if claim.is_ending:
         return True
     if pod.is_to_be_replaced:
         return True
+    scaling = pool.auto_scaling
+    if scaling is not None and pod.ordinal >= scaling.pods_min and observed.is_unused(pod.name):
+        return False  # It was added, and has found no room: `auto_scaling.py` takes it back.
     return pod.lost_seconds is not None and pod.lost_seconds >= pool.replace_after_seconds
 
 

@@ -35,7 +35,7 @@ def plan_scale_in(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -
     if pool.is_suspended:
         return  # Nothing can be moved. What was begun goes on when there are pods.
     claims = [each for each in observed.claims if each.zone == zone]
-    staying = [each for each in claims if each.ordinal < pool.pods_per_zone]
+    staying = [each for each in claims if each.ordinal < pool.pods_in(zone)]
     surplus = [each for each in claims if each not in staying]
     for claim in staying:
         if claim.departure in _ON_THE_WAY and not claim.is_ending:
@@ -79,6 +79,9 @@ def _leave(pool: Pool, claim: ObservedClaim, observed: ObservedPool, draft: Draf
         draft.do(MarkClaim(claim.name, claim.uid, Departure.LEAVING))  # It has been given more.
     elif nodes and nodes[0].is_heard and not nodes[0].is_draining:
         draft.do(DrainNode(nodes[0].node_id))
+    elif pool.auto_scaling is not None and observed.is_unused(claim.pod_name):
+        # Also while replicas are lacking: their pod's replacement may wait for this one to go.
+        draft.do(MarkClaim(claim.name, claim.uid, Departure.EMPTY))
     elif (held := _held(nodes, observed)) is not None:
         draft.wait(Reason.SCALE_IN_WAITS, f"pod {claim.pod_name} leaves: {held}")
     else:
@@ -115,10 +118,12 @@ def _obstacle(
     room = sum(_room(each) for each in taking if each is not None)
     if held <= room:
         return None
+    setting = f"podsPerZone, now {pool.pods_per_zone},"
+    if pool.auto_scaling is not None:
+        setting = "autoScaling.minPodsPerZone"
     text = (
         f"{what} with {held / _GIBIBYTE:.1f} GiB, and the pods that stay have room for"
-        f" {room / _GIBIBYTE:.1f} GiB: set spec.podsPerZone, now {pool.pods_per_zone}, higher, or"
-        " let spec.volume.size grow"
+        f" {room / _GIBIBYTE:.1f} GiB: set spec.{setting} higher, or let spec.volume.size grow"
     )
     return Reason.NO_ROOM, text
 

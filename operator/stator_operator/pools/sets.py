@@ -77,7 +77,7 @@ def pods_to_have(pool: Pool, zone: str, observed: ObservedPool) -> int:
     staying += [
         each.ordinal for each in observed.pods if each.zone == zone and each.name not in claimed
     ]
-    return max([pool.pods_per_zone, *(ordinal + 1 for ordinal in staying)])
+    return max([pool.pods_in(zone), *(ordinal + 1 for ordinal in staying)])
 
 
 def is_released(claim: ObservedClaim, observed: ObservedPool) -> bool:

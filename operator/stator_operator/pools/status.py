@@ -23,13 +23,16 @@ from stator_operator.pools.actions import (
     RestartPod,
     Waiting,
 )
+from stator_operator.pools.auto_scaling import Scaled
 from stator_operator.pools.encryption import encryption_conditions
+from stator_operator.pools.gateways import gateway_conditions
 from stator_operator.pools.observation import (
     Departure,
     ObservedArchive,
     ObservedPool,
     ObservedSupervisors,
 )
+from stator_operator.pools.scaling_record import record_status
 from stator_operator.resources.storage_pool import Archive, Pool
 
 Object = dict[str, Any]
@@ -37,7 +40,14 @@ Object = dict[str, Any]
 ARCHIVE_LAG_SECONDS_MAX = 300
 
 
-def pool_status(pool: Pool, observed: ObservedPool, plan: Plan, before: Object, now: str) -> Object:
+def pool_status(
+    pool: Pool,
+    observed: ObservedPool,
+    plan: Plan,
+    before: Object,
+    now: str,
+    scaled: Scaled | None = None,
+) -> Object:
     """The status. `before` is the present one, `now` a time in RFC 3339."""
     conditions = (
         _accepted(plan),
@@ -48,6 +58,8 @@ def pool_status(pool: Pool, observed: ObservedPool, plan: Plan, before: Object, 
         *_standby(pool, observed.supervisors),
         *(() if pool.archive is None else (_archiving(pool.archive, observed.archive),)),
         *encryption_conditions(pool, observed),
+        *(() if scaled is None else (scaled.condition,)),
+        *gateway_conditions(pool, observed),
     )
     zones = [_zone(pool, observed, zone) for zone in pool.zones]
     selector = naming.selector(pool.name, naming.STORAGE)
@@ -61,6 +73,8 @@ def pool_status(pool: Pool, observed: ObservedPool, plan: Plan, before: Object, 
         "zones": zones,
         "conditions": merged(conditions, before.get("conditions", []), pool.generation, now),
     }
+    if scaled is not None:
+        status["autoScaling"] = record_status(scaled.record)
     if observed.pods and all(each.is_updated for each in observed.pods):
         status["image"] = pool.image
     elif "image" in before:
@@ -109,7 +123,7 @@ def _progressing(pool: Pool, observed: ObservedPool, plan: Plan) -> Condition:
     waits = [each for each in plan.waiting if each.reason in PASSING]
     if waits:
         return Condition("Progressing", True, waits[0].reason, _text(waits))
-    wanted = 0 if pool.is_suspended else len(pool.zones) * pool.pods_per_zone
+    wanted = 0 if pool.is_suspended else pool.pods
     if pool.is_suspended and observed.pods:
         return Condition("Progressing", True, "PodsEnd", "not all pods have ended yet")
     if len(observed.pods) < wanted:
@@ -192,8 +206,8 @@ def _ready(pool: Pool, observed: ObservedPool, before: Object) -> Condition:
         return Condition("Ready", False, "Suspended", "spec.suspend is true")
     for zone in pool.zones:
         serving = _zone(pool, observed, zone)["readyPods"]
-        if serving < pool.pods_per_zone:
-            text = f"zone {zone}: {serving} of {pool.pods_per_zone} pods serve"
+        if serving < (needed := _pods_needed(pool, observed, zone)):
+            text = f"zone {zone}: {serving} of {needed} pods serve"
             return Condition("Ready", False, "PodsNotReady", text)
     was_ready = any(
         (each["type"], each["status"]) == ("Ready", "True") for each in before.get("conditions", ())
@@ -204,6 +218,14 @@ def _ready(pool: Pool, observed: ObservedPool, before: Object) -> Condition:
     if not was_ready and (unmet := _unmet(pool, observed)) is not None:
         return Condition("Ready", False, "SupervisorAwaited", unmet)
     return Condition("Ready", True, "AllPodsServe")
+
+
+def _pods_needed(pool: Pool, observed: ObservedPool, zone: str) -> int:
+    """A pod that auto scaling has added is not missed before it holds something."""
+    if pool.auto_scaling is None:
+        return pool.pods_in(zone)
+    holding = {each.pod for each in observed.nodes or () if each.zone == zone and each.replicas}
+    return min(pool.pods_in(zone), max(pool.auto_scaling.pods_min, len(holding)))
 
 
 def _unmet(pool: Pool, observed: ObservedPool) -> str | None:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from stator_operator import naming
+from stator_operator.kubernetes.quantity import amount
 from stator_operator.resources.certificate_plan import DAY_SECONDS
 from stator_operator.resources.custom_resource import API_VERSION
 from stator_operator.resources.storage_pool_resource import CERTIFICATE_DAYS_DEFAULT
@@ -112,12 +113,34 @@ class Audit:
 
 
 @dataclass(frozen=True, slots=True)
+class AutoScaling:
+    """The bounds of a zone's pods, and the targets of one pod. `target_disk` is a fraction."""
+
+    pods_min: int
+    pods_max: int
+    target_cores: float
+    target_disk: float
+    target_operations: int | None
+    scale_out_seconds: int
+    scale_in_seconds: int
+
+
+@dataclass(frozen=True, slots=True)
+class GatewayScaling:
+    """The most gateways, and the target of one. The fewest are the pool's `gateways`."""
+
+    replicas_max: int
+    target_cores: float
+
+
+@dataclass(frozen=True, slots=True)
 class Pool:
     """The pods that are wanted. `resources` are as a container has them.
 
     `keeps_volumes`: those of pods that the pool gave up stay. `replace_after_seconds`: so long may
     a pod's machine or volume be out of reach before the pod gets another. `is_suspended`: no pods
-    at all, for now. `is_in_maintenance`: nothing of it is changed.
+    at all, for now. `is_in_maintenance`: nothing of it is changed. `pods_by_zone`: what auto
+    scaling has decided; it goes before `pods_per_zone`.
     """
 
     name: str
@@ -158,6 +181,18 @@ class Pool:
     variables: tuple[dict[str, Any], ...] = ()
     ca_bundle: CaBundle | None = None
     ip_family_policy: str | None = None
+    auto_scaling: AutoScaling | None = None
+    gateway_scaling: GatewayScaling | None = None
+    pods_by_zone: dict[str, int] = field(default_factory=dict)
+
+    def pods_in(self, zone: str) -> int:
+        """How many storage pods a zone is to have."""
+        return self.pods_by_zone.get(zone, self.pods_per_zone)
+
+    @property
+    def pods(self) -> int:
+        """How many storage pods all zones are to have."""
+        return sum(map(self.pods_in, self.zones))
 
     def owner(self) -> dict[str, Any]:
         """The reference by which its children are its own."""
@@ -194,7 +229,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         resources=spec["resources"],
         node_selector=spec.get("nodeSelector", {}),
         tolerations=tuple(spec.get("tolerations", ())),
-        gateways=gateway["replicas"],
+        gateways=gateway.get("autoScaling", {}).get("minReplicas", gateway["replicas"]),
         gateway_resources=gateway["resources"],
         gateway_tls_secret=gateway.get("tlsSecretName"),
         deduplicates_retries=gateway.get("deduplicateRetries", False),
@@ -221,7 +256,33 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         variables=tuple(spec.get("env", ())),
         ca_bundle=_ca_bundle(spec["caBundle"]) if "caBundle" in spec else None,
         ip_family_policy=spec.get("ipFamilyPolicy"),
+        auto_scaling=_auto_scaling(spec) if "autoScaling" in spec else None,
+        gateway_scaling=_gateway_scaling(gateway) if "autoScaling" in gateway else None,
     )
+
+
+def _auto_scaling(spec: dict[str, Any]) -> AutoScaling:
+    scaling = spec["autoScaling"]
+    return AutoScaling(
+        pods_min=scaling["minPodsPerZone"],
+        pods_max=scaling["maxPodsPerZone"],
+        target_cores=_target_cores(spec),
+        target_disk=scaling["targetDiskPercent"] / 100,
+        target_operations=scaling.get("targetOperationsPerSecond"),
+        scale_out_seconds=scaling["scaleOutAfterSeconds"],
+        scale_in_seconds=scaling["scaleInAfterSeconds"],
+    )
+
+
+def _gateway_scaling(gateway: dict[str, Any]) -> GatewayScaling:
+    return GatewayScaling(gateway["autoScaling"]["maxReplicas"], _target_cores(gateway))
+
+
+def _target_cores(part: dict[str, Any]) -> float:
+    """A process serves on one core, however many it requests. Requesting none, it may have one."""
+    requested = amount(part["resources"]["requests"]["cpu"])
+    cores = requested if 0 < requested < 1 else 1
+    return float(cores * part["autoScaling"]["targetCpuPercent"] / 100)
 
 
 def _archive(spec: dict[str, str]) -> Archive:

@@ -12,6 +12,13 @@ from dataclasses import replace
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
 from stator_operator.resources.pod_schema import POD_FIELDS
+from stator_operator.resources.pool_scaling_schema import (
+    GATEWAY_SCALING,
+    GATEWAYS_MAX,
+    PODS_PER_ZONE_MAX,
+    STORAGE_SCALING,
+    scaling_status,
+)
 from stator_operator.resources.schema import (
     CONDITIONS,
     OBJECT_NAME,
@@ -33,8 +40,6 @@ from stator_operator.resources.schema import (
 # A partition has three replicas, no two of them in one zone.
 ZONES_MIN = 3
 ZONES_MAX = 9
-PODS_PER_ZONE_MAX = 100
-GATEWAYS_MAX = 100
 # A machine that starts again is back within minutes, and its volume with it.
 REPLACE_AFTER_SECONDS_MIN = 60
 REPLACE_AFTER_SECONDS_MAX = 604_800
@@ -125,6 +130,7 @@ GATEWAY = Structure(
     "The pods that clients speak to.",
     {
         "replicas": Integer("How many gateway pods there are.", 1, GATEWAYS_MAX, 2),
+        "autoScaling": GATEWAY_SCALING,
         "resources": resources("What a gateway pod has.", "500m", "512Mi"),
         "tlsSecretName": object_name(
             "The Secret (kubernetes.io/tls) of the certificate that clients are shown; without it"
@@ -357,6 +363,7 @@ SPEC = Structure(
             PODS_PER_ZONE_MAX,
             1,
         ),
+        "autoScaling": STORAGE_SCALING,
         "volume": VOLUME,
         "resources": resources("What a storage pod has.", "500m", "1Gi"),
         "image": Text("The image of all pods. Without it, the operator's own.", 512, 1),
@@ -429,6 +436,7 @@ STATUS = Structure(
             items_max=ZONES_MAX,
             keys=("name",),
         ),
+        "autoScaling": scaling_status(ZONES_MAX),
         "conditions": CONDITIONS,
     },
 )

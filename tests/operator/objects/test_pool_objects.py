@@ -39,7 +39,7 @@ POOL = a_pool()
 
 def children(pool: Pool) -> list[dict[str, Any]]:
     sets = [stateful_set(pool, zone, 1) for zone in pool.zones]
-    return [*common_children(pool, 2), supervisor_deployment(pool), *sets]
+    return [*common_children(pool, 2), gateway_deployment(pool), supervisor_deployment(pool), *sets]
 
 
 def workloads(pool: Pool) -> list[dict[str, Any]]:

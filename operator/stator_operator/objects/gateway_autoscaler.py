@@ -1,0 +1,42 @@
+"""The HorizontalPodAutoscaler of a pool's gateways.
+
+Kubernetes: "Horizontal Pod Autoscaling". It leaves a Deployment of no pods alone, so a suspended
+pool keeps it.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from stator_operator import naming
+from stator_operator.objects.metadata import metadata
+from stator_operator.resources.storage_pool import GatewayScaling, Pool
+
+Object = dict[str, Any]
+
+AUTOSCALER = "HorizontalPodAutoscaler"
+# A gateway that ends takes its clients' connections along: they go late, and one by one.
+SCALE_DOWN = {
+    "stabilizationWindowSeconds": 600,
+    "policies": [{"type": "Pods", "value": 1, "periodSeconds": 60}],
+}
+
+
+def gateway_autoscaler(pool: Pool, scaling: GatewayScaling) -> Object:
+    """It goes by the gateway's own container: a mesh's sidecar has another budget."""
+    name = naming.gateway_name(pool.name)
+    millicores = max(1, round(1_000 * scaling.target_cores))
+    target = {"type": "AverageValue", "averageValue": f"{millicores}m"}
+    cpu = {"name": "cpu", "container": "gateway", "target": target}
+    return {
+        "apiVersion": "autoscaling/v2",
+        "kind": AUTOSCALER,
+        "metadata": metadata(pool, name, naming.GATEWAY),
+        "spec": {
+            "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": name},
+            "minReplicas": pool.gateways,
+            "maxReplicas": scaling.replicas_max,
+            "metrics": [{"type": "ContainerResource", "containerResource": cpu}],
+            "behavior": {"scaleDown": SCALE_DOWN},
+        },
+    }

@@ -1,0 +1,143 @@
+"""How many pods each zone needs, now and over the last hours. Pure.
+
+In: what the supervisor says of its nodes, every few seconds. Out: a `History`, which
+`auto_scaling.py` decides by. A demand is what a zone's pods use together, divided by the target of
+one pod. So it stays the same when pods come or go, and a decision does not change its own cause.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final
+
+from stator_operator.kubernetes.quantity import amount
+from stator_operator.pools.observation import ObservedNode, ObservedPool
+from stator_operator.resources.storage_pool import AutoScaling, Pool
+
+SAMPLE_SECONDS: Final = 15.0  # how often a pool that sizes itself is looked at
+SAMPLE_SECONDS_MIN: Final = 4.0
+SAMPLE_SECONDS_MAX: Final = 30.0  # no sample stands for longer
+GAP_SECONDS_MAX: Final = 120.0  # a supervisor is replaced in less
+# An idle pod takes about the processor time of so many operations a second.
+IDLE_OPERATIONS: Final = 100.0
+# A file system that is larger than this, in volumes, is shared: others' files say nothing of ours.
+OWN_DISK_MAX: Final = 1.25
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Demand:
+    """So many pods would be at their target. `cause`: the figures, for people."""
+
+    pods: float = 0.0
+    cause: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Sample:
+    """The demands by zone at one time. It stands for the `seconds` before."""
+
+    at: float
+    seconds: float
+    load: dict[str, Demand]
+    disk: dict[str, Demand]
+
+
+@dataclass(frozen=True, slots=True)
+class History:
+    """Samples, the oldest first. `whole_since`: since when none is missing, nor a figure in one.
+
+    `before_moves`: by zone its cores and operations when no replica was being copied.
+    """
+
+    samples: tuple[Sample, ...] = ()
+    whole_since: float | None = None
+    before_moves: dict[str, tuple[float, float]] = field(default_factory=dict)
+
+    def load_reached(self, zone: str, seconds: float, since: float) -> Demand:
+        """The greatest load that a zone has had for so many seconds in all."""
+        recent = [(each.load[zone], each.seconds) for each in self.samples if each.at > since]
+        for demand, lasted in sorted(recent, reverse=True):
+            seconds -= lasted
+            if seconds <= 0:
+                return demand
+        return Demand()
+
+    def seconds_over(self, zone: str, pods: float) -> float:
+        """For how long in all a zone's load has needed more than so many pods."""
+        return sum(each.seconds for each in self.samples if each.load[zone].pods > pods)
+
+    def fullest(self, zone: str) -> float:
+        """The most pods that a zone's data has needed."""
+        return max((each.disk[zone].pods for each in self.samples), default=0.0)
+
+
+def sampled(history: History, pool: Pool, observed: ObservedPool, now: float) -> History:
+    """The history with what is seen now. `now`: epoch seconds."""
+    scaling = pool.auto_scaling
+    assert scaling is not None
+    last = history.samples[-1] if history.samples else None
+    if last is not None and (now < last.at or last.load.keys() != set(pool.zones)):
+        history, last = History(), None
+    passed = 0.0 if last is None else now - last.at
+    if observed.nodes is None or (last is not None and passed < SAMPLE_SECONDS_MIN):
+        return history
+    heard = [each for each in observed.nodes if each.is_heard]
+    load, disk, before_moves = {}, {}, {}
+    volume_bytes = float(amount(pool.volume_size))
+    for zone in pool.zones:
+        nodes = [each for each in heard if each.zone == zone]
+        cores = sum(each.cores or 0.0 for each in nodes)
+        operations = sum(each.operations_per_second for each in nodes)
+        before_moves[zone] = cores, operations
+        if observed.moving:
+            at_target = min(cores, pool.pods_in(zone) * scaling.target_cores)
+            before_moves[zone] = history.before_moves.get(zone, (at_target, operations))
+            cores = min(cores, _without_copying(*before_moves[zone], operations))
+        load[zone] = _load(scaling, zone, cores, operations)
+        disk[zone] = _disk(scaling, zone, [_fullness(each, volume_bytes) for each in nodes])
+    whole_since = None
+    if {each.zone for each in heard} >= set(pool.zones) and without_cores(observed) is None:
+        goes_on = history.whole_since is not None and passed <= GAP_SECONDS_MAX
+        whole_since = history.whole_since if goes_on else now
+    kept = [each for each in history.samples if each.at > now - scaling.scale_in_seconds]
+    sample = Sample(now, min(passed, SAMPLE_SECONDS_MAX), load, disk)
+    return History((*kept, sample), whole_since, before_moves)
+
+
+def without_cores(observed: ObservedPool) -> str | None:
+    """A pod that does not say how much processor it takes: one of an earlier release."""
+    nodes = observed.nodes or ()
+    return min((each.pod for each in nodes if each.is_heard and each.cores is None), default=None)
+
+
+def _without_copying(cores_before: float, operations_before: float, operations: float) -> float:
+    """The most cores that clients can account for. Else a drain would undo itself by its cost."""
+    growth = (operations + IDLE_OPERATIONS) / (operations_before + IDLE_OPERATIONS)
+    return cores_before * max(1.0, growth)
+
+
+def _load(scaling: AutoScaling, zone: str, cores: float, operations: float) -> Demand:
+    text = f"zone {zone} takes {cores:.2f} cores, and a pod is to take {scaling.target_cores:.2f}"
+    demand = Demand(cores / scaling.target_cores, text)
+    if (target := scaling.target_operations) is None:
+        return demand
+    text = (
+        f"zone {zone} serves {operations:.0f} operations a second, and a pod is to serve {target}"
+    )
+    return max(demand, Demand(operations / target, text))
+
+
+def _disk(scaling: AutoScaling, zone: str, fullness: list[float]) -> Demand:
+    mean = sum(fullness) / max(1, len(fullness))
+    text = (
+        f"the volumes of zone {zone} are {mean:.0%} full, and are to be {scaling.target_disk:.0%}"
+    )
+    return Demand(sum(fullness) / scaling.target_disk, text)
+
+
+def _fullness(node: ObservedNode, volume_bytes: float) -> float:
+    """By its items, as placement reckons, or by all files on its volume, if that is more."""
+    by_items = node.used_bytes / max(1, node.used_bytes + node.free_bytes)
+    if not 0 < node.disk_bytes <= OWN_DISK_MAX * volume_bytes:
+        return by_items
+    return max(by_items, 1 - node.free_bytes / node.disk_bytes)

@@ -1,0 +1,53 @@
+"""What a zone needs, from its nodes' figures."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from sample_pool import GIBIBYTE, a_pool, observed
+from scaling_world import scaling
+from stator_operator.pools.demand import History, Sample, sampled
+
+
+def sample(spec: dict[str, object], **figures: float) -> Sample:
+    """Of a pool with two pods in each zone, all alike."""
+    pool = a_pool(**{"autoScaling": scaling(), **spec})
+    seen = observed(pool, pods=2)
+    seen = replace(seen, nodes=tuple(replace(each, **figures) for each in seen.nodes))
+    return sampled(History(), pool, seen, 0.0).samples[0]
+
+
+@pytest.mark.parametrize("request_, pods", [("500m", 4), ("1", 2), ("4", 2), ("0", 2)])
+def test_a_pod_counts_for_its_request_and_at_most_for_one_core(request_: str, pods: int) -> None:
+    found = sample({"resources": {"requests": {"cpu": request_}}}, cores=0.7)
+
+    assert found.load["zone-1"].pods == pytest.approx(pods)
+
+
+def test_operations_count_where_they_have_a_target() -> None:
+    figures = {"cores": 0.0, "operations_per_second": 300.0}
+    found = sample({"autoScaling": scaling(targetOperationsPerSecond=200)}, **figures)
+
+    assert found.load["zone-1"].pods == 3
+    assert sample({}, **figures).load["zone-1"].pods == 0
+
+
+@pytest.mark.parametrize("disk, fullness", [(10, 0.6), (500, 0.2), (0, 0.2)])
+def test_all_files_count_on_a_disk_of_its_own_and_items_alone_on_a_shared_one(
+    disk: int, fullness: float
+) -> None:
+    found = sample({}, used_bytes=GIBIBYTE, free_bytes=4 * GIBIBYTE, disk_bytes=disk * GIBIBYTE)
+
+    assert found.disk["zone-1"].pods == pytest.approx(2 * fullness / 0.6)
+
+
+def test_a_clock_that_is_set_back_or_a_new_zone_begins_the_history_anew() -> None:
+    pool = a_pool(autoScaling=scaling())
+    wider = replace(pool, zones=(*pool.zones, "zone-4"))
+    history = sampled(sampled(History(), pool, observed(pool), 100.0), pool, observed(pool), 115.0)
+
+    assert len(history.samples) == 2
+    assert len(sampled(history, pool, observed(pool), 50.0).samples) == 1
+    assert len(sampled(history, wider, observed(wider), 130.0).samples) == 1
