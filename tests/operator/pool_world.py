@@ -15,7 +15,6 @@ from random import Random
 
 from pool_data import COPIES, MAJORITY, Data, Volume
 from stator_operator import naming
-from stator_operator.kubernetes.quantity import amount
 from stator_operator.pools.actions import (
     Action,
     Apply,
@@ -34,6 +33,7 @@ from stator_operator.pools.observation import (
     ObservedPool,
     ObservedSet,
 )
+from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import SETTLED_SECONDS, Pool
 
 STEP_SECONDS = 5.0

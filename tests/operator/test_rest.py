@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from real_supervisor import NAMESPACE, NOON, POOL, Kept, play
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
@@ -32,6 +34,7 @@ async def writes_of_a_round(kept: Kept, publisher: PartitionPublisher) -> int:
     return len(kept.server.writes)
 
 
+@pytest.mark.long
 def test_tables_and_partitions_at_rest_are_not_written_nor_by_the_next_operator() -> None:
     async def scene(kept: Kept) -> None:
         for name in NAMES:

@@ -10,8 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final
 
-from stator_operator.kubernetes.quantity import amount
 from stator_operator.pools.observation import ObservedNode, ObservedPool
+from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import AutoScaling, Pool
 
 SAMPLE_SECONDS: Final = 15.0  # how often a pool that sizes itself is looked at

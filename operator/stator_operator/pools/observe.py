@@ -18,7 +18,7 @@ from stator_operator.certificates.supervisor_tls import (
     identity_secret_name,
 )
 from stator_operator.kubernetes.api import KubernetesApi
-from stator_operator.kubernetes.errors import RoleLacksRule
+from stator_operator.kubernetes.errors import Refused
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
@@ -113,7 +113,7 @@ class Observer:
             return await self.named(
                 key.namespace, [(AUTOSCALER, naming.gateway_name(key.name))], {}
             )
-        except RoleLacksRule:
+        except Refused:
             if "autoScaling" in body["spec"]["gateway"]:
                 raise
             return {}

@@ -12,7 +12,6 @@ from __future__ import annotations
 from dataclasses import replace
 
 from stator_operator import naming
-from stator_operator.kubernetes.quantity import amount
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.pools.actions import Apply, Draft, GrowClaim, OrphanSet, Reason
 from stator_operator.pools.observation import (
@@ -22,6 +21,7 @@ from stator_operator.pools.observation import (
     ObservedSet,
     ordinal_of,
 )
+from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import Pool
 
 

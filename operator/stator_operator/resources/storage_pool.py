@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from stator_operator import naming
-from stator_operator.kubernetes.quantity import amount
 from stator_operator.resources.certificate_plan import DAY_SECONDS
 from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool_resource import CERTIFICATE_DAYS_DEFAULT
 
 # The group that owns volumes: any number but 0 does, since no file in the image belongs to one.

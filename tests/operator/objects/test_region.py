@@ -29,7 +29,9 @@ def test_every_command_knows_its_region_and_finds_the_certificate(make):
 
 
 def test_a_pool_without_a_region_has_nothing_of_it():
-    assert "region" not in str([storage(a_pool()), *common_children(a_pool(), 2)])
+    assert "region" not in str(
+        [storage(a_pool()), gateway_deployment(a_pool()), *common_children(a_pool(), 2)]
+    )
 
 
 def test_the_service_exposes_the_port_of_regions_alone_and_the_policy_lets_it_in():
@@ -38,7 +40,7 @@ def test_the_service_exposes_the_port_of_regions_alone_and_the_policy_lets_it_in
     made = common_children(a_pool(region=REGION | {"service": wanted}), 2)
     found = {(each["kind"], each["metadata"]["name"]): each for each in made}
     service = found["Service", "default-region"]
-    template = found["Deployment", "default-gateway"]["spec"]["template"]
+    template = gateway_deployment(a_pool(region=REGION))["spec"]["template"]
     (container,) = template["spec"]["containers"]
 
     (port,) = service["spec"]["ports"]

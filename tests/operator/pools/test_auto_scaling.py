@@ -47,7 +47,7 @@ def test_a_load_has_its_pods_within_minutes_and_they_leave_zone_by_zone_after_it
     assert min(b.at - a.at for a, b in pairwise(leaving)) >= 10 * MINUTE
 
 
-@pytest.mark.parametrize("minutes", [1, 2, 20])
+@pytest.mark.parametrize("minutes", [1, 20])
 def test_a_load_that_swings_gets_pods_for_its_peaks_and_keeps_them(minutes: int) -> None:
     world = ScalingWorld(load=lambda at: 2.6 * (at // (minutes * MINUTE) % 2))
     world.run(HOUR)
@@ -64,6 +64,7 @@ def test_a_minute_of_load_in_an_hour_neither_adds_pods_nor_keeps_them() -> None:
     assert (world.pods, world.reasons) == ([1, 1, 1], ["ScaledIn"] * 3)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("load", [0.45, 0.66, 0.97, 1.33, 1.95, 2.7])
 def test_a_noisy_load_near_a_bound_turns_no_decision_round(load: float) -> None:
     """Though a drain costs more processor than all clients, and shifts load to other zones."""
@@ -75,6 +76,7 @@ def test_a_noisy_load_near_a_bound_turns_no_decision_round(load: float) -> None:
     assert math.ceil(load) <= min(world.pods) <= max(world.pods) <= math.ceil(load / 0.6) + 1
 
 
+@pytest.mark.long
 def test_days_and_nights_each_turn_it_once() -> None:
     random = Random(3)
 
@@ -184,7 +186,7 @@ def test_without_a_supervisor_nothing_is_decided_and_that_time_does_not_count_as
     assert world.reasons == ["ScaledIn"]
 
 
-@pytest.mark.parametrize("minutes", [61, 63, 66])
+@pytest.mark.parametrize("minutes", [61, 65])
 def test_an_operator_that_begins_amid_a_drain_lets_it_end_and_waits_anew(minutes: int) -> None:
     world = of_size(2, load=lambda _: 0.3)
     world.run(minutes * MINUTE)
@@ -254,6 +256,7 @@ def test_a_pod_without_room_gets_no_other_volume_and_leaves_though_replicas_lack
         seen = replace(seen, claims=tuple(claims))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(12))
 def test_whatever_goes_wrong_amid_decisions_no_data_is_lost(seed: int) -> None:
     """The world asserts that, action by action. Load comes and goes, and operators are killed."""

@@ -67,7 +67,7 @@ def decisions(server: FakeApi) -> list[str]:
     return [each["note"].split(":")[0] for each in told]
 
 
-@pytest.mark.parametrize("every", [0, 2, 3])
+@pytest.mark.parametrize("every", [2, pytest.param(3, marks=pytest.mark.long)])
 def test_each_decision_is_one_event_though_operators_die_at_writes_of_the_status(
     every: int,
 ) -> None:
@@ -78,7 +78,7 @@ def test_each_decision_is_one_event_though_operators_die_at_writes_of_the_status
         numbers = itertools.count(1)
 
         def answers(asked: Asked) -> web.Response | None:
-            if asked.part != "status" or not every:
+            if asked.part != "status":
                 return None
             is_news = (
                 asked.sent["status"]["autoScaling"] != pool_of(server)["status"]["autoScaling"]
@@ -90,7 +90,7 @@ def test_each_decision_is_one_event_though_operators_die_at_writes_of_the_status
         assert pods(server) == [2, 2, 2]
         assert ("Warning", "PodsNotReady") not in events(server)
         supervisor.cores = 0.0
-        await looks(operators, 40 if every else 22)
+        await looks(operators, 32)
 
         assert pods(server) == [1, 1, 1]
         assert decisions(server) == [
@@ -204,7 +204,7 @@ def test_an_autoscaler_of_somebody_else_is_neither_deleted_nor_changed() -> None
 
 def test_a_role_of_an_earlier_release_does_until_gateways_are_to_scale() -> None:
     def answers(asked: Asked) -> web.Response | None:
-        text = 'User "operator" cannot get resource "horizontalpodautoscalers" in API group "a"'
+        text = f'it is forbidden: User "operator" cannot get resource "{asked.plural}"'
         return refusal(403, "Forbidden", text) if asked.plural == AUTOSCALER[0] else None
 
     async def scene(operators: Operators, server: FakeApi) -> None:

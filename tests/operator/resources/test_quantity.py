@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_operator.kubernetes.quantity import amount
+from stator_operator.resources.quantity import amount
 
 
 @pytest.mark.parametrize(
