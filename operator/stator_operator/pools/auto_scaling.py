@@ -183,7 +183,7 @@ class _Rules:
             return None
         if not all(self._is_ample(zone, pods) for zone, pods in self.pods.items()):
             return None  # What the pod leads would go to other zones too.
-        why = f"for {seconds} s, load and data have needed at most {SCALE_IN_FRACTION:.0%} of those"
+        why = f"for {seconds} s, the rest would have been under {SCALE_IN_FRACTION:.0%} of target"
         return next(((zone, why) for zone in largest if self._is_ample(zone, most - 1)), None)
 
     def _is_ample(self, zone: str, pods: int) -> bool:

@@ -158,6 +158,7 @@ class ControlPlane:
             f"--cluster-signing-cert-file={file('authority.crt')}",
             f"--cluster-signing-key-file={file('authority.key')}",
             "--node-monitor-period=1s",
+            "--horizontal-pod-autoscaler-sync-period=2s",
             f"--node-monitor-grace-period={NODE_GRACE_SECONDS}s",
             "--allocate-node-cidrs=false",
             f"--flex-volume-plugin-dir={self.folder / 'flex'}",
