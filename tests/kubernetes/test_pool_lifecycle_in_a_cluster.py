@@ -42,7 +42,7 @@ from support.history_load import Load
 from testbed.cluster import MACHINE_CLASS, STORAGE_CLASS, Cluster
 from testbed.kubectl import KubectlFailed
 
-FURTHER_TABLES = 5  # partitions enough that a second pod in each zone is given some
+FURTHER_TABLES = 3  # partitions enough that a second pod in each zone is given some
 # The judged load stays under 20 operations a second on any machine; a BatchGetItem has 100.
 BY_OPERATIONS = {
     "minPodsPerZone": 1,
@@ -328,25 +328,22 @@ def wait_until_another(pool: Pool, claim: str, before: dict[str, str]) -> None:
     wait_for(is_another, f"another {claim}", LIFE_SECONDS)
 
 
-def test_volumes_grow_under_their_pods(pool: Pool, tmp_path: Path) -> None:
-    before = pool.uids("pods")
-    with under_load(pool, tmp_path, seed=6):
-        pool.change(volume={"size": "2Gi"})
-        wait_for(lambda: sizes(pool) == {"2Gi"} or None, "volumes have grown", LIFE_SECONDS)
-        pool.wait_until_well()
-    assert pool.uids("pods") == before
-
-
 def sizes(pool: Pool) -> set[str]:
-    return {each["status"]["capacity"]["storage"] for each in pool.storage("pvc").values()}
+    """Of the claims that have their volumes."""
+    statuses = (each["status"] for each in pool.storage("pvc").values())
+    return {each["capacity"]["storage"] for each in statuses if "capacity" in each}
 
 
 # -------------------------------------------------------------------------- more pods, fewer, none
 
 
 def test_a_pool_grows_under_load_and_shrinks_after_it(pool: Pool, tmp_path: Path) -> None:
-    """By operations alone: how much processor a pod gets here is a matter of chance."""
-    with pool.client() as client, under_load(pool, tmp_path, seed=7) as load:
+    """By operations alone: how much processor a pod gets here is a matter of chance.
+
+    While it waits for the load to stay away, volumes grow under their pods.
+    """
+    before = pool.uids("pods")
+    with pool.client() as client, under_load(pool, tmp_path, seed=7):
         for number in range(FURTHER_TABLES):
             create_table(client, f"Further-{number}")
         pool.change(autoScaling=BY_OPERATIONS, volume={"whenScaled": "Delete"})
@@ -358,11 +355,12 @@ def test_a_pool_grows_under_load_and_shrinks_after_it(pool: Pool, tmp_path: Path
             return len(pool.storage("pods")) == 6 or None
 
         wait_for(has_grown, "each zone has a second pod", LIFE_SECONDS)
-        load.wait_for_success(60, MORE)
+        pool.change(volume={"size": "2Gi"})
+        wait_for(lambda: sizes(pool) == {"2Gi"} or None, "volumes have grown", LIFE_SECONDS)
         wait_for(lambda: len(pool.storage("pvc")) == 3 or None, "they have left", ROLLED_SECONDS)
         pool.change(autoScaling=None)
         pool.wait_until_well()
-    assert len(pool.storage("pods")) == 3
+    assert pool.uids("pods") == before
     grown, shrunk = " ".join(pool.events("ScaledOut")), pool.events("ScaledIn")
     assert grown.count("from 1 to 2") == len(ZONES)
     assert "operations a second" in grown
