@@ -40,6 +40,7 @@ logger = logging.getLogger(__name__)
 
 POLL_SECONDS = 0.25
 REPORT_SECONDS_MAX = 1.0
+MANY_NODES = 10
 WHOLE_REPORT_SECONDS = 0.1  # for each pod
 REPORTS_PER_SECOND = 40  # of a pool at rest to a gateway: with more pods they hold their reports
 HELD_SECONDS_MAX = 3.0
@@ -324,12 +325,14 @@ class ClusterView:
     async def poll(self, *, eagerly: bool = False) -> None:
         """Ask every pod once, and put together what they say; `eagerly`: with each answer."""
 
-        is_informed = self._is_informed()
+        is_informed, answered = self._is_informed(), list[NodeView]()
 
         async def ask(node: NodeView) -> None:
             await self._ask(node, with_members=not is_informed)
-            if eagerly or not is_informed:
-                await asyncio.sleep(0)  # Answers that came together are combined once.
+            answered.append(node)
+            if not is_informed and not eagerly and len(self.nodes) > MANY_NODES:
+                await asyncio.sleep(LOOK_SECONDS)  # Whole reports take long to combine.
+            if (eagerly or not is_informed) and answered[-1] is node:
                 self._combine()
 
         await asyncio.gather(*map(ask, tuple(self.nodes.values())))
