@@ -62,6 +62,7 @@ NEWS_SECONDS_MAX = 10.0
 LOOK_SECONDS = 0.25
 # On one machine a lost process is back in a moment or its folder is gone: no need to wait long.
 CONFIGURATION = Configuration(dead_node_seconds=60.0, settled_seconds=5.0)
+SPLIT_REST_SECONDS = 20.0  # with --split-operations: two windows of traffic, for someone watches
 
 
 def run(settings: LocalSettings) -> int:
@@ -252,7 +253,8 @@ async def _serve_clients(
     clock = MovableClock(SystemClock()) if settings.test_clock else SystemClock()
     placement = CONFIGURATION
     if settings.split_operations is not None:  # Nodes report every operation as a read unit.
-        placement = replace(placement, split_read_units=settings.split_operations)
+        rate, rest = settings.split_operations, SPLIT_REST_SECONDS
+        placement = replace(placement, split_read_units=rate, split_rest_seconds=rest)
     control = cluster_control(settings, features, leadership, view, placement, clock)
     role, partition_calls = control.role, control.data.partition_calls
     role.run(partial(lost.give_up, control.data.supervisor.membership))
