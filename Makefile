@@ -135,7 +135,7 @@ bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, pee
 bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter and printed only
 	$(BIN)/python benchmarks/headline.py --quick
 
-bench-large-pool: setup ## 100 storage pods with 20,000 partitions, by simulation; 12 GB of memory
+bench-large-pool: setup ## 100 storage pods with 20,000 partitions, by simulation: 10 minutes and 10 GB
 	PYTHONPATH=tests:benchmarks $(BIN)/python -m simulation.measure
 
 bench-peers: setup peers ## one process beside Dynoxide and dynalite

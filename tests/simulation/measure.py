@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import gc
+import logging
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
@@ -24,6 +25,7 @@ def resident_megabytes() -> float:
 
 def measure(size: Size, rest_seconds: float) -> dict[str, str]:
     gc.disable()
+    logging.disable(logging.WARNING)  # Each process warns of each pod of the lost zone.
     pool = LargePool(size)
     pool.start()
     pool.world.is_timed = True
