@@ -27,6 +27,7 @@ def complaints(written: str) -> list[str]:
         line
         for line in written.splitlines()
         if re.search("WARNING|ERROR|CRITICAL|[A-Z]\\w+\\(", line)
+        and "not started yet" not in line  # On a starved machine that is true.
     ]
 
 

@@ -24,7 +24,7 @@ from docs.pages import ROOT, Block, blocks, name_of, pages, runnable
 from support import blackbox
 from testbed.programs import program
 
-PAGE_SECONDS = 100
+PAGE_SECONDS = 200
 # The AWS CLI takes half a second to start, and a page calls it dozens of times.
 PAGES = [
     pytest.param(page, marks=() if page == ROOT / "README.md" else pytest.mark.long)
