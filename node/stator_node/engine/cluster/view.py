@@ -40,8 +40,8 @@ logger = logging.getLogger(__name__)
 
 POLL_SECONDS = 0.25
 REPORT_SECONDS_MAX = 1.0
-MANY_NODES = 10
-WHOLE_REPORT_SECONDS = 0.1  # for each pod
+MANY_NODES = 10  # from here on, first reports that come close together are combined once
+WHOLE_REPORT_SECONDS = 0.1  # a first report may take so long for each pod of the pool
 REPORTS_PER_SECOND = 40  # of a pool at rest to a gateway: with more pods they hold their reports
 HELD_SECONDS_MAX = 3.0
 REPORT_AGE_SECONDS_MAX = 5.0  # an older report says nothing of who leads

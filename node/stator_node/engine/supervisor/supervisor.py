@@ -169,15 +169,17 @@ class Supervisor:
             self._plan_at = self._idle_until = math.inf
             self._start(self._plan_in_thread(decide, began, observation.next_partition_id))
 
-    async def _plan_in_thread(self, decide: Callable[[], Decision], began: float, id_: int) -> None:
-        """Rounds go on meanwhile. `id_` is the first that the plan gives to a new partition."""
+    async def _plan_in_thread(
+        self, decide: Callable[[], Decision], began: float, next_id: int
+    ) -> None:
+        """Rounds go on meanwhile. If a person's split takes `next_id`, the plan is dropped."""
         decision = None
         try:
             decision = await asyncio.get_running_loop().run_in_executor(None, decide)
         except Exception:
             logger.exception("a plan of the supervisor failed")
         has_news, self._plan_at, self._idle_until = self._idle_until != math.inf, 0.0, 0.0
-        if decision is not None and id_ == self._record.next_partition_id:
+        if decision is not None and next_id == self._record.next_partition_id:
             with contextlib.suppress(StoreAway):  # The next round says so.
                 self._follow(decision, began, may_idle=not has_news)
 
