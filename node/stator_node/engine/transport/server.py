@@ -118,6 +118,7 @@ class FrameServer:
         self._connections: dict[FrameConnection, Hello | None] = {}  # None: no HELLO yet
         self._sweeping: asyncio.TimerHandle | None = None
         self._stopped = False
+        self._early: list[Callable[[], None]] = []
 
     @property
     def port(self) -> int:
@@ -133,6 +134,18 @@ class FrameServer:
         """Listen. Nothing is handed on before this returns. Raises OSError."""
         self._server = await Listener.open(self._serving(self._tls), host, port)
         self._sweeping = asyncio.get_running_loop().call_later(SWEEP_SECONDS, self._sweep)
+        while self._early:
+            self._early.pop()()
+
+    def when_started(self, greet: Callable[[], None]) -> None:
+        """One address listens before the next, and a node reads its replicas only after both.
+
+        Until then it would make an empty replica over that which a message is for.
+        """
+        if self._server is None:
+            self._early.append(greet)
+        else:
+            greet()
 
     async def renew(self, tls: ssl.SSLContext) -> None:
         """Take connections under this context from now on. Raises OSError."""
@@ -165,10 +178,6 @@ class FrameServer:
     def opened(self, connection: FrameConnection) -> None:
         if self._stopped:
             connection.abort("this pod ends")  # It was accepted just before.
-        elif self._server is None:
-            # One address listens before the next. A node has not read its replicas yet, and would
-            # make an empty one over that which a message is for.
-            connection.abort("this pod starts")
         elif not open_files.has_capacity():
             connection.abort("too many open files")
         else:
@@ -272,8 +281,16 @@ class _InboundOwner:
     def _greet(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
         if kind != Kind.HELLO:
             raise FrameRefused("the first frame must be a HELLO")
-        hello = decode_hello(payload)
-        self._server.greet(connection, hello)
+        self._server.when_started(partial(self._accept, connection, decode_hello(payload)))
+
+    def _accept(self, connection: FrameConnection, hello: Hello) -> None:
+        if not connection.is_open:
+            return
+        try:
+            self._server.greet(connection, hello)
+        except FrameRefused as error:
+            connection.refuse(str(error))
+            return
         if self._patience is not None:
             self._patience.cancel()
         self._sender = hello

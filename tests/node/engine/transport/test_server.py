@@ -143,14 +143,15 @@ def test_no_hello_in_time_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_nobody_is_heard_before_the_start_has_returned(monkeypatch: pytest.MonkeyPatch) -> None:
     """A node reads its replicas only then."""
-    listen = server_module.Listener.open
+    listen, patient = server_module.Listener.open, []
 
     async def slowly(*arguments):
         listener = await listen(*arguments)
+        patient.append(await RawPeer.open(listener.port))
+        patient[0].send(hello_frame(hello_of("c")))
         early = await RawPeer.open(listener.port)
         early.send(hello_frame(hello_of("a")) + frame(Kind.RAFT, bytes(20)))
-        with pytest.raises((asyncio.IncompleteReadError, ConnectionResetError)):
-            await early.receive()
+        assert (await early.receive())[0] == Kind.REFUSED
         await early.close()
         return listener
 
@@ -159,7 +160,8 @@ def test_nobody_is_heard_before_the_start_has_returned(monkeypatch: pytest.Monke
     async def story() -> None:
         b = await Pod("b").start()
         assert b.raft == []
-        await (await RawPeer.open(b.server.port, greeting=hello_of("a"))).close()
+        assert (await patient[0].receive())[0] == Kind.HELLO  # Else it would log an error.
+        await patient[0].close()
 
     run(story())
 
