@@ -17,7 +17,7 @@ from __future__ import annotations
 from stator_core.engine.placement.leaders import balance_leader, drain_leader, part_leader
 from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.replicas import Purpose, ReplicaRules
-from stator_core.engine.placement.splits import SplitRules, desired_moves, heat, hot_halves, merge
+from stator_core.engine.placement.splits import SplitRules, desired_moves, hot_halves, merge
 from stator_core.engine.placement.tables import TableRules
 from stator_core.engine.placement.types import (
     Action,
@@ -63,7 +63,7 @@ def decide(specification: Specification, observation: Observation, now: float) -
         if partition.partition_id not in ledger.touched:
             drain_leader(partition, view, ledger)
     splits = SplitRules(view, ledger, tables.next_partition_id)
-    for partition in sorted(partitions, key=lambda p: (-heat(p, view), p.partition_id)):
+    for partition in sorted(partitions, key=lambda p: (-view.heat[p.partition_id], p.partition_id)):
         splits.split(partition)
     for purpose in (Purpose.ZONE, Purpose.DRAIN, Purpose.SPACE):
         for partition in partitions:

@@ -24,15 +24,10 @@ from stator_core.engine.placement.view import ClusterView, Partition
 Pair = tuple[Partition, Partition]
 
 
-def heat(partition: Partition, view: ClusterView) -> float:
-    """Traffic as a part of what makes a partition split."""
-    return view.heat[partition.partition_id]
-
-
 def hot_halves(partitions: list[Partition], view: ClusterView) -> list[Partition]:
     """Those that were split lately and are too busy to merge: they are to move apart."""
-    least = view.configuration.merge_fraction
-    return [p for p in partitions if p.partition_id in view.halves.ids and heat(p, view) > least]
+    least, halves = view.configuration.merge_fraction, view.halves.ids
+    return [p for p in partitions if p.partition_id in halves and view.heat[p.partition_id] > least]
 
 
 def _rests(partition: Partition, view: ClusterView, seconds: float) -> bool:
@@ -57,7 +52,7 @@ class SplitRules:
         leader = partition.leader
         assert leader is not None
         is_big = partition.size_bytes >= limits.split_bytes
-        warmth = heat(partition, self.view)
+        warmth = self.view.heat[partition.partition_id]
         if not is_big and warmth < 1.0:
             return
         why_not = self._why_not(partition)
@@ -135,7 +130,8 @@ def _is_small_and_cold(left: Partition, right: Partition, view: ClusterView) -> 
     if any(_rests(side, view, limits.merge_rest_seconds) for side in (left, right)):
         return False
     small = left.size_bytes + right.size_bytes <= limits.merge_fraction * limits.split_bytes
-    return small and heat(left, view) + heat(right, view) <= limits.merge_fraction
+    heat = view.heat[left.partition_id] + view.heat[right.partition_id]
+    return small and heat <= limits.merge_fraction
 
 
 def desired_moves(view: ClusterView) -> dict[int, frozenset[str]]:

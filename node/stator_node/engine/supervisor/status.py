@@ -18,6 +18,7 @@ from stator_core.engine.placement.types import NodeState
 from stator_core.engine.system.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.model.keys import key_format
 from stator_core.model.tables.status import DELETED, DELETED_MARK
+from stator_node.engine.cluster.reports import ReportedReplica
 from stator_node.engine.cluster.view import RESOURCES, ClusterView, NodeView
 from stator_node.printing import host_and_port
 
@@ -60,25 +61,28 @@ def partitions_of(view: ClusterView, now: float, table: str | None = None) -> li
 
     `table`: only those of this table and of its global indexes.
     """
-    fresh = {node.node_id for node in view.fresh()}
-    reports: dict[int, list[tuple[NodeView, Report]]] = {}
-    for node in view.nodes.values():
-        for partition_id, replica in node.replicas.items():
-            name = _name(replica.said).partition("/")[0]
-            if name == table or (table is None and partition_id != SYSTEM_PARTITION):
-                reports.setdefault(partition_id, []).append((node, replica.said))
-    lines = [_partition(of_partition, view, fresh, now) for of_partition in reports.values()]
+    replicas = (
+        replica
+        for node in view.nodes.values()
+        for partition_id, replica in node.replicas.items()
+        if _name(replica.said).partition("/")[0] == table
+        or (table is None and partition_id != SYSTEM_PARTITION)
+    )
+    lines = _lines(view, now, replicas)
     return sorted(lines, key=lambda line: (line["table"], line["range"]))
 
 
 def partitions_with(view: ClusterView, now: float, identifiers: Iterable[int]) -> list[Report]:
     """The lines of these tables and global indexes, at a cost that does not grow with others."""
+    return _lines(view, now, (each for it in identifiers for each in view.replicas_of(it)))
+
+
+def _lines(view: ClusterView, now: float, replicas: Iterable[ReportedReplica]) -> list[Report]:
     fresh = {node.node_id for node in view.fresh()}
     reports: dict[int, list[tuple[NodeView, Report]]] = {}
-    for identifier in identifiers:
-        for each in view.replicas_of(identifier):
-            said = view.nodes[each.node_id], each.said
-            reports.setdefault(each.descriptor.partition_id, []).append(said)
+    for each in replicas:
+        said = view.nodes[each.node_id], each.said
+        reports.setdefault(each.descriptor.partition_id, []).append(said)
     return [_partition(of_partition, view, fresh, now) for of_partition in reports.values()]
 
 
