@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import datetime
 
-from stator_operator.kubernetes.conditions import Condition, merged
+from stator_operator.kubernetes.conditions import Condition, merged, time_text
 from stator_operator.kubernetes.kinds import Object
 
 UNDER_WAY_SECONDS = 1.0
@@ -57,9 +57,3 @@ def condition_of(body: Object, type_: str) -> Object:
 def succeeded(body: Object) -> bool | None:
     """None: it has not ended."""
     return {"True": True, "False": False}.get(condition_of(body, "Succeeded").get("status", ""))
-
-
-def time_text(time: datetime | float) -> str:
-    """A time, or DynamoDB's seconds since 1970, as a status has it."""
-    seconds = time.timestamp() if isinstance(time, datetime) else time
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -18,9 +18,8 @@ from stator_operator.backups.outcome import (
     Outcome,
     condition_of,
     succeeded,
-    time_text,
 )
-from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.conditions import Condition, time_text
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.tables.object import owning_table
 from stator_operator.tables.request import desired_body

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any
 
 
@@ -43,3 +44,9 @@ def merged(
             }
         )
     return result
+
+
+def time_text(time: datetime | float) -> str:
+    """A time, or DynamoDB's seconds since 1970, as a status has it."""
+    seconds = time.timestamp() if isinstance(time, datetime) else time
+    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

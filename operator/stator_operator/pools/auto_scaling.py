@@ -16,12 +16,12 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from stator_operator import naming
-from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.conditions import Condition, time_text
 from stator_operator.pools.demand import Demand, History, sampled, without_cores
 from stator_operator.pools.disruption import absence, unsettled
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.scale_in import FULL_FRACTION
-from stator_operator.pools.scaling_record import Decision, ScalingRecord, time_text
+from stator_operator.pools.scaling_record import Decision, ScalingRecord
 from stator_operator.resources.pool_scaling_schema import SCALE_OUT_WINDOWS
 from stator_operator.resources.storage_pool import Pool
 

@@ -7,9 +7,10 @@ that is killed has either decided nothing, or its successor goes on with the sam
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Any
 
+from stator_operator.kubernetes.conditions import time_text
 from stator_operator.kubernetes.event_reasons import EVENTS, Announcement
 from stator_operator.pools.observation import Departure, ObservedPool
 from stator_operator.resources.storage_pool import Pool
@@ -70,10 +71,6 @@ def record_status(record: ScalingRecord) -> Object:
         return {"zones": zones}
     said = {"time": time_text(last.at), "reason": last.reason, "message": last.message}
     return {"zones": zones, "lastDecision": {**said, "announced": last.is_announced}}
-
-
-def time_text(seconds: float) -> str:
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def _seconds(text: str) -> float:
