@@ -175,7 +175,7 @@ class ArchiveRun:
 
         async def restored(table, moment):
             async with reader.state(moment) as state:
-                found = {key: item async for batch in state.items() for key, item in batch}
+                found = {key: item async for batch in state.items() for key, item, _ in batch}
             then = held(history, table, moment)
             if found != then:
                 raise PromiseBroken(f"at {moment} it was {then}, and is restored as {found}")

@@ -64,7 +64,7 @@ class ArchivedTable:
 
     async def restored(self, moment):
         async with self.reader.state(moment) as state:
-            items = [orjson.loads(item) async for batch in state.items() for _, item in batch]
+            items = [orjson.loads(item) async for batch in state.items() for _, item, _ in batch]
         return {item["pk"]["S"]: item["v"]["S"] for item in items}
 
     async def check_history(self):

@@ -10,19 +10,17 @@ Everything here raises NotRestorable, StoreFailed, and OSError for the scratch f
 from __future__ import annotations
 
 import asyncio
-import heapq
 import io
-import itertools
 import tempfile
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from contextlib import ExitStack, asynccontextmanager, closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import IO, TypeVar
 
 from stator_core.engine.partitions.archive_coverage import Cover, Covers, reach
-from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects, pool_objects, retention
-from stator_core.features.backups.archive.objects import Entry, Slice
+from stator_core.features.backups.archive.objects import Entry
 from stator_core.features.backups.archive.timelines import (
     Moment,
     NotRestorable,
@@ -30,9 +28,8 @@ from stator_core.features.backups.archive.timelines import (
     Timeline,
     Window,
 )
-from stator_core.model.formats import change_format, item_format
+from stator_core.model.formats import change_format
 from stator_core.model.formats.change_format import Change, ChangeDamaged
-from stator_core.model.keys.key_format import identifier_of, segment_bounds
 from stator_node.engine.object_store.bucket import (
     KeyMissing,
     NoSuchObject,
@@ -46,6 +43,7 @@ from stator_node.features.backups.archive.changed_items import (
     ScratchCipher,
 )
 from stator_node.features.backups.archive.listing import SegmentsInTime
+from stator_node.features.backups.archive.state import State
 
 T = TypeVar("T")
 BATCH_ITEMS = 200  # then the event loop serves others
@@ -106,20 +104,28 @@ class Reader:
             self._store, objects.read_base(name, await get_object(self._store, name))[0].name
         )
 
-    @asynccontextmanager
-    async def state(self, moment: Moment) -> AsyncIterator[State]:
-        """The table at a moment."""
-        began, ended = await self._base_for(moment)
-        name = objects.base_name(moment.line, began, ended)
+    async def base_size(self, moment: Moment) -> tuple[int, int]:
+        """The items and bytes of a moment's base: about those of the table then."""
+        name = objects.base_name(moment.line, *await self._base_for(moment))
         slices = objects.read_base(name, await get_object(self._store, name))
+        return sum(each.items for each in slices), sum(each.size for each in slices)
+
+    @asynccontextmanager
+    async def state(self, moment: Moment, share: int = 0, shares: int = 1) -> AsyncIterator[State]:
+        """One of equal shares of the table's hashes, at a moment."""
+        began, ended = await self._base_for(moment)
+        name, get = objects.base_name(moment.line, began, ended), partial(get_object, self._store)
         with self._changed_items() as done, self._changed_items() as undone:
+            of = share, shares
+            state = State(get, objects.read_base(name, await get(name)), of, done, undone)
 
             def take(changes: list[Change]) -> None:
-                done.note(c._replace(before=b"") for c in changes if _time(c) <= moment.stamp)
-                undone.note(c for c in changes if _time(c) > moment.stamp and c.stamp <= ended)
+                own = [each for each in changes if state.start <= each.item_key < state.end]
+                done.note(c._replace(before=b"") for c in own if _time(c) <= moment.stamp)
+                undone.note(c for c in own if _time(c) > moment.stamp and c.stamp <= ended)
 
             await self._whole(moment, began, ended, take)
-            yield State(self._store, slices, done, undone)
+            yield state
 
     @asynccontextmanager
     async def changes(self, since: int, moment: Moment) -> AsyncIterator[Iterator[Changed]]:
@@ -218,45 +224,6 @@ class Reader:
                 else ChangedItems(file)
             )
             yield stack.enter_context(closing(items))
-
-
-class State:
-    """A table at one moment. It has no more than `items_at_most`."""
-
-    def __init__(
-        self, store: ReadableObjects, slices: list[Slice], done: ChangedItems, undone: ChangedItems
-    ) -> None:
-        self._store = store
-        self._slices = slices
-        self._done = done
-        self._undone = undone
-        self.items_at_most = sum(each.items for each in slices) + done.count() + undone.count()
-        self.base_bytes = sum(each.size for each in slices)
-
-    async def items(self, share: int = 0, shares: int = 1) -> AsyncIterator[list[Entry]]:
-        """The source's stored key and the JSON of each item in a share of the hashes, in order."""
-        identifier = identifier_of(self._slices[0].start)
-        low, high = (place_key(identifier, each) for each in segment_bounds(share, shares))
-        for part in self._slices:
-            start, end = max(low, part.start), min(high, part.end)
-            if start < end:
-                stored = objects.read_slice(part.name, await get_object(self._store, part.name))
-                try:
-                    for batch in _batches(self._merged(stored, start, end)):
-                        yield batch
-                        await asyncio.sleep(0)
-                except item_format.Damaged as error:
-                    raise NotRestorable(f"{part.name} is damaged: {error}") from None
-
-    def _merged(self, stored: Iterable[Entry], start: bytes, end: bytes) -> Iterator[Entry]:
-        ranked = heapq.merge(
-            ((each.key, 0, each.new) for each in self._done.between(start, end)),
-            ((each.key, 1, each.old) for each in self._undone.between(start, end)),
-            ((k, 2, item_format.payload_of(k, value)) for k, value in stored if start <= k < end),
-        )
-        for key, candidates in itertools.groupby(ranked, lambda each: each[0]):
-            if item := next(candidates)[2]:
-                yield key, item
 
 
 async def idle_covers(store: ReadableObjects, owner: str) -> dict[str, list[Cover]]:

@@ -160,7 +160,8 @@ class _Source:
     async def items(self) -> AsyncGenerator[bytes]:
         async with self._reader.state(self._point.moment) as state:
             async for batch in state.items():
-                for key, stored in batch:
+                await asyncio.sleep(0)
+                for key, stored, _ in batch:
                     if (item := self._selected(key, stored)) is not None:
                         yield item_line(self._shown["ExportFormat"], item)
 

@@ -23,7 +23,7 @@ from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import description
 from stator_core.model.tables.table import Table, from_json, to_json
 from stator_core.requests.references.resolver import is_foreign
-from stator_node.features.backups.archive.reader import Reader, State
+from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, in_turn, with_retries
 from stator_node.features.backups.jobs.other_regions import RemoteSources
@@ -212,16 +212,17 @@ class Restores:
             self._filling.divide(job, size=0)
             return
         reader = await self._reader_of(job)
-        async with in_turn(job, self._turns), reader.state(Moment(*facts["moment"])) as state:
-            facts["items_at_most"] = state.items_at_most
-            self._filling.divide(job, size=state.base_bytes, items=state.items_at_most)
-            count = min(max(state.items_at_most // SHARE_ITEMS, 1), SHARES_MAX)
+        async with in_turn(job, self._turns):
+            items, size = await reader.base_size(Moment(*facts["moment"]))
+            facts["items_at_most"] = items
+            self._filling.divide(job, size=size, items=items)
+            count = min(max(items // SHARE_ITEMS, 1), SHARES_MAX)
             count += -count % WRITERS
             facts["shares"] = facts["shares"] or [(0, 0, False)] * count
             try:
                 async with asyncio.TaskGroup() as group:
                     for writer in range(WRITERS):
-                        group.create_task(self._copy_some(job, table, state, writer))
+                        group.create_task(self._copy_some(job, table, reader, writer))
             except ExceptionGroup as errors:
                 raise errors.exceptions[0] from None
 
@@ -238,20 +239,21 @@ class Restores:
             await self._context.until_whole(job, facts["pin"])
         return reader
 
-    async def _copy_some(self, job: Job, table: Table, state: State, writer: int) -> None:
+    async def _copy_some(self, job: Job, table: Table, reader: Reader, writer: int) -> None:
         """Each writer has neighbouring shares, and so partitions of its own."""
         shares = job.facts["shares"]
         for number in range(len(shares) * writer // WRITERS, len(shares) * (writer + 1) // WRITERS):
             if not shares[number][2]:
-                await with_retries(job, partial(self._copy, job, table, state, number))
+                await with_retries(job, partial(self._copy, job, table, reader, number))
 
-    async def _copy(self, job: Job, table: Table, state: State, number: int) -> None:
+    async def _copy(self, job: Job, table: Table, reader: Reader, number: int) -> None:
         shares, items, size = job.facts["shares"], 0, 0
         if not shares[number][2]:
-            async for batch in state.items(number, len(shares)):
-                await self._filling.write(job, table, batch)
-                items, size = items + len(batch), size + sum(len(item) for _, item in batch)
-                shares[number] = items, size, False
+            async with reader.state(Moment(*job.facts["moment"]), number, len(shares)) as state:
+                async for batch in state.items():
+                    await self._filling.write(job, table, [each[:2] for each in batch])
+                    items, size = items + len(batch), size + sum(len(each[1]) for each in batch)
+                    shares[number] = items, size, False
             shares[number] = items, size, True
         self._context.jobs.save(job)
 

@@ -69,8 +69,11 @@ class History:
         return objects.Slice(name, start, end, len(items), 0)
 
     async def read(self, time, scratch=None):
-        async with Reader(self.store, scratch).state(Moment(LINE, time)) as state:
-            return [item for n in range(3) async for batch in state.items(n, 3) for item in batch]
+        found = []
+        for share in range(3):
+            async with Reader(self.store, scratch).state(Moment(LINE, time), share, 3) as state:
+                found += [item[:2] async for batch in state.items() for item in batch]
+        return found
 
     def numbers(self, prefix):
         return objects.numbers_in(each for each in self.store.objects if each.startswith(prefix))
