@@ -1,36 +1,42 @@
 """`make bench-backups`: what recovery costs, how far the archive lags, and how fast data moves.
 
-    python benchmarks/backups.py [--zones 3] [--items N] [--quick]
+    python benchmarks/backups.py [--zones 3] [--items N] [--item-bytes N] [--quick]
+                                 [--moves-only] [--program STATOR]...
 
-The store is the folder that `stator local` has by default. Prints as it goes and, unless --quick,
-writes docs/performance.md.
+The store is the folder that `stator local` has by default. Prints as it goes. A whole run of this
+program alone writes docs/performance.md.
 """
 
 from __future__ import annotations
 
 import argparse
 import contextlib
+import os
+import random
 import statistics
 import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from itertools import product
 from pathlib import Path
 from typing import Any
 
 import orjson
 
-from cluster_events import Zones
-from clusters import ZONES, stator_single, stator_zones
+from clusters import ZONES, stator_single, stator_zones, storage_pid
 from load import Connections, Outcome, ask
 from performance_page import Section
 from run import ROUNDS
-from servers import SIGNER, Server
+from servers import SIGNER, STATOR, Server
 from workloads import ITEMS, PAYLOAD_BYTES, batches, changing_puts, create_table, key_of
 
 CLIENTS = 64
 LAG_TURNS = 5  # in one piece, so that an archive that falls behind shows
-LOOK_SECONDS = 0.05
+LOOK_SECONDS = 0.1
+BESIDE_RATE = 300
+OTHER_BYTES = 116  # of an item beside its payload
+WRITTEN_AT_ONCE = 50_000
 WAIT_SECONDS_MAX = 900.0
 BUCKET = "exports"
 SAMPLE = {"Segment": 7, "TotalSegments": 256, "ConsistentRead": True}
@@ -41,31 +47,39 @@ Json = dict[str, Any]
 def main() -> None:
     parser = argparse.ArgumentParser(description="Recovery, restores, exports and imports")
     parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
-    parser.add_argument("--items", type=int, default=10**6, help="of the table that is moved")
+    parser.add_argument("--items", type=int, default=500_000, help="of the table that is moved")
+    parser.add_argument("--item-bytes", type=int, default=1000, help="as DynamoDB JSON, about")
     parser.add_argument("--quick", action="store_true", help="small and short, printed only")
+    parser.add_argument("--moves-only", action="store_true", help="no cost of recovery, nor p99")
+    parser.add_argument("--program", action="append", help="another `stator`; each is measured")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     seconds, items = (1.0, options.items // 50) if options.quick else (4.0, options.items)
     parts: list[Callable[[Server], list[str]]] = [
         lambda server: cost_and_lag(server, seconds),
-        lambda server: moving(server, items, options.zones),
+        lambda server: (
+            moving(server, items, options.item_bytes, options.zones)
+            + ([] if options.moves_only else beside_a_restore(server, seconds))
+        ),
     ]
     section = Section(
         f"Backups in {'one process' if options.zones == 1 else 'three zones'}",
-        f"python benchmarks/backups.py --zones {options.zones} --items {items}",
+        f"python benchmarks/backups.py --zones {options.zones} --items {items} "
+        f"--item-bytes {options.item_bytes}",
     )
     lines = ["The archive is compressed, encrypted and on the data's disk."]
     with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
-        for part in parts:
+        for program, part in product(options.program or [STATOR], parts[options.moves_only :]):
             server = stator_single() if options.zones == 1 else stator_zones()
+            server.words = [str(program), *server.words[1:]]
             try:
                 server.start(Path(parent))
                 table = part(server)
             finally:
                 server.stop()
-            print("\n".join(table), flush=True)
+            print(program, *table, sep="\n", flush=True)
             lines += table
-    if not options.quick:
+    if not (options.quick or options.moves_only or options.program):
         section.write(lines)
 
 
@@ -85,6 +99,13 @@ class Rewriting:
         outcome = send(self._server, requests, seconds, clients)
         self.written += len(outcome.latencies)
         return outcome
+
+    def at_rate(self, seconds: float) -> list[int]:
+        """The latencies in nanoseconds."""
+        with contextlib.closing(Connections(self._server.port, CLIENTS)) as opened:
+            outcome = opened.run_at(self._requests, seconds, BESIDE_RATE)
+        assert not outcome.errors, outcome.first_error
+        return [*outcome.latencies]
 
 
 def cost_and_lag(server: Server, seconds: float) -> list[str]:
@@ -129,50 +150,94 @@ def cost_and_lag(server: Server, seconds: float) -> list[str]:
     ]
 
 
-def moving(server: Server, count: int, zones: int) -> list[str]:
-    singles = send(server, puts(server, "singles", list(map(small, range(min(count, 30_000))))))
+def moving(server: Server, count: int, item_bytes: int, zones: int) -> list[str]:
     create_table(server.port, SIGNER, "source")
-    signed = [SIGNER.request(*each) for each in batches("source", map(small, range(count)))]
-    took = {"BatchWriteItem": (send(server, signed, clients=16).seconds, "source")}
-    steps: dict[str, tuple[Callable[[], None], str]] = {
-        "first backup": (lambda: back_up(server), "source"),
-        "restore": (lambda: restore(server), "restored"),
-        "export": (lambda: export(server, count), "source"),
-        "import": (lambda: import_again(server, count), "imported"),
+    steps: dict[str, Callable[[], None]] = {
+        "BatchWriteItem": lambda: write_source(server, count, item_bytes),
+        "first backup": lambda: back_up(server),
+        "restore": lambda: restore(server, "restored"),
+        "export": lambda: export(server, count),
+        "import": lambda: import_again(server, count),
     }
-    for name, (step, table) in steps.items():
-        began = time.perf_counter()
+    size = len(orjson.dumps(sized(count - 1, item_bytes)))
+    columns = ["", "seconds", "MB a second", "MB for a second of processor"]
+    columns += ["processor seconds"] if zones == 1 else ["supervisor", "each node, seconds"]
+    lines = head(f"{count:,} items of {size} bytes as DynamoDB JSON", *columns)
+    megabytes = count * size / 1e6
+    for name, step in steps.items():
+        before, began = processor_seconds(server, zones), time.perf_counter()
         step()
-        took[name] = time.perf_counter() - began, table
+        took = time.perf_counter() - began
+        used = [
+            now - then for now, then in zip(processor_seconds(server, zones), before, strict=True)
+        ]
+        cells = [f"{each:.1f}" for each in (took, megabytes / took, megabytes / sum(used), used[0])]
+        if zones > 1:
+            cells[-1] = f"{used[0]:.2f} s, {used[0] / sum(used):.1%}"
+            cells.append(", ".join(f"{each:.1f}" for each in used[1:]))
+        lines.append(f"| {name} | {' | '.join(cells)} |")
     source, *copies = (
         call(server, "Scan", TableName=name, **SAMPLE)["Items"]
         for name in ("source", "restored", "imported")
     )
     assert copies == [source, source], "a copy differs from its source"
-    size, plain = len(orjson.dumps(small(count - 1))), singles.operations_per_second
-    columns = ("", "seconds", "items a second", "x PutItem", "partitions", "MB a second in each")
-    lines = head(f"{count:,} items of {size} bytes as DynamoDB JSON", *columns)
-    held = (
-        [each["table"] for each in Zones(server).ask("status")["partitions"]] if zones > 1 else []
-    )
-    for name, (seconds, table) in took.items():
-        rate, partitions = count / seconds, max(1, held.count(table))
-        lines.append(
-            f"| {name} | {seconds:.1f} | {rate:,.0f} | {rate / plain:.2f} | {partitions} "
-            f"| {rate * size / 1e6 / partitions:.1f} |"
-        )
     return [
         *lines,
         "",
-        f"PutItem writes {plain:,.0f} such items a second with {CLIENTS} clients (aim for restore,",
-        "export and import: at least half of that). Restore and export read a base with no changes",
-        "after it. The import reads the export's files, DynamoDB JSON in gzip.",
+        "Restore and export read a base with no changes after it. The import reads the export's",
+        "files, DynamoDB JSON in gzip. The supervisor's process is also the gateway.",
     ]
 
 
-def small(number: int) -> Json:
-    name = f"Customer number {number}"
-    return {"id": key_of(number), "name": {"S": name}, "balance": {"N": f"{number}.25"}}
+def beside_a_restore(server: Server, seconds: float) -> list[str]:
+    """Turns with and without alternate, since the machine's speed may change."""
+    other = Rewriting(server, "other")
+    turns: dict[bool, list[int]] = {False: [], True: []}
+    rates = []
+    for number in range(ROUNDS):
+        turns[False] += other.at_rate(seconds)
+        names = {"SourceTableName": "source", "TargetTableName": f"beside{number}"}
+        asked = {**names, "UseLatestRestorableTime": True, "ClientToken": f"beside{number}"}
+        call(server, "StatorRestore", **asked)
+        turns[True] += other.at_rate(seconds)
+        shown = call(server, "StatorRestore", **asked)["Restore"]
+        rates.append(
+            shown["Bytes"] / 1e6 / (shown.get("EndTime", time.time()) - shown["StartTime"])
+        )
+        with contextlib.suppress(RuntimeError):  # It has ended.
+            call(server, "StatorCancelRestore", TableName=f"beside{number}")
+        until(lambda: call(server, "StatorDescribeArchive"), "Jobs", [])
+    alone, beside = (statistics.quantiles(each, n=100) for each in turns.values())
+    return [
+        *head(f"{BESIDE_RATE} PutItem a second to another table", "", "p50 ms", "p99 ms"),
+        f"| alone | {alone[49] / 1e6:.2f} | {alone[98] / 1e6:.2f} |",
+        f"| beside a restore | {beside[49] / 1e6:.2f} | {beside[98] / 1e6:.2f} |",
+        "",
+        f"That is {beside[98] / alone[98]:.2f} times the p99 (aim: at most 1.5). The restore moves",
+        f"{statistics.median(rates):.1f} MB a second meanwhile.",
+    ]
+
+
+def processor_seconds(server: Server, zones: int) -> list[float]:
+    """So far, of the first process and then of each storage node."""
+    assert server.process is not None and server.folder is not None
+    nodes = [f"zone-{each + 1}" for each in range(zones)] if zones > 1 else []
+    pids = [server.process.pid, *(storage_pid(server.folder / "data", each) for each in nodes)]
+    stats = (Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split() for pid in pids)
+    return [(int(each[11]) + int(each[12])) / os.sysconf("SC_CLK_TCK") for each in stats]
+
+
+def sized(number: int, item_bytes: int) -> Json:
+    """Its payload is random, in hexadecimal: it compresses to half at best."""
+    name, payload = f"Customer number {number}", random.Random(number).randbytes(item_bytes // 2)
+    item = {"id": key_of(number), "name": {"S": name}, "balance": {"N": f"{number}.25"}}
+    return item | {"payload": {"S": payload.hex()[: max(0, item_bytes - OTHER_BYTES)]}}
+
+
+def write_source(server: Server, count: int, item_bytes: int) -> None:
+    for first in range(0, count, WRITTEN_AT_ONCE):
+        items = (sized(n, item_bytes) for n in range(first, min(count, first + WRITTEN_AT_ONCE)))
+        send(server, [SIGNER.request(*each) for each in batches("source", items)], clients=16)
 
 
 def back_up(server: Server) -> None:
@@ -186,10 +251,10 @@ def back_up(server: Server) -> None:
     until(look, "BackupStatus", "AVAILABLE")
 
 
-def restore(server: Server) -> None:
-    names = {"SourceTableName": "source", "TargetTableName": "restored"}
+def restore(server: Server, target: str) -> None:
+    names = {"SourceTableName": "source", "TargetTableName": target}
     call(server, "RestoreTableToPointInTime", **names, UseLatestRestorableTime=True)
-    look = lambda: call(server, "DescribeTable", TableName="restored")["Table"]
+    look = lambda: call(server, "DescribeTable", TableName=target)["Table"]
     until(look, "TableStatus", "ACTIVE")
 
 
@@ -254,12 +319,6 @@ def latest(server: Server, table: str) -> float:
 def catch_up(server: Server, table: str) -> None:
     now = time.time()
     until(lambda: {"archived": latest(server, table) >= now}, "archived", True)
-
-
-def puts(server: Server, table: str, items: list[Json]) -> list[bytes]:
-    """Make a table, and the requests that put these items into it."""
-    create_table(server.port, SIGNER, table)
-    return [SIGNER.request("PutItem", {"TableName": table, "Item": each}) for each in items]
 
 
 def send(
