@@ -35,11 +35,12 @@ from stator_node.features.backups.archive import (
     archive_manager,
     archiver,
     copying,
+    state,
     timeline_maintenance,
 )
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.archive.wiring import cluster_archive_manager
-from stator_node.features.backups.jobs import table_loader
+from stator_node.features.backups.jobs import pace, table_loader, tasks
 from stator_node.interfaces import StorageFailed
 from support import virtual_time
 from support.memory_store import MemoryBucket, at_once
@@ -57,6 +58,9 @@ SMALLER = (
     (timeline_maintenance, "BASE_WEIGHT_MIN", 8 * timeline_maintenance.SEGMENT_WEIGHT),
     (table_loader, "WRITER_ITEMS", 2),
     (table_loader, "PARTITIONS_MAX", 2),
+    (state, "BATCH_ITEMS", 1),
+    (pace, "BATCH_ITEMS", 2),
+    (tasks, "STEP_BYTES", 1),
 )
 
 
@@ -174,8 +178,8 @@ class ArchiveRun:
         reader, history = Reader(self.store), self.history()
 
         async def restored(table, moment):
-            async with reader.state(moment) as state:
-                found = {key: item async for batch in state.items() for key, item, _ in batch}
+            async with reader.state(moment) as whole:
+                found = {key: item async for batch in whole.items() for key, item, _ in batch}
             then = held(history, table, moment)
             if found != then:
                 raise PromiseBroken(f"at {moment} it was {then}, and is restored as {found}")

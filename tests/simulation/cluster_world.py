@@ -45,6 +45,7 @@ from stator_node.interfaces import StorageFailed
 from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from support.encrypted_stores import Encryption
+from support.memory_store import MemoryStore
 from support.virtual_hosts import ExecutorSyncs
 
 CLUSTER_ID = "simulated"
@@ -191,7 +192,7 @@ class ClusterWorld:
             ttl_round_seconds=TTL_ROUND_SECONDS,
             thread=ExecutorSyncs,
         )
-        storage_role(Features(), product, self.archive)
+        storage_role(Features(), product, self.archive and MemoryStore(archive=self.archive))
         product.host.on_changed = self.observer.changed
         self.on_storage(node, product)
         node.loop.create_task(self._serve(node, product))

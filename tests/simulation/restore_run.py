@@ -1,4 +1,7 @@
-"""The end of a seed of `archive_run.py`: a real restore into a table with indexes, under faults."""
+"""The end of a seed of `archive_run.py`: a real restore by the storage nodes, under faults.
+
+Every other one is into a table with indexes. The others store their items unparsed.
+"""
 
 from __future__ import annotations
 
@@ -31,11 +34,11 @@ class RestoreRun:
     def __init__(self, archived):
         self.archived, self.cluster, self.bank = archived, archived.cluster, archived.bank
         self.world = archived.world
+        self.indexes = () if self.world.seed % 4 else FOLLOWED.indexes
 
     def serve(self, node, catalog, view, supervisor):
         """In each life of the supervisor."""
-        store, clock = MemoryStore(), node.clock
-        store.archive = self.archived.store
+        store, clock = MemoryStore(archive=self.archived.store), node.clock
         # The bank's tables have not got their identifiers from the catalog.
         next(each for each in catalog.identifiers() if each > FOLLOWED.indexes[-1].identifier)
         work = ClusterTableWork(catalog, view, supervisor)
@@ -45,7 +48,7 @@ class RestoreRun:
             self.archived.archive_manager,
         )
         self.service = BackupService(
-            node.disk, catalog, life, sink, archive_manager, store, clock, None
+            node.disk, catalog, life, sink, archive_manager, store, clock, None, view=view
         )
         if COPY in catalog.tables:
             node.loop.call_soon(life.resume)
@@ -76,6 +79,8 @@ class RestoreRun:
         times = recovery.times_of(self.archived.archive_manager.window(FOLLOWED))
         body = {"SourceTableName": FOLLOWED.name, "TargetTableName": COPY, "ClientToken": COPY}
         body["RestoreDateTime"] = round(self.world.random.uniform(*times), 3)
+        if not self.indexes:
+            body |= {"LocalSecondaryIndexOverride": [], "GlobalSecondaryIndexOverride": []}
         await wait(self.service.operations()["StatorRestore"](body, CALLER))
 
     def judge(self, held):
@@ -85,7 +90,7 @@ class RestoreRun:
         self.bank.need(lambda: "" if COPY in view.tables and not view.tables[COPY].fill else COPY)
         then = [*map(orjson.loads, held(FOLLOWED, Moment(*self.job.facts["moment"])).values())]
         by_key = lambda item: item["sk"]["S"]
-        for of in ({}, *({"IndexName": index.name} for index in FOLLOWED.indexes)):
+        for of in ({}, *({"IndexName": index.name} for index in self.indexes)):
             found = self._result(CONSOLE, self._scan(of))
             wanted = [item for item in then if not of or "value" in item]
             if sorted(found, key=by_key) != sorted(wanted, key=by_key):

@@ -21,7 +21,7 @@ MISTAKES = {
         lambda *_: (),
         "is not whole|lacks the segment",
     ),
-    "a batch is lost": (item_sinks, "_listed", lambda _: b"[]", "is filled with"),
+    "a batch is lost": (item_sinks.ClusterSink, "_parts", lambda *_: (), "is filled with"),
 }
 
 

@@ -70,8 +70,8 @@ class MemoryBucket:
 
 
 class MemoryStore:
-    def __init__(self, *buckets):
-        self.archive = MemoryBucket()
+    def __init__(self, *buckets, archive=None):
+        self.archive = archive or MemoryBucket()
         self.buckets = {name: MemoryBucket() for name in buckets}
 
     def bucket(self, name):

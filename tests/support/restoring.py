@@ -7,6 +7,8 @@ import asyncio
 import pytest
 
 from stator_core.errors import DynamoDBError
+from stator_node.features.backups.archive import copying, state
+from stator_node.features.backups.jobs import pace, tasks
 from support import virtual_hosts
 from support.one_node import Node, item, table_body
 from support.scripted_links import LoopClock
@@ -17,6 +19,14 @@ MUSIC = table_body(
 )
 LATEST = {"SourceTableName": "Music", "UseLatestRestorableTime": True}
 ITEMS = [item(f"{number:02}", b=number) for number in range(25)]
+
+
+def in_small_steps(patch):
+    """Each item is a slice of a base, a batch, and a step of a task."""
+    patch.setattr(copying, "OBJECT_BYTES", 1)
+    patch.setattr(state, "BATCH_ITEMS", 1)
+    patch.setattr(pace, "BATCH_ITEMS", 1)
+    patch.setattr(tasks, "STEP_BYTES", 1)
 
 
 class Restoring:

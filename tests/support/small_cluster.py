@@ -23,7 +23,7 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
-from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.routing.router import ClusterRouter
@@ -70,7 +70,7 @@ class Pod:
     node: Node | None = None
     port: int = 0
     settings: Settings = FAST
-    archive: Objects | None = None
+    object_store: Store | None = None
     carrier: Any = None
     enforces: bool = False
     keys: Any = None  # the steward, where `store` is sealed
@@ -87,7 +87,7 @@ class Pod:
             enforce_capacity=self.enforces,
             thread=ExecutorSyncs,
         )
-        self.role = storage_role(Features(), self.node, self.archive)
+        self.role = storage_role(Features(), self.node, self.object_store)
         if self.keys is not None:
             self.node.host.keys, self.keys.on_changed = self.keys, self.node.host.keys_changed
         if self.carrier is not None:
@@ -129,7 +129,7 @@ class SmallCluster:
         self._other_gateways = other_gateways
         self.clock = LoopClock()
         self.object_store = object_store or MemoryStore()
-        given = {"settings": settings, "archive": self.object_store.archive, "carrier": carrier}
+        given = {"settings": settings, "object_store": self.object_store, "carrier": carrier}
         self.pods = [
             Pod(f"n{number}", f"z{number % 3}", self.clock, **given) for number in range(nodes)
         ]
@@ -181,7 +181,7 @@ class SmallCluster:
             self.archive_manager,
         )
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
-        self.backups = BackupService(*parts, self.object_store, clock, scan)
+        self.backups = BackupService(*parts, self.object_store, clock, scan, view=self.view)
         self.backing_up = asyncio.get_running_loop().create_task(self.backups.run())
         operations |= self.backups.operations()
         self.router = ClusterRouter(self.view, self.partition_calls, operations)

@@ -30,7 +30,14 @@ NODE_NAMES = "a node's id, the beginning of it, or its zone"
 NO_MEMBERS = (
     *("command", "tls_certificate", "tls_key", "tls_authority", "tls_peer_name"),
     *("https_certificate", "https_key"),
-    *("archive", "archive_keys", "store_endpoint", "store_region", "store_credentials"),
+    *(
+        "archive",
+        "archive_keys",
+        "store_endpoint",
+        "store_region",
+        "store_credentials",
+        "store_buckets",
+    ),
     *("otlp_endpoint", "trace_sample_ratio"),
     *region_flags.FLAGS,
     *audit_flags.FLAGS,

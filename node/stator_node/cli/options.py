@@ -137,6 +137,12 @@ def add_store(parser: argparse.ArgumentParser, default: str = "nowhere") -> None
         metavar="FOLDER",
         help="has files such as AWS_ACCESS_KEY_ID (else the environment is asked)",
     )
+    store.add_argument(
+        "--store-buckets",
+        type=Path,
+        metavar="FOLDER",
+        help="has the buckets of exports and imports, with a file:// archive (FOLDER/buckets)",
+    )
 
 
 def store_of(
@@ -150,7 +156,7 @@ def store_of(
         (parsed.store_endpoint, parsed.store_region, parsed.store_credentials),
     )
     if parsed.archive is None:
-        if any(reach) or (keys and default is None):
+        if any(reach) or parsed.store_buckets or (keys and default is None):
             parser.error("the flags of the object store need --archive")
         return replace(default, keys=keys, makes_keys=False) if default and keys else default
     if keys is None:
@@ -161,7 +167,8 @@ def store_of(
         place_of(parsed.archive)
     except ValueError as error:
         parser.error(f"--archive: {error}")
-    return StoreSettings(parsed.archive, keys, beside(parsed.folder).buckets, False, *reach)
+    buckets = parsed.store_buckets or beside(parsed.folder).buckets
+    return StoreSettings(parsed.archive, keys, buckets, False, *reach)
 
 
 def add_telemetry(parser: argparse.ArgumentParser) -> None:

@@ -38,6 +38,7 @@ def store_flags(store: StoreSettings) -> list[str]:
         "store-endpoint": store.endpoint,
         "store-region": store.region,
         "store-credentials": store.credentials,
+        "store-buckets": store.buckets,
     }
     return [f"--{flag}={value}" for flag, value in flags.items() if value is not None]
 

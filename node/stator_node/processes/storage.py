@@ -13,6 +13,7 @@ import logging
 import random
 from collections.abc import Coroutine
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 from stator_core.model.formats.log_format import LogDamaged
@@ -21,7 +22,7 @@ from stator_node.clock import SystemClock
 from stator_node.engine.cluster import metrics
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import RESOURCES
-from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
@@ -61,11 +62,12 @@ def run(settings: NodeSettings) -> int:
 def storage_role(
     features: Features,
     node: Node,
-    archive: Objects | None = None,
+    objects: Store | None = None,
     regions: RegionSettings | None = None,
+    folder: Path | None = None,
 ) -> StorageRole:
     """Add all features to a node that has not started yet."""
-    role = StorageRole(node, archive, regions)
+    role = StorageRole(node, objects, regions, folder)
     for feature in features.all:
         feature.storage(role)
     return role
@@ -125,7 +127,7 @@ async def _serve_folder(
             enforce_capacity=settings.enforce_capacity,
         )
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
-        role = storage_role(features, node, objects.archive if objects else None, settings.regions)
+        role = storage_role(features, node, objects, settings.regions, folder.path)
         node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
         await _serve_until(settings, role, health, stopped, fence)
         return 1 if node.failed else 0

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from stator_node.engine.object_store.bucket import Objects
+from pathlib import Path
+
+from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.storage_node.node import Node
 from stator_node.roles.role import Role
 from stator_node.roles.settings import RegionSettings
@@ -15,9 +17,15 @@ class StorageRole(Role):
     """
 
     def __init__(
-        self, node: Node, archive: Objects | None = None, regions: RegionSettings | None = None
+        self,
+        node: Node,
+        objects: Store | None = None,
+        regions: RegionSettings | None = None,
+        folder: Path | None = None,
     ) -> None:
         super().__init__()
         self.node = node
-        self.archive = archive
+        self.objects = objects
+        self.archive = objects.archive if objects else None
+        self.folder = folder
         self.regions = regions

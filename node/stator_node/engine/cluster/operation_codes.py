@@ -25,8 +25,9 @@ class OperationCode(IntEnum):
     READ_TOGETHER = 14
     IS_SETTLED = 15
     WRITE_ONCE = 16
-    FILL = 20  # these two: `jobs/item_sinks.py`
+    FILL = 20  # these three: `jobs/item_sinks.py`
     IS_INDEXED = 21
+    LOAD = 22
     PLAIN_PUT = 24  # bodies of these two: `operations/plain.py`
     PLAIN_GET = 25
     INDEX_WRITE = 26  # its body: `stator_core.model.feeds.index_entries`
@@ -60,6 +61,7 @@ class OperationCode(IntEnum):
     USAGE = 56  # `usage/delivery.py`
     CLAIM_UNITS = 57  # these two: `throttling/sharing.py`
     SHARE_UNITS = 58
+    TASK = 61  # `jobs/task_requests.py`
     FIGURES = 62  # `metrics.py`
     TRACE = 63  # its body: `traced_call.py`
     CLUSTER_STATUS = 64

@@ -1,4 +1,4 @@
-"""What backups add to each role: storage nodes write the archive, and control runs the jobs."""
+"""What backups add to each role: storage nodes write the archive and work for control's jobs."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ class Backups(Feature):
         from stator_node.engine.object_store.store import open_store
         from stator_node.engine.system.confirmed_objects import ConfirmedStore
         from stator_node.features.backups.jobs import other_regions
-        from stator_node.features.backups.jobs.service import SCRATCH, BackupService
+        from stator_node.features.backups.jobs.pace import Pace
+        from stator_node.features.backups.jobs.service import BackupService
+        from stator_node.features.backups.jobs.task_requests import SCRATCH
+        from stator_node.roles.control import LocalData
 
         settings, objects = role.settings, open_store(role.settings.store)
         objects = objects and ConfirmedStore(objects, role.leadership)
@@ -40,9 +43,11 @@ class Backups(Feature):
             # A pod's volume is small, and a large restore must not fill the disk of the catalog.
             scratch = Path(tempfile.gettempdir()) / f"{SCRATCH}-{settings.cluster_id}"
         self.archive = archive if objects else None
-        self.service = BackupService(
-            role.store, role.catalog, role.life, sink, archive, objects, role.clock, scan, scratch
-        )
+        parts = role.store, role.catalog, role.life, sink, archive, objects, role.clock, scan
+        if isinstance(role.data, LocalData):
+            self.service = BackupService(*parts, scratch, pace=Pace(role.data.meters.consumed))
+        else:
+            self.service = BackupService(*parts, scratch, view=role.data.view)
         if settings.store is not None:
             self._add_pool_records(role, archive, is_named=not settings.store.makes_keys)
         role.operations |= self.service.operations()
@@ -69,10 +74,12 @@ class Backups(Feature):
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.backups.archive.node_requests import ArchiveRequests
-        from stator_node.features.backups.jobs import fill_requests
+        from stator_node.features.backups.jobs import fill_requests, task_requests
 
         node = role.node
         node.items.register(fill_requests.kinds(node.free_bytes))
+        if role.objects is not None:
+            task_requests.register(node, role.objects, role.folder)
         archiving = ArchiveRequests(node.host, role.archive, node.free_bytes)
         node.background.append(archiving.register(node.items, node.requests))
         role.add_metrics(archiving.archivers.families)

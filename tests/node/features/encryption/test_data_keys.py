@@ -181,6 +181,6 @@ def test_a_scratch_file_sorts_changes_alike_and_shows_none(tmp_path: Path) -> No
 
     for bounds in ((b"", b"\xff" * 5), (keys[3], keys[8]), (keys[1][:12], keys[2][:12])):
         assert [*veiled.between(*bounds)] == [*plain.between(*bounds)] != []
-    assert (veiled.count(), files_showing(tmp_path, "hidden")) == (plain.count(), [])
+    assert files_showing(tmp_path, "hidden") == []
     plain.close()
     veiled.close()

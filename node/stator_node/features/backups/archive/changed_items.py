@@ -6,6 +6,7 @@ needs after a crash. Every method raises OSError where its disk refuses.
 
 from __future__ import annotations
 
+import shutil
 import sqlite3
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -14,6 +15,9 @@ from typing import NamedTuple, Protocol
 
 from stator_core.model.formats.change_format import Change
 from stator_core.model.keys.key_format import PREFIX_BYTES
+
+SPARED_MEBIBYTES = 256  # of a disk, for the tables that serve
+LOOK_BYTES = 16 << 20  # are noted between two looks at the disk
 
 _BEGIN = """
 PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -16000;
@@ -64,12 +68,13 @@ class Changed(NamedTuple):
 class ChangedItems:
     def __init__(self, file: Path | None) -> None:
         """`file` None: in memory."""
+        self._file, self._unchecked = file, 0
         with _as_os_error():
             self._database = sqlite3.connect(file or ":memory:")
             self._database.executescript(_BEGIN)
 
     def note(self, changes: Iterable[Change]) -> None:
-        rows = ((c.item_key, c.stamp, c.before, c.stamp, c.after) for c in changes)
+        rows = ((c.item_key, c.stamp, c.before, c.stamp, c.after) for c in self._fit(changes))
         with _as_os_error():
             self._database.executemany(_NOTE, rows)
 
@@ -77,12 +82,18 @@ class ChangedItems:
         with _as_os_error():
             yield from map(Changed._make, self._database.execute(_BETWEEN, (start, end)))
 
-    def count(self) -> int:
-        with _as_os_error():
-            return int(self._database.execute("SELECT count(*) FROM changed").fetchone()[0])
-
     def close(self) -> None:
         self._database.close()
+
+    def _fit(self, changes: Iterable[Change]) -> Iterator[Change]:
+        """The file may share its disk with tables, whose process would end if it were full."""
+        for change in changes:
+            self._unchecked += len(change.item_key) + len(change.before) + len(change.after)
+            if self._file is not None and self._unchecked > LOOK_BYTES:
+                self._unchecked, folder = 0, self._file.parent
+                if shutil.disk_usage(folder).free < SPARED_MEBIBYTES << 20:
+                    raise OSError(f"{folder.parent} has too little room to sort the changes")
+            yield change
 
 
 class EncryptedChangedItems(ChangedItems):
@@ -90,6 +101,7 @@ class EncryptedChangedItems(ChangedItems):
 
     def __init__(self, file: Path, scratch_cipher: ScratchCipher) -> None:
         self._cipher = scratch_cipher
+        self._file, self._unchecked = file, 0
         with _as_os_error():
             self._database = sqlite3.connect(file)
             self._database.create_collation("opened", self._compare)
@@ -99,7 +111,7 @@ class EncryptedChangedItems(ChangedItems):
         encrypt = self._cipher.encrypt
         rows = (
             (*self._encrypted(c.item_key), c.stamp, encrypt(c.before), c.stamp, encrypt(c.after))
-            for c in changes
+            for c in self._fit(changes)
         )
         with _as_os_error():
             self._database.executemany(_NOTE_ENCRYPTED, rows)

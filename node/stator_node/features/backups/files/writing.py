@@ -6,21 +6,17 @@ so an export that is written again leaves nothing of its first try behind.
 
 from __future__ import annotations
 
-import asyncio
 import hashlib
 import zlib
 from base64 import b32encode, b64encode
-from collections.abc import AsyncIterable, AsyncIterator, Mapping
+from collections.abc import Mapping
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import Any
 
 import orjson
 
 from stator_core.model.values.item import Item
 from stator_node.features.backups.files import ion_values
-
-FILE_BYTES: Final = 16 << 20  # before compression
-TURN_BYTES: Final = 64 << 10  # then the event loop serves others
 
 
 def item_line(export_format: str, item: Item) -> bytes:
@@ -57,42 +53,65 @@ def _in_order(item: Item) -> bytes:
     return orjson.dumps(item, option=orjson.OPT_SORT_KEYS)
 
 
-class ExportFiles:
-    """Names and contents for an ExportDescription: first `data`, then `manifests`."""
+class DataFile:
+    """`size` is that of its lines."""
 
-    def __init__(self, export: Mapping[str, Any], file_bytes: int = FILE_BYTES) -> None:
+    def __init__(self) -> None:
+        self._packer = zlib.compressobj(3, wbits=31)
+        self._digest = hashlib.md5(usedforsecurity=False)
+        self._parts: list[bytes] = []
+        self.items = self.size = 0
+
+    def add(self, line: bytes) -> None:
+        self._keep(self._packer.compress(line))
+        self.items, self.size = self.items + 1, self.size + len(line)
+
+    def content(self) -> bytes:
+        """Once, after the last line."""
+        self._keep(self._packer.flush())
+        parts, self._parts = self._parts, []
+        return b"".join(parts)
+
+    def entry(self, name: str, etag: str) -> dict[str, Any]:
+        """For the manifest. `etag` is the store's answer: with a KMS key it is no MD5."""
+        return {
+            "itemCount": self.items,
+            "md5Checksum": b64encode(self._digest.digest()).decode(),
+            "etag": etag or self._digest.hexdigest(),
+            "dataFileS3Key": name,
+        }
+
+    def _keep(self, part: bytes) -> None:
+        if part:
+            self._parts.append(part)
+            self._digest.update(part)
+
+
+class ExportFiles:
+    """The names of an ExportDescription's objects, and its manifests."""
+
+    def __init__(self, export: Mapping[str, Any]) -> None:
         self._export = export
-        self._file_bytes = file_bytes
         self._period = export.get("IncrementalExportSpecification")
         prefix = export.get("S3Prefix")
         root = f"{prefix.removesuffix('/')}/AWSDynamoDB/" if prefix else "AWSDynamoDB/"
         self._folder = f"{root}{export['ExportArn'].rpartition('/')[2]}/"
         self._data = f"{root if self._period else self._folder}data/"
-        self._files: list[dict[str, Any]] = []
         self.started = f"{self._folder}_started"
         self.summary = f"{self._folder}manifest-summary.json"
-        self.items = 0
 
-    async def data(self, lines: AsyncIterable[bytes]) -> AsyncIterator[tuple[str, bytes]]:
-        """At least one file."""
-        packer, content, items, size = zlib.compressobj(3, wbits=31), bytearray(), 0, 0
-        async for line in lines:
-            if size >= self._file_bytes:
-                yield self._file(bytes(content) + packer.flush(), items)
-                packer, content, items, size = zlib.compressobj(3, wbits=31), bytearray(), 0, 0
-            content += packer.compress(line)
-            items, size = items + 1, size + len(line)
-            if size % TURN_BYTES < len(line):
-                await asyncio.sleep(0)
-        yield self._file(bytes(content) + packer.flush(), items)
+    def data(self, share: int, number: int) -> str:
+        place = f"{share}-{number}" if share else number
+        drawn = b32encode(_md5(f"{self._folder}{place}".encode()))[:26].decode().lower()
+        ending = "ion" if self._export["ExportFormat"] == "ION" else "json"
+        return f"{self._data}{drawn}.{ending}.gz"
 
-    def uploaded(self, etag: str) -> None:
-        """What the store has answered for the last data file: with a KMS key it is no MD5."""
-        self._files[-1]["etag"] = etag or self._files[-1]["etag"]
-
-    def manifests(self, ended: float, billed_bytes: int) -> list[tuple[str, bytes]]:
-        files = b"".join(orjson.dumps(entry) + b"\n" for entry in self._files)
-        summary = orjson.dumps(self._summary(ended, billed_bytes))
+    def manifests(
+        self, entries: list[dict[str, Any]], ended: float, billed_bytes: int
+    ) -> list[tuple[str, bytes]]:
+        files = b"".join(orjson.dumps(entry) + b"\n" for entry in entries)
+        items = sum(entry["itemCount"] for entry in entries)
+        summary = orjson.dumps(self._summary(items, ended, billed_bytes))
         return [
             (f"{self._folder}manifest-files.md5", b64encode(_md5(files))),
             (f"{self._folder}manifest-files.json", files),
@@ -100,21 +119,7 @@ class ExportFiles:
             (self.summary, summary),
         ]
 
-    def _file(self, content: bytes, items: int) -> tuple[str, bytes]:
-        drawn = b32encode(_md5(f"{self._folder}{len(self._files)}".encode()))[:26].decode().lower()
-        ending = "ion" if self._export["ExportFormat"] == "ION" else "json"
-        name, digest = f"{self._data}{drawn}.{ending}.gz", _md5(content)
-        entry = {
-            "itemCount": items,
-            "md5Checksum": b64encode(digest).decode(),
-            "etag": digest.hex(),
-            "dataFileS3Key": name,
-        }
-        self._files.append(entry)
-        self.items += items
-        return name, content
-
-    def _summary(self, ended: float, billed_bytes: int) -> dict[str, Any]:
+    def _summary(self, items: int, ended: float, billed_bytes: int) -> dict[str, Any]:
         export, period = self._export, self._period
         if period:
             times = {f"export{end}Time": period[f"Export{end}Time"] for end in ("From", "To")}
@@ -135,7 +140,7 @@ class ExportFiles:
             "s3SseKmsKeyId": export.get("S3SseKmsKeyId"),
             "manifestFilesS3Key": f"{self._folder}manifest-files.json",
             "billedSizeBytes": billed_bytes,
-            "itemCount": self.items,
+            "itemCount": items,
             "outputFormat": export["ExportFormat"],
             **last,
         }

@@ -16,6 +16,7 @@ from stator_node.features.backups.archive.interface import ArchiveInterface
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, Jobs
 from stator_node.features.backups.jobs.table_loader import TableLoader
+from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import Caller, Clock
 
 LOOK_SECONDS = 1.0
@@ -33,6 +34,7 @@ class BackupContext:
     reader: Reader
     jobs: Jobs
     filling: TableLoader
+    workers: Workers
     clock: Clock
 
     def window(self, table: Table) -> Window | None:

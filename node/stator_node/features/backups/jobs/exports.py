@@ -1,21 +1,16 @@
 """Exports a retained point of the archive to a client's bucket. The table is not read.
 
-Invariant: the retained point is made before the job and goes after its outcome is saved. An export
-that was interrupted writes the same files again.
+Invariant: the retained point is made before the job and goes after its outcome is saved. Tasks
+(`export_task.py`) write the data files, and the job keeps each one's entry for the manifest.
 """
 
 from __future__ import annotations
 
 import asyncio
 import uuid
-from collections.abc import AsyncGenerator
-from contextlib import aclosing
 from functools import partial
 from typing import Final
 
-import orjson
-
-from stator_core.clock import milliseconds_of
 from stator_core.errors import (
     ExportConflictException,
     ExportNotFoundException,
@@ -24,23 +19,24 @@ from stator_core.errors import (
 from stator_core.features.access.authorization import requester
 from stator_core.features.backups.archive.timelines import NotRestorable, RetainedPoint
 from stator_core.features.backups.transfers import export_table, lookups
-from stator_core.features.backups.transfers.export_table import PERIOD, Selection
+from stator_core.features.backups.transfers.export_table import PERIOD
 from stator_core.features.backups.transfers.members import table_name_in
-from stator_core.model.keys.keys import stored_key_attributes
 from stator_core.model.tables.arn import dated_arn
-from stator_core.model.values.item import Item, item_size
-from stator_node.features.backups.archive.reader import Reader
-from stator_node.features.backups.files.writing import ExportFiles, change_line, item_line
-from stator_node.features.backups.jobs import transfers
+from stator_core.model.tables.table import to_json
+from stator_node.features.backups.files.writing import ExportFiles
+from stator_node.features.backups.jobs import export_task, transfers
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.jobs import Job, in_turn, with_retries
+from stator_node.features.backups.jobs.table_loader import shares_for
+from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfers import TransferFailed, described
+from stator_node.features.backups.jobs.workers import Task, side_by_side
 from stator_node.interfaces import Caller
 
 KIND: Final = "export"
 EXPORTS_MAX: Final = 300
 INCREMENTAL_BILLED_BYTES_MIN: Final = 10_000_000
-CHANGES_IN_A_TURN: Final = 50
+ENTRIES_IN_A_TURN: Final = 200
 
 
 class Exports:
@@ -115,78 +111,64 @@ class Exports:
         self._context.archive_manager.release(_point_name(job.name))
 
     async def _write(self, job: Job) -> Members:
-        context, shown, who = self._context, described(job), transfers.requester_of(job)
+        context, shown = self._context, described(job)
         if "S3SseKmsKeyId" in shown:
             raise TransferFailed(
                 "KmsNotFoundException",
                 "Stator has no key service: leave S3SseKmsKeyId out, and set the key on the bucket",
             )
 
-        async def put(name: str, content: bytes) -> str:
-            transfers.check_allowed(who.refusal("PutObject", shown["S3Bucket"], name))
-            with transfers.asking_a_clients_bucket():
-                return await context.store.bucket(shown["S3Bucket"]).upload(name, content)
-
-        files = ExportFiles(shown)
+        files, put = ExportFiles(shown), partial(export_task.put, context.store, job)
         await put(files.started, b"")
-        source = _Source(
-            context.reader, await context.until_whole(job, _point_name(job.name)), shown
-        )
-        lines = source.changes() if PERIOD in shown else source.items()
-        async with in_turn(job, self._turn), aclosing(lines):
-            async for file in files.data(lines):
-                files.uploaded(await with_retries(job, partial(put, *file)))
-                if files.items > job.facts.get("items", 0):  # So it is known to get on.
-                    job.facts["items"] = files.items
-                    context.jobs.save(job)
-        billed = max(source.size, INCREMENTAL_BILLED_BYTES_MIN if PERIOD in shown else 0)
+        point = await context.until_whole(job, _point_name(job.name))
+        async with in_turn(job, self._turn):
+            shares = await self._shares(job, point)
+            await side_by_side(self._write_share(job, point, n) for n in range(len(shares)))
+        entries = []
+        for share, done in enumerate(shares):
+            for number in range(done["files"]):
+                entries.append(context.jobs.part(job, f"{share}-{number}"))
+                if len(entries) % ENTRIES_IN_A_TURN == 0:
+                    await asyncio.sleep(0)
+        items, size = (sum(each[name] for each in shares) for name in ("items", "size"))
+        billed = max(size, INCREMENTAL_BILLED_BYTES_MIN if PERIOD in shown else 0)
         ended = round(context.clock.now(), 3)
-        for file in files.manifests(ended, billed):
+        for file in files.manifests(entries, ended, billed):
             await with_retries(job, partial(put, *file))
-        counts = {"ItemCount": files.items, "BilledSizeBytes": billed}
+        counts = {"ItemCount": items, "BilledSizeBytes": billed}
         return {"EndTime": ended, "ExportManifest": files.summary, **counts}
 
+    async def _shares(self, job: Job, point: RetainedPoint) -> list[Members]:
+        """The progress of each. One share writes the files of a release, which notes `items`."""
+        facts, context = job.facts, self._context
+        if facts.pop("items", None) or (PERIOD in facts["shown"] and "shares" not in facts):
+            facts["shares"] = [export_task.BEGINNING]
+        elif "shares" not in facts:
+            count = shares_for(*await context.reader.base_size(point.moment), context.workers.count)
+            facts["shares"] = [export_task.BEGINNING] * count
+        context.jobs.save(job)  # Files of another number of shares would stay behind.
+        shares: list[Members] = facts["shares"]
+        return shares
 
-class _Source:
-    """The lines of one export. `size` is that of the items read so far."""
+    async def _write_share(self, job: Job, point: RetainedPoint, share: int) -> None:
+        jobs, shares = self._context.jobs, job.facts["shares"]
+        facts = {
+            "work": KIND,
+            "shown": job.facts["shown"] | {"ExportArn": job.name},
+            "requester": job.facts.get("requester"),
+            "table": to_json(point.table),
+            "moment": list(point.moment),
+            "since": point.since,
+            "share": [share, len(shares)],
+        }
 
-    def __init__(self, reader: Reader, point: RetainedPoint, shown: Members) -> None:
-        self._reader = reader
-        self._point = point
-        self._shown = shown
-        self._selection = Selection(shown, point.table)
-        self.size = 0
+        async def note(step: Step) -> None:
+            if step.found:
+                jobs.save_part(job, f"{share}-{step.progress['files'] - 1}", step.found)
+            shares[share] = step.progress
+            jobs.save(job)
 
-    async def items(self) -> AsyncGenerator[bytes]:
-        async with self._reader.state(self._point.moment) as state:
-            async for batch in state.items():
-                await asyncio.sleep(0)
-                for key, stored, _ in batch:
-                    if (item := self._selected(key, stored)) is not None:
-                        yield item_line(self._shown["ExportFormat"], item)
-
-    async def changes(self) -> AsyncGenerator[bytes]:
-        has_old = self._shown[PERIOD]["ExportViewType"] == "NEW_AND_OLD_IMAGES"
-        async with self._reader.changes(self._point.since, self._point.moment) as changed:
-            for number, (key, before, after, stamp) in enumerate(changed):
-                old, new = self._selected(key, before), self._selected(key, after)
-                if old != new:
-                    yield change_line(
-                        self._shown["ExportFormat"],
-                        stored_key_attributes(self._point.table, None, key),
-                        milliseconds_of(stamp) * 1000,
-                        old if has_old else None,
-                        new,
-                    )
-                if number % CHANGES_IN_A_TURN == 0:
-                    await asyncio.sleep(0)
-
-    def _selected(self, key: bytes, stored: bytes) -> Item | None:
-        if not stored:
-            return None
-        item = orjson.loads(stored)
-        self.size += item_size(item)
-        return self._selection.of(key, item)
+        await self._context.workers.run(job, Task(share, facts), shares[share], note)
 
 
 def _point_name(arn: str) -> str:

@@ -12,6 +12,7 @@ import orjson
 
 from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.errors import ResourceNotFoundException
+from stator_core.features.backups import bulk
 from stator_core.model.keys import keys
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.commit.replica import Replica
@@ -20,13 +21,12 @@ from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
-from stator_node.features.backups.jobs.item_sinks import check_disk_space, put_all
-from stator_node.pending import then
+from stator_node.features.backups.jobs.item_sinks import check_disk_space, load, put_all
 
 
 def kinds(free_bytes: Callable[[], int]) -> RequestKinds:
     """For `PartitionRequests.register`."""
-    reads, writes = (OperationCode.IS_INDEXED,), (OperationCode.FILL,)
+    reads, writes = (OperationCode.IS_INDEXED,), (OperationCode.LOAD, OperationCode.FILL)
     return RequestKinds(partial(_of, free_bytes), reads, writes, in_steps=writes)
 
 
@@ -38,12 +38,20 @@ def _of(
             raise ResourceNotFoundException("The table is not being filled")
         return hosted.state
 
+    def load_batch(body: bytes) -> Answer:
+        check_disk_space(free_bytes())
+        table = state().table
+        items = bulk.decode(table.identifier, body)
+        for key, _, _ in (min(items), max(items)):
+            fence.check_held(key)
+        return load(replica, table, items)
+
     def fill(body: bytes) -> Answer:
         check_disk_space(free_bytes())
         table, items = state().table, orjson.loads(body)
         for item in items:
             fence.check_held(keys.item_key(table, item))
-        return then(put_all(replica, table, items), lambda _: b"")
+        return put_all(replica, table, items)
 
     def is_indexed(body: bytes) -> Answer:
         held = state()
@@ -52,4 +60,8 @@ def _of(
         is_so = is_filled and has_delivered(replica.store, held)
         return b"%x" % held.descriptor.range.end if is_so else b""
 
-    return {OperationCode.FILL: fill, OperationCode.IS_INDEXED: is_indexed}
+    return {
+        OperationCode.LOAD: load_batch,
+        OperationCode.FILL: fill,
+        OperationCode.IS_INDEXED: is_indexed,
+    }

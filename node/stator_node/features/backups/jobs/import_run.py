@@ -1,28 +1,26 @@
-"""Runs one attempt of an import: valid rows go to the table, invalid ones to the error log.
+"""Runs one attempt of an import: divides its objects into shares, and logs their wrong rows.
 
-Invariant: progress is saved only after the rows that it counts are written. The next attempt reads
-the current object from its start and passes over those rows, so each row counts once.
+A share is a range of names, whose objects are read in order, each by a task (`import_task.py`).
+Invariant: a share's progress is saved only after its wrong rows are logged.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator
 from dataclasses import asdict, dataclass
-from typing import Final
+from functools import partial
+from typing import Any, Final
 
 import orjson
 
-from stator_core.model.keys.keys import item_key
-from stator_core.model.tables.table import Table
+from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed
-from stator_node.features.backups.archive.reader import BATCH_BYTES, BATCH_ITEMS
-from stator_node.features.backups.files.reading import rows_of
-from stator_node.features.backups.files.rows import Row
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.jobs import Job
+from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfers import TransferFailed, check_allowed, requester_of
+from stator_node.features.backups.jobs.workers import Task, side_by_side
 
 logger = logging.getLogger(__name__)
 
@@ -30,25 +28,39 @@ LOGS: Final = "AWSDynamoDB/import-errors/"  # in the source's bucket, and never 
 OBJECTS_MAX: Final = 50_000
 ERRORS_IN_BUCKET_MAX: Final = 100_000
 ERRORS_IN_OWN_LOG_MAX: Final = 100
-BATCHES_PER_SAVE: Final = 20
 AUTHORIZED_IN_A_TURN: Final = 20
 
 
 @dataclass(slots=True)
 class Progress:
-    """`name`, `size`, `rows` and `bytes_read` are of the current object."""
+    """Of the share whose names begin at `first`. `name` to `is_read` are of its current object."""
 
+    first: str = ""
     name: str = ""
     size: int = 0
     rows: int = 0
     bytes_read: int = 0
+    is_read: bool = False
     bytes_before: int = 0
     imported: int = 0
     errors: int = 0
 
     @classmethod
-    def of(cls, job: Job) -> Progress:
-        return cls(**job.facts.get("progress", {}))
+    def of(cls, job: Job) -> list[Progress]:
+        """Releases keep one share, as `progress`."""
+        facts = job.facts
+        shares = [facts["progress"]] if "progress" in facts else facts.get("shares", ())
+        return [cls(**each) for each in shares]
+
+
+def first_names(objects: list[Listed], shares: int) -> list[str]:
+    """Of at most so many ranges of about equal size."""
+    firsts, total, before = [""], sum(each.size for each in objects), 0
+    for name, size in objects:
+        if before and (2 * before + size) * shares > 2 * total * len(firsts):
+            firsts.append(name)
+        before += size
+    return firsts
 
 
 class ImportRun:
@@ -61,32 +73,21 @@ class ImportRun:
         self._source = job.facts["shown"]["S3BucketSource"]
         self._bucket = context.store.bucket(self._source["S3Bucket"])
         self._requester = requester_of(job)
-        self._progress = Progress.of(job)
-        self._batch: dict[bytes, bytes] = {}
-        self._batch_rows = self._batch_bytes = self._batches = 0
-        self._events: list[bytes] = []
+        self._shares = Progress.of(job)
 
     async def run(self) -> None:
-        done, remaining = self._progress, await self._remaining()
-        self._context.filling.divide(self._job, size=sum(each.size for each in remaining))
-        for name, size in remaining:
-            if name != done.name:
-                done.bytes_before += done.size
-                done.name, done.size, done.rows, done.bytes_read = name, size, 0, 0
-            seen = 0
-            async for row in rows_of(self._chunks(name), self._job.facts["shown"], self._table):
-                seen += 1
-                if seen > done.rows:
-                    self._take(row)
-                if self._batch_rows == BATCH_ITEMS or self._batch_bytes >= BATCH_BYTES:
-                    await self._write()
-                    if self._batches % BATCHES_PER_SAVE == 0:
-                        await self._save()
-        await self._write()
-        await self._save()
-
-    async def _remaining(self) -> list[Listed]:
         """Each attempt lists anew, and authorizes all that it will read before it reads any."""
+        found = await self._listed()
+        count = self._context.filling.divide(self._job, size=sum(each.size for each in found))
+        self._shares = self._shares or [*map(Progress, first_names(found, count))]
+        remaining = [self._remaining(found, share) for share in range(len(self._shares))]
+        for number, each in enumerate((each for some in remaining for each in some), 1):
+            check_allowed(self._requester.refusal("GetObject", self._source["S3Bucket"], each.name))
+            if number % AUTHORIZED_IN_A_TURN == 0:
+                await asyncio.sleep(0)
+        await side_by_side(self._read(*each) for each in enumerate(remaining))
+
+    async def _listed(self) -> list[Listed]:
         bucket, prefix = self._source["S3Bucket"], self._source.get("S3KeyPrefix", "")
         check_allowed(self._requester.denial_of_listing(bucket, prefix))
         listed = await self._bucket.listed(prefix)
@@ -94,65 +95,58 @@ class ImportRun:
         if len(found) > OBJECTS_MAX:
             why = f"The prefix has {len(found)} objects, and an import takes {OBJECTS_MAX}"
             raise TransferFailed("LimitExceeded", why)
-        current = Listed(self._progress.name, self._progress.size)
-        if current.name and current not in found:
-            raise TransferFailed("S3ObjectChanged", f"{current.name} changed during the import")
-        remaining = [each for each in found if each.name >= current.name]
-        for number, each in enumerate(remaining, 1):
-            check_allowed(self._requester.refusal("GetObject", bucket, each.name))
-            if number % AUTHORIZED_IN_A_TURN == 0:
-                await asyncio.sleep(0)
-        return remaining
+        return found
 
-    async def _chunks(self, name: str) -> AsyncIterator[bytes]:
-        self._progress.bytes_read = 0
-        async for chunk in self._bucket.read(name):
-            self._progress.bytes_read += len(chunk)
-            yield chunk
+    def _remaining(self, found: list[Listed], share: int) -> list[Listed]:
+        done, *later = self._shares[share:]
+        if done.name and Listed(done.name, done.size) not in found:
+            raise TransferFailed("S3ObjectChanged", f"{done.name} changed during the import")
+        first = done.name or done.first
+        return [e for e in found if first <= e.name and not (later and later[0].first <= e.name)]
 
-    def _take(self, row: Row) -> None:
-        if row.item is None:
-            self._note(row)
-            self._progress.errors += 1
-        else:
-            stored = self._batch[item_key(self._table, row.item)] = orjson.dumps(row.item)
-            self._batch_bytes += len(stored)
-            self._progress.imported += 1
-        self._progress.rows += 1
-        self._batch_rows += 1
+    async def _read(self, share: int, objects: list[Listed]) -> None:
+        done, table = self._shares[share], self._table
+        facts = {"work": "import", "shown": self._job.facts["shown"], "table": to_json(table)}
+        for name, size in objects:
+            if name != done.name:
+                done.bytes_before += done.size
+                done.name, done.size = name, size
+                done.rows, done.bytes_read, done.is_read = 0, 0, False
+            task = Task(share, facts | {"object": name}, table.identifier)
+            progress = {"rows": done.rows, "bytes_read": done.bytes_read, "is_done": done.is_read}
+            await self._context.workers.run(self._job, task, progress, partial(self._note, share))
 
-    def _note(self, row: Row) -> None:
-        done, arn = self._progress, self._job.name
-        if done.errors < ERRORS_IN_OWN_LOG_MAX:
-            # Not the fault: it quotes the row.
-            what = "cannot be read, nor the rest of the file" if row.ends_file else "is a wrong row"
-            logger.warning("import %s: %r, line %d %s", arn, done.name, row.line, what)
-        if done.errors < ERRORS_IN_BUCKET_MAX:
-            place = {"key": done.name, "itemIndex": done.rows, "line": row.line}
-            pointer = {"bucket": self._source["S3Bucket"], **place}
-            event = {"itemS3Pointer": pointer, "importArn": arn, "errorMessages": [row.fault]}
-            self._events.append(orjson.dumps(event) + b"\n")
-
-    async def _write(self) -> None:
-        if self._batch:
-            await self._context.filling.write(self._job, self._table, list(self._batch.items()))
-        else:
-            await asyncio.sleep(0)
-        self._batch, self._batch_rows, self._batch_bytes = {}, 0, 0
-        self._batches += 1
-
-    async def _save(self) -> None:
-        job = self._job
-        if self._events:
-            # Named by its first error, so that the next attempt replaces it.
-            name = f"{LOGS}{job.name.rpartition('/')[2]}/{Progress.of(job).errors:06d}.json"
-            try:
-                if denial := self._requester.denial("PutObject", self._source["S3Bucket"], name):
-                    raise AccessRefused(denial)
-                await self._bucket.upload(name, b"".join(self._events))
-                logger.warning("import %s: wrong rows are in its bucket, in %s", job.name, name)
-            except StoreFailed as error:  # A source may be for reading only.
-                logger.warning("import %s: %s cannot be written: %s", job.name, name, error)
-            self._events = []
-        job.facts["progress"], job.waits_for = asdict(self._progress), None
+    async def _note(self, share: int, step: Step) -> None:
+        done, job, reached = self._shares[share], self._job, step.progress
+        await self._log(share, step.found)
+        done.errors += len(step.found)
+        done.imported += reached["rows"] - done.rows - len(step.found)
+        done.rows, done.bytes_read = reached["rows"], reached["bytes_read"]
+        done.is_read = reached["is_done"]
+        job.facts.pop("progress", None)
+        job.facts["shares"] = [*map(asdict, self._shares)]
         self._context.jobs.save(job)
+
+    async def _log(self, share: int, wrong: list[Any]) -> None:
+        done, arn, bucket = self._shares[share], self._job.name, self._source["S3Bucket"]
+        before, events = sum(each.errors for each in self._shares), []
+        for _, line, _, ends_file in wrong[: max(0, ERRORS_IN_OWN_LOG_MAX - before)]:
+            # Not the fault: it quotes the row.
+            what = "cannot be read, nor the rest of the file" if ends_file else "is a wrong row"
+            logger.warning("import %s: %r, line %d %s", arn, done.name, line, what)
+        for index, line, fault, _ in wrong[: max(0, ERRORS_IN_BUCKET_MAX - before)]:
+            pointer = {"bucket": bucket, "key": done.name, "itemIndex": index, "line": line}
+            event = {"itemS3Pointer": pointer, "importArn": arn, "errorMessages": [fault]}
+            events.append(orjson.dumps(event) + b"\n")
+        if not events:
+            return
+        # Named by its first error, so that the next attempt replaces it.
+        number = share * ERRORS_IN_BUCKET_MAX + done.errors
+        name = f"{LOGS}{arn.rpartition('/')[2]}/{number:06d}.json"
+        try:
+            if denial := self._requester.denial("PutObject", bucket, name):
+                raise AccessRefused(denial)
+            await self._bucket.upload(name, b"".join(events))
+            logger.warning("import %s: wrong rows are in its bucket, in %s", arn, name)
+        except StoreFailed as error:  # A source may be for reading only.
+            logger.warning("import %s: %s cannot be written: %s", arn, name, error)

@@ -94,7 +94,8 @@ class Imports:
     def _begin(self, job: Job) -> Table:
         _, _, _, region, account, _ = job.name.split(":")
         caller = Caller("", account, region)
-        job.facts.pop("progress", None)
+        for stale in ("progress", "shares"):
+            job.facts.pop(stale, None)
         try:
             return self._context.filling.begin(job, job.facts["shown"][TABLE], caller)
         except ResourceInUseException as error:  # Taken since a crash just after the job's start.
@@ -108,7 +109,7 @@ class Imports:
                 async with in_turn(job, self._turn):
                     with transfers.asking_a_clients_bucket():
                         await ImportRun(self._context, job, table).run()
-                job.facts["outcome"] = WRONG_ROWS if Progress.of(job).errors else {}
+                job.facts["outcome"] = WRONG_ROWS if any(e.errors for e in Progress.of(job)) else {}
             except TransferFailed as failed:
                 job.facts["outcome"] = failed.outcome
         self._context.jobs.save(job)
@@ -123,10 +124,11 @@ def _compared(asked: Members) -> list[object]:
 
 
 def _described(job: Job) -> Members:
-    progress = Progress.of(job)
+    shares = Progress.of(job)
+    imported, errors = sum(e.imported for e in shares), sum(e.errors for e in shares)
     return transfers.described(job) | {
-        "ProcessedSizeBytes": progress.bytes_before + progress.bytes_read,
-        "ProcessedItemCount": progress.imported + progress.errors,
-        "ImportedItemCount": progress.imported,
-        "ErrorCount": progress.errors,
+        "ProcessedSizeBytes": sum(each.bytes_before + each.bytes_read for each in shares),
+        "ProcessedItemCount": imported + errors,
+        "ImportedItemCount": imported,
+        "ErrorCount": errors,
     }

@@ -1,40 +1,42 @@
 """Writes the items of a restore or import to the new table: locally, or at a cluster's leaders.
 
-    FILL         a JSON list of items
+    LOAD         a batch of `backups/bulk.py`
+    FILL         a JSON list of items: for nodes of releases, and from their supervisors
     IS_INDEXED   a hash, in hexadecimal. Answer: where its partition ends, if the global indexes
                  have all of it; else nothing
 
-`jobs/fill_requests.py` answers both. Invariant: a batch that is written twice does no harm.
+`jobs/fill_requests.py` answers them. Invariant: a batch that is written twice does no harm.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from operator import itemgetter
+from bisect import bisect_left
+from collections.abc import Callable, Iterator, Sequence
 from typing import Protocol
 
 import orjson
 
-from stator_core.errors import DynamoDBError, ServiceUnavailable
-from stator_core.features.backups.archive.objects import Entry
-from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES
+from stator_core.errors import ServiceUnavailable
+from stator_core.features.backups import bulk
+from stator_core.features.backups.bulk import SizedItem
+from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, item_size
 from stator_core.requests.items.put_item import PutItem
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import TOTAL_SECONDS_MAX, PartitionCalls
+from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.commit.replica import Replica
-from stator_node.engine.transactions.fan_out import send_parts
-from stator_node.pending import Pending, wait
+from stator_node.features.backups.archive.changed_items import SPARED_MEBIBYTES
+from stator_node.pending import Pending, then, wait
 
-SPARED_MEBIBYTES = 256  # of a disk, for the tables that serve
+TASKS = "tasks"  # in the report of every node that answers TASK and LOAD
 
 
 class ItemSink(Protocol):
     """Both raise DynamoDBError."""
 
-    async def write(self, table: Table, entries: Sequence[Entry]) -> None:
-        """Durable on return."""
+    async def write(self, table: Table, items: Sequence[SizedItem]) -> None:
+        """Durable on return. The keys are in order, and of any one table."""
 
     async def is_indexed(self, table: Table) -> bool:
         """Whether the global indexes have all that was written."""
@@ -45,9 +47,9 @@ class LocalSink:
         self._free_bytes = free_bytes
         self._replica = replica
 
-    async def write(self, table: Table, entries: Sequence[Entry]) -> None:
+    async def write(self, table: Table, items: Sequence[SizedItem]) -> None:
         check_disk_space(self._free_bytes())
-        await wait(put_all(self._replica, table, orjson.loads(_listed(entries))))
+        await wait(load(self._replica, table, items))
 
     async def is_indexed(self, table: Table) -> bool:
         return True  # One process writes the entries with their item.
@@ -57,19 +59,28 @@ class ClusterSink:
     def __init__(self, partition_calls: PartitionCalls) -> None:
         self._partition_calls = partition_calls
 
-    async def write(self, table: Table, entries: Sequence[Entry]) -> None:
-        identifier = table.identifier.to_bytes(IDENTIFIER_BYTES, "big")
-        own = [(identifier + key[IDENTIFIER_BYTES:], item) for key, item in entries]
-        for _, answer in await send_parts(
-            self._partition_calls,
-            OperationCode.FILL,
-            own,
-            itemgetter(0),
-            _listed,
-            TOTAL_SECONDS_MAX,
-        ):
-            if isinstance(answer, DynamoDBError):
-                raise answer
+    async def write(self, table: Table, items: Sequence[SizedItem]) -> None:
+        sent = [(part, self._send(table, part)) for part in self._parts(table, items)]
+        for part, answer in sent:
+            try:
+                await wait(answer)
+            except Scattered:
+                await self.write(table, part)
+
+    def _parts(self, table: Table, items: Sequence[SizedItem]) -> Iterator[Sequence[SizedItem]]:
+        """By the partitions that seem to hold them."""
+        while items:
+            partition = self._partition_calls.view.partition_of(table.identifier, _place(items[0]))
+            count = bisect_left(items, partition.range.end if partition else HASH_SPACE, key=_place)
+            yield items[:count]
+            items = items[count:]
+
+    def _send(self, table: Table, part: Sequence[SizedItem]) -> Pending[bytes]:
+        calls, places = self._partition_calls, (_place(part[0]), _place(part[-1]))
+        if calls.view.all_know(TASKS):
+            return calls.send(table.identifier, places, OperationCode.LOAD, bulk.encode(part))
+        listed = b"[%b]" % b",".join([item for _, item, _ in part])
+        return calls.send(table.identifier, places, OperationCode.FILL, listed)
 
     async def is_indexed(self, table: Table) -> bool:
         # From the left: the changes from before a split stay in the feed of its left half.
@@ -89,11 +100,21 @@ def check_disk_space(free_bytes: int) -> None:
         raise ServiceUnavailable(f"A disk has less than {SPARED_MEBIBYTES} MiB left: make room.")
 
 
-def put_all(replica: Replica, table: Table, items: list[Item]) -> Pending[list[bytes]]:
+def load(replica: Replica, table: Table, items: Sequence[SizedItem]) -> Pending[bytes]:
+    """Only what an index needs is parsed. Raises, or fails with, DynamoDBError."""
+    if not table.is_plain:
+        return put_all(replica, table, [orjson.loads(item) for _, item, _ in items])
+    commit, identifier = replica.commit, table.identifier
+    writes = bulk.plain_writes(identifier, items, replica.write_view().stamp())
+    replica.writes[identifier] = replica.writes.get(identifier, 0) + len(writes)
+    return commit.answer_after(commit.stage_together(writes), b"")
+
+
+def put_all(replica: Replica, table: Table, items: list[Item]) -> Pending[bytes]:
     """Unchecked: an item that is older than an index may have a key of the wrong type for it."""
     puts = [(table, PutItem(table.name, each, item_size(each))) for each in items]
-    return replica.write_all(puts, is_free=True)
+    return then(replica.write_all(puts, is_free=True), lambda _: b"")
 
 
-def _listed(entries: Sequence[Entry]) -> bytes:
-    return b"[%b]" % b",".join([item for _, item in entries])
+def _place(item: SizedItem) -> int:
+    return hash_of(item[0])

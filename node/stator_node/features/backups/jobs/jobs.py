@@ -1,6 +1,7 @@
 """Durable background jobs that survive a restart: restores, exports, imports, rehearsals.
 
-    job/KIND/NAME   a `Job` as JSON, version 1, in the item format, beside the catalog
+    job/KIND/NAME                a `Job` as JSON, version 1, in the item format, beside the catalog
+    job-part/KIND/NAME 00 PART   JSON likewise: what is too much for its facts, until it ends
 
 Invariant: a job that has not ended is run again from its last saved `facts` after a restart. So
 each step of its work must be safe to do twice. No job waits without an end: see `end_overdue`.
@@ -24,6 +25,7 @@ from stator_core.errors import (
     ThrottlingException,
 )
 from stator_core.model.formats import item_format
+from stator_core.model.keys.key_format import successor
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
 
@@ -31,6 +33,8 @@ logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
 VERSION = 1
+PARTS_AT_ONCE = 1_000  # are deleted
+PARTS = b"job-part/"
 KEPT_SECONDS = 90 * 86_400  # as far back as DynamoDB lists exports and imports
 PAUSE_SECONDS_MIN = 0.1
 PAUSE_SECONDS_MAX = 5.0
@@ -106,6 +110,7 @@ class Jobs:
         self._tasks: dict[asyncio.Task[None], Job] = {}
         self._jobs: dict[tuple[str, str], Job] = {}
         self._interrupted: list[Job] = []
+        self._may_have_old_parts = True
         # Of running jobs, by key: the facts last saved, and the share of its time waited since.
         self._saved: dict[bytes, int] = {}
         self._waited: dict[bytes, float] = {}
@@ -148,12 +153,23 @@ class Jobs:
     def save(self, job: Job) -> None:
         """Raises StorageFailed."""
         payload = orjson.dumps({"version": VERSION, "job": job})
-        self._write(job, item_format.encode(_key(job), payload, len(payload), 0))
+        stored = item_format.encode(_key(job), payload, len(payload), 0)
+        self._write([(_key(job), stored)], sync=True)
         key, facts = _key(job), hash(orjson.dumps(job.facts))
         if self._saved.pop(key, None) != facts or job.ended is not None:
             self._waited.pop(key, None)
         if job.ended is None:
             self._saved[key] = facts
+
+    def save_part(self, job: Job, name: str, part: object) -> None:
+        """Durable with the next `save`. Raises StorageFailed."""
+        key, payload = _parts_of(job) + name.encode(), orjson.dumps(part)
+        self._write([(key, item_format.encode(key, payload, len(payload), 0))], sync=False)
+
+    def part(self, job: Job, name: str) -> Any:
+        """Raises StorageFailed, Damaged."""
+        key = _parts_of(job) + name.encode()
+        return orjson.loads(item_format.payload_of(key, self._store.get_from("meta", key) or b""))
 
     async def end_overdue(self) -> None:
         """Fail the jobs that have waited too long since they last saved something new.
@@ -176,8 +192,15 @@ class Jobs:
         """Raises StorageFailed."""
         for job in list(self._jobs.values()):
             if job.ended is not None and self._clock.now() - job.ended > KEPT_SECONDS:
-                self._write(job, None)
+                self._write([(_key(job), None)], sync=False)
                 del self._jobs[job.kind, job.name]
+        if self._may_have_old_parts:
+            needed = tuple(map(_parts_of, self.running()))
+            parts = self._store.cursor("meta", PARTS, successor(PARTS))
+            old = [key for key, _ in parts if not key.startswith(needed)]
+            for at in range(0, len(old), PARTS_AT_ONCE):
+                self._write([(key, None) for key in old[at : at + PARTS_AT_ONCE]], sync=False)
+            self._may_have_old_parts = False
 
     def resume(self) -> None:
         while self._interrupted:
@@ -221,10 +244,11 @@ class Jobs:
                 raise
 
         await with_retries(job, end)
+        self._may_have_old_parts = True
 
-    def _write(self, job: Job, stored: bytes | None) -> None:
+    def _write(self, records: list[tuple[bytes, bytes | None]], *, sync: bool) -> None:
         try:
-            self._store.write([("meta", _key(job), stored)], sync=stored is not None)
+            self._store.write([("meta", key, stored) for key, stored in records], sync=sync)
         except StorageFailed as error:
             self._storage_failed(error)
             raise
@@ -232,6 +256,10 @@ class Jobs:
 
 def _key(job: Job) -> bytes:
     return f"job/{job.kind}/{job.name}".encode()
+
+
+def _parts_of(job: Job) -> bytes:
+    return PARTS + f"{job.kind}/{job.name}\0".encode()
 
 
 def _read(key: bytes, stored: bytes) -> Job:

@@ -31,7 +31,7 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.features.backups.jobs.comparison import Comparison, ComparisonCounts, Items
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.jobs import FOR_TURN, Job, with_retries
-from stator_node.features.backups.jobs.restores import Restores
+from stator_node.features.backups.jobs.restores import Restores, copied
 from stator_node.features.backups.jobs.stator_operations import OTHER_REQUEST, SHAPE, token_of
 from stator_node.interfaces import Caller
 from stator_node.pending import as_pending, wait
@@ -90,10 +90,12 @@ class Rehearsals:
         return self._shown(its[0])
 
     def _shown(self, job: Job) -> Members:
+        is_restoring = job.ended is None and job.facts["said"] == "restoring"
         return {
             "Status": "IN_PROGRESS" if job.ended is None else "FAILED" if job.failure else "PASSED",
             "Message": job.failure or job.waits_for or job.facts["said"],
             "Seconds": round(max(0.0, (job.ended or self._context.clock.now()) - job.started), 3),
+            **(copied(job.facts["shares"]) if is_restoring else {}),
             **job.facts["found"],
         }
 

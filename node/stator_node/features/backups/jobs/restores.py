@@ -1,7 +1,7 @@
-"""Restores: a job reads a moment from the archive, share by share, into a new table.
+"""Restores: a job has tasks copy a moment from the archive, each a share, into a new table.
 
-A share that is done is on record, so a restart repeats only those that were under way. Invariants:
-a source of this cluster is retained while it is read; a restore that fails leaves no table.
+Each step of a share is on record, so a restart repeats at most one. Invariants: a source of this
+cluster is retained while it is read; a restore that fails leaves no table.
 """
 
 from __future__ import annotations
@@ -10,6 +10,8 @@ import asyncio
 import logging
 import uuid
 from functools import partial
+from operator import itemgetter
+from typing import Any
 
 from stator_core.errors import (
     BackupInUseException,
@@ -19,25 +21,26 @@ from stator_core.errors import (
 )
 from stator_core.features.backups.archive.timelines import Moment, NotRestorable
 from stator_core.features.backups.requests import backup, overrides, restore, restore_all
+from stator_core.model.keys.key_format import HASH_SPACE, hash_of, segment_bounds
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import description
 from stator_core.model.tables.table import Table, from_json, to_json
 from stator_core.requests.references.resolver import is_foreign
 from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.jobs import restore_task
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, in_turn, with_retries
+from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, in_turn
 from stator_node.features.backups.jobs.other_regions import RemoteSources
 from stator_node.features.backups.jobs.sources import Source, Sources, of_backup
 from stator_node.features.backups.jobs.table_backups import TableBackups
-from stator_node.features.backups.jobs.table_loader import WRITERS
+from stator_node.features.backups.jobs.tasks import Step
+from stator_node.features.backups.jobs.workers import Task, side_by_side
 from stator_node.interfaces import Caller
 
 logger = logging.getLogger(__name__)
 
 KIND = "restore"
-SHARES_MAX = 1_024
-SHARE_ITEMS = 100_000
-RESTORES_AT_ONCE = 2  # the others wait: each holds slices and a cache in memory
+RESTORES_AT_ONCE = 2  # the others wait: their tasks would take the nodes' memory
 # A DescribeTable right after DynamoDB's restores finds the table CREATING, however small it is.
 SHOWN_SECONDS = 1.0
 FINAL = (NotRestorable, ItemCollectionSizeLimitExceededException, ResourceInUseException)
@@ -97,8 +100,8 @@ class Restores:
             "pin": self._retain(source, f"{KIND}-{table_id}"),
             "remote_arn": source.remote_arn,
             "shown_seconds": 0.0,
-            "items_at_most": 0,
-            "shares": [],  # of each: items, bytes, whether it is done
+            "items_at_most": 0,  # for a supervisor of a release
+            "shares": [],  # of each: items, bytes, whether it is done, its position
             "is_filled": False,
         }
 
@@ -214,17 +217,12 @@ class Restores:
         reader = await self._reader_of(job)
         async with in_turn(job, self._turns):
             items, size = await reader.base_size(Moment(*facts["moment"]))
+            count = self._filling.divide(job, size=size, items=items)
             facts["items_at_most"] = items
-            self._filling.divide(job, size=size, items=items)
-            count = min(max(items // SHARE_ITEMS, 1), SHARES_MAX)
-            count += -count % WRITERS
-            facts["shares"] = facts["shares"] or [(0, 0, False)] * count
-            try:
-                async with asyncio.TaskGroup() as group:
-                    for writer in range(WRITERS):
-                        group.create_task(self._copy_some(job, table, reader, writer))
-            except ExceptionGroup as errors:
-                raise errors.exceptions[0] from None
+            if not facts["shares"] or any(len(each) == 3 for each in facts["shares"]):
+                facts["shares"] = [(0, 0, False, "")] * count  # Releases keep no positions.
+            shares = range(len(facts["shares"]))
+            await side_by_side(self._copy(job, table, reader, share) for share in shares)
 
     async def _reader_of(self, job: Job) -> Reader:
         """Once the archive has all of the source."""
@@ -239,23 +237,18 @@ class Restores:
             await self._context.until_whole(job, facts["pin"])
         return reader
 
-    async def _copy_some(self, job: Job, table: Table, reader: Reader, writer: int) -> None:
-        """Each writer has neighbouring shares, and so partitions of its own."""
+    async def _copy(self, job: Job, table: Table, reader: Reader, share: int) -> None:
         shares = job.facts["shares"]
-        for number in range(len(shares) * writer // WRITERS, len(shares) * (writer + 1) // WRITERS):
-            if not shares[number][2]:
-                await with_retries(job, partial(self._copy, job, table, reader, number))
+        of = share, len(shares)
+        facts = {"work": KIND, "table": to_json(table), "moment": job.facts["moment"], "share": of}
+        remote = reader if job.facts.get("remote_arn") else None
+        task = Task(share, facts, table.identifier, segment_bounds(*of)[0], remote)
 
-    async def _copy(self, job: Job, table: Table, reader: Reader, number: int) -> None:
-        shares, items, size = job.facts["shares"], 0, 0
-        if not shares[number][2]:
-            async with reader.state(Moment(*job.facts["moment"]), number, len(shares)) as state:
-                async for batch in state.items():
-                    await self._filling.write(job, table, [each[:2] for each in batch])
-                    items, size = items + len(batch), size + sum(len(each[1]) for each in batch)
-                    shares[number] = items, size, False
-            shares[number] = items, size, True
-        self._context.jobs.save(job)
+        async def note(step: Step) -> None:
+            shares[share] = itemgetter("items", "size", "is_done", "position")(step.progress)
+            self._context.jobs.save(job)
+
+        await self._context.workers.run(job, task, restore_task.progress_of(*shares[share]), note)
 
 
 def _remote_point(job: Job) -> str:
@@ -276,16 +269,13 @@ def plan_of(source: Source, body: Members) -> Members:
 def progress(job: Job) -> Members:
     """The same of one that has begun."""
     facts = job.facts
-    items, size = (sum(share[column] for share in facts["shares"]) for column in (0, 1))
     shown: Members = {
         **facts["told"],
         "Status": "IN_PROGRESS",
         "ClientToken": job.name,
         "TargetTableId": facts["table_id"],
         "StartTime": job.started,
-        "Items": items,
-        "Bytes": size,
-        "Percent": min(99, 100 * items // max(facts["items_at_most"], 1)),
+        **copied(facts["shares"]),
     }
     if job.ended is not None:
         shown["EndTime"] = job.ended
@@ -293,3 +283,15 @@ def progress(job: Job) -> Members:
     if message := job.failure or job.waits_for:
         shown["Message"] = message
     return shown
+
+
+def copied(shares: list[Any]) -> Members:
+    """Hashes are spread evenly, so a share's position says how much of it is done."""
+    items, size = (sum(share[column] for share in shares) for column in (0, 1))
+    done = 0.0
+    for number, (_, _, is_done, *position) in enumerate(shares):
+        if is_done:
+            done += 1
+        elif any(position):
+            done += hash_of(bytes.fromhex(position[0])) * len(shares) / HASH_SPACE - number
+    return {"Items": items, "Bytes": size, "Percent": min(99, int(100 * done / (len(shares) or 1)))}

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import shutil
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
@@ -15,6 +14,7 @@ from pathlib import Path
 import orjson
 
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.object_store.bucket import Store, StoreFailed
 from stator_node.engine.operations.streams import StreamOperation
@@ -22,7 +22,6 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.archive.interface import ArchiveInterface
 from stator_node.features.backups.archive.pool_records import ControlRecords
-from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs import no_archive
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.exports import Exports
@@ -31,12 +30,16 @@ from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.operations import OPERATIONS
 from stator_node.features.backups.jobs.other_regions import RemoteSources, SharedArchive
+from stator_node.features.backups.jobs.pace import Pace
 from stator_node.features.backups.jobs.pool_restores import PoolRestores
 from stator_node.features.backups.jobs.rehearsals import Rehearsals
 from stator_node.features.backups.jobs.restores import Restores
 from stator_node.features.backups.jobs.stator_operations import StatorOperations
 from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.features.backups.jobs.table_loader import TableLoader
+from stator_node.features.backups.jobs.task_requests import WORKS, reader_of
+from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner
+from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import (
     AskRegion,
     Caller,
@@ -50,7 +53,6 @@ from stator_node.pending import Pending, Tasks
 logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 10.0
-SCRATCH = "archive-scratch"  # in the data folder; emptied at every start
 
 
 class BackupService:
@@ -65,27 +67,30 @@ class BackupService:
         clock: Clock,
         scan: StreamOperation,
         scratch: Path | None = None,
+        *,
+        view: ClusterView | None = None,
+        pace: Pace | None = None,
     ) -> None:
-        """Before `TableLifecycle.resume`. `records` holds the catalog. `store` None: no archive."""
+        """Before `TableLifecycle.resume`. `records` holds the catalog. `store` None: no archive.
+
+        `view` has the storage nodes that take tasks, and `pace` is for those that run here.
+        """
         self._lifecycle = lifecycle
         self._scan = scan
         self._requests = Tasks()
         self.jobs = Jobs(records, clock, lifecycle.storage_failed)
-        filling = TableLoader(catalog, lifecycle, sink)
         self._restoring: tuple[BackupContext, Restores] | None = None
         self._chores: list[Callable[[], Awaitable[None]]] = []
         self._operations: dict[str, Operation] = {
             name: partial(no_archive.answer, catalog, name) for name in OPERATIONS
         }
         if archive_manager is not None and store is not None:
-            if scratch is not None:
-                shutil.rmtree(scratch, ignore_errors=True)  # what a killed process has left
-            cipher = getattr(records, "scratch_cipher", None)
-            reader = Reader(store.archive, scratch, cipher, by_watermarks=True)
+            reader = reader_of(store, scratch, records)
+            own = TaskRunner(TaskContext(store, reader, sink, pace or Pace()), WORKS)
+            workers = Workers(own, view)
+            working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
             self._register(
-                BackupContext(
-                    catalog, lifecycle, archive_manager, store, reader, self.jobs, filling, clock
-                )
+                BackupContext(catalog, lifecycle, archive_manager, store, reader, *working, clock)
             )
 
     def _register(self, context: BackupContext) -> None:

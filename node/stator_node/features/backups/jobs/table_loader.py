@@ -1,8 +1,8 @@
 """Creates a table for a restore or import, and keeps it CREATING while the job loads its items.
 
-The job is started first, with a new UUID as `facts["table_id"]`. Then: `begin`, `divide`, `write`,
-and `finish` or `abandon`; after a restart, `table_of`. Invariants: the table is ACTIVE only when
-its indexes have all that was written; one whose job has ended or is lost is taken away.
+The job is started first, with a new UUID as `facts["table_id"]`. Then: `begin`, `divide`, its
+tasks, and `finish` or `abandon`; after a restart, `table_of`. Invariants: the table is ACTIVE only
+when its indexes have all that was written; one whose job has ended or is lost is taken away.
 """
 
 from __future__ import annotations
@@ -10,42 +10,54 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from typing import Any
 
 from stator_core.errors import DynamoDBError
-from stator_core.features.backups.archive.objects import Entry
 from stator_core.model.tables.table import Fill, Table
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Job, Jobs, with_retries
+from stator_node.features.backups.jobs.workers import WORKERS_MIN, Workers
 from stator_node.interfaces import Caller
 
 logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
 FOR_DELETION = "its table is being deleted"
-WRITERS = 4  # of one restore, at once
-# So much is worth a partition, until each writer has one.
+# So much is worth a partition, until there are as many as any cluster has workers.
 WRITER_ITEMS = 50_000
 WRITER_BYTES = 32 << 20
+NODE_BYTES = 256 << 20  # and so much, until each node has one
 PARTITION_BYTES = 5 << 30  # half of what the planner splits
 PARTITIONS_MAX = 64
 
 
-def partitions_for(items: int, size: int) -> int:
-    """A power of two, so that the writers' parts of the hashes end where partitions do."""
-    busy = min(WRITERS, max(items // WRITER_ITEMS, size // WRITER_BYTES))
-    desired = min(PARTITIONS_MAX, max(1, busy, -(-size // PARTITION_BYTES)))
-    return 1 << (desired - 1).bit_length()
+def partitions_for(items: int, size: int, workers: int) -> int:
+    """A power of two, so that shares of the hashes end where partitions do."""
+    busy = min(WORKERS_MIN, max(items // WRITER_ITEMS, size // WRITER_BYTES))
+    busy = max(busy, min(workers, size // NODE_BYTES))
+    return _power_of_two(min(PARTITIONS_MAX, max(1, busy, -(-size // PARTITION_BYTES))))
+
+
+def shares_for(items: int, size: int, workers: int) -> int:
+    """Not many more than workers: each share reads all the segments after its base."""
+    return min(partitions_for(items, size, workers), _power_of_two(workers))
+
+
+def _power_of_two(at_least: int) -> int:
+    return 1 << (at_least - 1).bit_length()
 
 
 class TableLoader:
     """What changes the catalog raises StorageFailed, and may be done again."""
 
-    def __init__(self, catalog: Catalog, lifecycle: TableLifecycle, sink: ItemSink) -> None:
+    def __init__(
+        self, catalog: Catalog, lifecycle: TableLifecycle, sink: ItemSink, workers: Workers
+    ) -> None:
+        self._workers = workers
         self._catalog = catalog
         self._lifecycle = lifecycle
         self._sink = sink
@@ -68,19 +80,13 @@ class TableLoader:
         desired = job.facts["table_id"]
         return next((t for t in self._catalog.tables.values() if t.table_id == desired), None)
 
-    def divide(self, job: Job, *, size: int, items: int = 0) -> None:
-        """Have a cluster make partitions for about so much. Only the first call counts."""
-        table = self.table_of(job)
+    def divide(self, job: Job, *, size: int, items: int = 0) -> int:
+        """Have a cluster make partitions for about so much, once. Returns how many shares suit."""
+        table, workers = self.table_of(job), self._workers.count
         if table is not None and table.fill is not None and not table.fill.partitions:
-            fill = replace(table.fill, partitions=partitions_for(items, size))
+            fill = replace(table.fill, partitions=partitions_for(items, size, workers))
             self._lifecycle.save(table.changed(fill=fill))
-
-    async def write(self, job: Job, table: Table, entries: Sequence[Entry]) -> None:
-        """Store some 200 items or 1 MB: each a stored key, of any table, and canonical JSON.
-
-        Waits out what may pass. Raises ItemCollectionSizeLimitExceededException.
-        """
-        await with_retries(job, partial(self._sink.write, table, entries))
+        return shares_for(items, size, workers)
 
     async def finish(self, job: Job, amend: Callable[[Table], Table] = lambda it: it) -> None:
         """Return when the table is ACTIVE. `amend` changes it as its filling ends."""

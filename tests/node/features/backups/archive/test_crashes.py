@@ -9,7 +9,7 @@ from stator_node.features.backups.archive.reader import Reader
 from support import virtual_hosts, virtual_time
 from support.archived_node import hours_pass, music, restart
 from support.archived_table import ArchivedTable
-from support.memory_store import MemoryBucket
+from support.memory_store import MemoryBucket, MemoryStore
 from support.small_cluster import SmallCluster
 
 pytestmark = pytest.mark.long
@@ -89,7 +89,7 @@ def test_a_leader_leaves_no_gap():
     async def story(place):
         cluster = SmallCluster()
         for pod in cluster.pods:
-            pod.archive = endpoint_to(pod.archive)
+            pod.object_store = MemoryStore(archive=endpoint_to(pod.object_store.archive))
         async with cluster:
             await cluster.create_table()
             it, leader = ArchivedTable(cluster), cluster.leader()

@@ -1,6 +1,5 @@
 """The lines and objects of an export, byte for byte."""
 
-import asyncio
 import gzip
 import json
 import re
@@ -10,8 +9,8 @@ from hashlib import md5
 
 import pytest
 
-from stator_node.features.backups.files.writing import ExportFiles, change_line, item_line
-from support.file_rows import boat, one_by_one
+from stator_node.features.backups.files.writing import DataFile, ExportFiles, change_line, item_line
+from support.file_rows import boat
 
 EXPORT = {
     "ExportArn": "table/boats/export/017-5c",
@@ -25,13 +24,16 @@ EXPORT = {
 }
 
 
-def written(lines, **members):
-    async def write():
-        files = ExportFiles(EXPORT | members, file_bytes=4)
-        data = [each async for each in files.data(one_by_one(lines))]
-        return dict(data + files.manifests(1796117541.627, 9))
-
-    return asyncio.run(write())
+def written(files, **members):
+    """`files` has the lines of each."""
+    names, objects, entries = ExportFiles(EXPORT | members), {}, []
+    for share, lines in enumerate(files):
+        file, name = DataFile(), names.data(share, 0)
+        for line in lines:
+            file.add(line)
+        objects[name] = file.content()
+        entries.append(file.entry(name, ""))
+    return objects | dict(names.manifests(entries, 1796117541.627, 9))
 
 
 @pytest.mark.parametrize(
@@ -56,7 +58,7 @@ def test_changes():
 
 @pytest.mark.parametrize("prefix", ["nightly", "nightly/"])
 def test_manifests_vouch_for_every_file(prefix):
-    objects = written([b"1\n", b"2\n", b"3\n"], S3Prefix=prefix)
+    objects = written([[b"1\n", b"2\n"], [b"3\n"]], S3Prefix=prefix)
 
     folder = "nightly/AWSDynamoDB/017-5c/"
     entries = list(map(json.loads, objects[folder + "manifest-files.json"].splitlines()))
@@ -69,8 +71,8 @@ def test_manifests_vouch_for_every_file(prefix):
         assert objects[name + ".md5"] == b64encode(md5(objects[name + ".json"]).digest())
 
 
-def test_an_empty_table_has_one_file_and_the_summary_comes_last():
-    data, _, _, _, summary = written([]).values()
+def test_a_file_may_be_empty_and_the_summary_comes_last():
+    data, _, _, _, summary = written([[]]).values()
 
     assert gzip.decompress(data) == b""
     assert summary == (

@@ -6,8 +6,14 @@ import pytest
 
 from stator_core import errors
 from stator_core.features.access.authorization.requester import with_requester
-from stator_node.engine.object_store.bucket import AccessRefused, RequestRefused, StoreFailed
-from stator_node.features.backups.jobs.import_run import LOGS
+from stator_node.engine.object_store.bucket import (
+    AccessRefused,
+    Listed,
+    RequestRefused,
+    StoreFailed,
+)
+from stator_node.features.backups.jobs import import_task
+from stator_node.features.backups.jobs.import_run import LOGS, first_names
 from stator_node.features.backups.jobs.jobs import WAIT_SECONDS_MAX
 from support.access_policies import allow, deny, user
 from support.file_rows import BOATS
@@ -19,6 +25,11 @@ FILES = {
     "a.csv": b"name\nwrong,1\n" + b"".join(b"%d\n" % (n // 50) for n in range(4100)) + b"wrong,2",
     "b.csv": b"name\nPip",
 }
+
+
+@pytest.fixture(autouse=True)
+def _shorter_steps(monkeypatch):
+    monkeypatch.setattr(import_task, "STEP_ROWS", 3_000)
 
 
 def start(harbour, name="boats", **more):
@@ -178,3 +189,11 @@ def test_a_cancelled_import_leaves_no_table(crashes):
         with pytest.raises(errors.ValidationException, match="has ended"):
             await harbour.node.call("StatorCancelImport", ImportArn=done["ImportArn"])
         assert list(harbour.node.catalog.tables) == ["kept"]
+
+
+@pytest.mark.parametrize(
+    "sizes, firsts",
+    [([5], [""]), ([1] * 8, ["", "2", "4", "6"]), ([90, 1, 1, 1], ["", "1", "2", "3"])],
+)
+def test_objects_are_shared_by_their_sizes(sizes, firsts):
+    assert first_names([Listed(str(n), size) for n, size in enumerate(sizes)], 4) == firsts

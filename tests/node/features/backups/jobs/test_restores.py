@@ -6,12 +6,15 @@ import asyncio
 
 import pytest
 
+from stator_core.engine.partitions.state import place_key
 from stator_core.limits import RESTORES_MAX
+from stator_core.model.formats import item_format
+from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.features.backups.jobs import jobs
 from support.archived_table import away
 from support.memory_store import at_once
 from support.one_node import item, key
-from support.restoring import ITEMS, LATEST, MUSIC, with_music
+from support.restoring import ITEMS, LATEST, MUSIC, in_small_steps, with_music
 
 
 @with_music
@@ -41,17 +44,38 @@ async def test_while_it_runs_its_table_and_its_backup_are_in_use_also_after_a_re
     await music.call("DeleteBackup", BackupArn=arn)
 
 
-@with_music
-async def test_after_a_crash_only_the_shares_that_were_not_done_are_copied(music):
-    music.hold_slices(after=4)  # The first is read to try the keys.
-    await music.restore(**LATEST)
-    await asyncio.sleep(5)
-    shown = await music.progress()
-    assert 0 < shown["Items"] < len(ITEMS) and 0 < shown["Percent"] < 100
+def test_after_a_crash_only_what_was_not_done_is_copied(monkeypatch):
+    async def story(music):
+        music.hold_slices(after=11)  # The first is read to try the keys.
+        await music.restore(**LATEST)
+        await asyncio.sleep(5)
+        shown = await music.progress()
+        assert shown["Items"] == 10 and 0 < shown["Percent"] < 100
 
-    await music.restart()
-    music.hold_slices(after=1)
-    await music.check_copy()
+        await music.restart()
+        music.hold_slices(after=len(ITEMS) - 10)
+        await music.check_copy()
+
+    in_small_steps(monkeypatch)
+    with_music(story)()
+
+
+@with_music
+async def test_without_indexes_items_keep_their_sizes_whether_from_base_or_change(music):
+    later = item("later", c="x" * 2000)
+    await music.call("PutItem", TableName="Music", Item=later)
+    await asyncio.sleep(10)
+    none = {"LocalSecondaryIndexOverride": [], "GlobalSecondaryIndexOverride": []}
+    await music.restore(**LATEST, **none)
+    await music.ended()
+
+    def stored(name):
+        bounds = (place_key(music.tables[name].identifier, at) for at in (0, HASH_SPACE))
+        found = music.process.store.cursor("items", *bounds)
+        return [(key[4:], *item_format.payload_and_size(key, value)) for key, value in found]
+
+    assert music.tables["Copy"].is_plain and len(stored("Copy")) == len(ITEMS) + 1
+    assert stored("Copy") == stored("Music")
 
 
 @with_music

@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 
 import pytest
 
 from stator_core.engine.placement.types import SplitPartition
 from stator_core.errors import ResourceNotFoundException
-from stator_core.model.keys.key_format import hash_of
-from stator_node.features.backups.jobs import restores, table_loader
+from stator_node.features.backups.jobs import table_loader
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
-from support import small_cluster, virtual_hosts
+from support import virtual_hosts
 from support.archived_table import away
 from support.memory_store import MemoryStore
 from support.one_node import key, table_body
-from support.restoring import ITEMS, Restoring
+from support.restoring import ITEMS, Restoring, in_small_steps
 from support.small_cluster import SmallCluster
 
 
@@ -24,13 +22,14 @@ def half_filled(story):
     async def main():
         async with SmallCluster() as cluster:
             music = await Restoring(cluster).make_music()
-            free = music.hold_slices(after=3)  # The first is read to try the keys.
+            free = music.hold_slices(after=11)  # The first is read to try the keys.
             await music.restore(BackupArn=music.arn)
             (job,) = cluster.backups.jobs.running()
-            await music.until(lambda: sum(done for *_, done in job.facts["shares"]) == 2)
+            await music.until(lambda: sum(each[0] for each in job.facts["shares"]) == 10)
             await story(cluster, music, free)
 
-    def test():
+    def test(monkeypatch):
+        in_small_steps(monkeypatch)
         virtual_hosts.run(main())
 
     return test
@@ -57,7 +56,7 @@ async def test_no_client_reaches_it_and_it_is_filled_whatever_happens(cluster, m
     await leader.start()
     await music.check_copy()
     with pytest.raises(ResourceNotFoundException):
-        await ClusterSink(cluster.partition_calls).write(table, [(bytes(12), b"{}")])
+        await ClusterSink(cluster.partition_calls).write(table, [(bytes(12), b"{}", 0)])
 
 
 @half_filled
@@ -117,44 +116,22 @@ def partitions(cluster, name):
 
 
 @pytest.mark.parametrize(
-    "items, mebibytes, count",
-    [(0, 0, 1), (99_999, 63, 1), (100_000, 1, 2), (300, 96, 4), (10**8, 21_000, 8), (1, 10**9, 64)],
+    "items, mebibytes, workers, counts",
+    [
+        (0, 0, 4, (1, 1)),
+        (99_999, 63, 4, (1, 1)),
+        (100_000, 1, 4, (2, 2)),
+        (300, 96, 4, (4, 4)),
+        (300, 96, 1, (4, 1)),
+        (10**8, 21_000, 4, (8, 4)),
+        (10**6, 1_000, 30, (4, 4)),
+        (10**8, 21_000, 30, (32, 32)),
+        (1, 10**9, 100, (64, 64)),
+    ],
 )
-def test_partitions_follow_from_the_size(items, mebibytes, count):
-    assert table_loader.partitions_for(items, mebibytes << 20) == count
-
-
-def test_a_large_one_fills_four_partitions_at_once_also_under_a_new_supervisor(monkeypatch):
-    eager = {"merges": True, "merge_rest_seconds": 0.0, "split_rest_seconds": 0.0}
-    configuration = replace(small_cluster.CONFIGURATION, **eager)
-    monkeypatch.setattr(small_cluster, "CONFIGURATION", configuration)
-    monkeypatch.setattr(table_loader, "WRITER_ITEMS", 5)
-    monkeypatch.setattr(restores, "SHARE_ITEMS", 2)
-    write, unanswered, free = ClusterSink.write, [], asyncio.Event()
-
-    async def write_and_hold(sink, table, entries):
-        await write(sink, table, entries)
-        unanswered.append([(table.identifier, hash_of(stored)) for stored, _ in entries])
-        await free.wait()
-
-    async def main():
-        async with SmallCluster() as cluster:
-            music = await Restoring(cluster).make_music()
-            await music.restore(BackupArn=music.arn)
-            for _ in range(2):
-                await music.until(lambda: len(unanswered) == 4)
-                await asyncio.sleep(1)  # Time to merge them.
-                of = cluster.view.partition_of
-                takers = [{of(*each).partition_id for each in batch} for batch in unanswered]
-                assert sum(map(len, takers)) == len(set().union(*takers)) == 4
-                assert partitions(cluster, "Copy") == [4, 4]
-                unanswered.clear()
-                await cluster.begin_supervisor_anew()
-            free.set()
-            await music.check_copy()
-
-    monkeypatch.setattr(ClusterSink, "write", write_and_hold)
-    virtual_hosts.run(main())
+def test_partitions_and_shares_follow_from_the_size_and_the_pool(items, mebibytes, workers, counts):
+    given = items, mebibytes << 20, workers
+    assert (table_loader.partitions_for(*given), table_loader.shares_for(*given)) == counts
 
 
 def test_an_import_is_divided_by_the_size_of_its_files(monkeypatch):

@@ -1,0 +1,46 @@
+"""The task of a restore or rehearsal: copies a share of a moment from the archive to the new table.
+
+facts      table, moment, share: [its number, of how many]
+progress   items, size, is_done, position: the source's stored key to go on from, in hexadecimal
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
+from functools import partial
+
+from stator_core.features.backups.archive.timelines import Moment
+from stator_core.features.backups.bulk import SizedItem
+from stator_core.model.tables.table import from_json
+from stator_node.features.backups.jobs import tasks
+from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
+
+
+async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
+    table, retried = from_json(task.facts["table"]), partial(with_retries, task)
+    items, size = progress["items"], progress["size"]
+    told, batch_size = size, 0
+    batch: list[SizedItem] = []
+    async with (
+        context.reader.state(Moment(*task.facts["moment"]), *task.facts["share"]) as state,
+        aclosing(state.items(bytes.fromhex(progress["position"]), retried)) as found,
+    ):
+        async for some in found:
+            batch += some
+            items, batch_size = items + len(some), batch_size + sum([len(e[1]) for e in some])
+            if context.pace.is_full(len(batch), batch_size):
+                await retried(partial(context.sink.write, table, batch))
+                size, batch, batch_size = size + batch_size, [], 0
+                if size - told >= tasks.STEP_BYTES:
+                    position, told = some[-1][0] + b"\x00", size
+                    yield Step(progress_of(items, size, False, position.hex()))
+                await context.pace.rest()
+        if batch:
+            await retried(partial(context.sink.write, table, batch))
+    yield Step(progress_of(items, size + batch_size, True))
+
+
+def progress_of(items: int = 0, size: int = 0, is_done: bool = False, position: str = "") -> Json:
+    return {"items": items, "size": size, "is_done": is_done, "position": position}

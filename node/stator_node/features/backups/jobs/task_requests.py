@@ -1,0 +1,73 @@
+"""Makes a process's task runner, and answers TASK at a storage node.
+
+Its request and answer are those of `tasks.py`, in JSON. A task that has failed answers {"failed"}.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import shutil
+from pathlib import Path
+
+import orjson
+
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.object_store.bucket import Store
+from stator_node.engine.storage_node.node import Node
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.jobs import export_task, import_task, restore_task
+from stator_node.features.backups.jobs.item_sinks import TASKS, ClusterSink
+from stator_node.features.backups.jobs.pace import Pace
+from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner
+from stator_node.interfaces import ItemStore
+from stator_node.pending import Tasks
+
+logger = logging.getLogger(__name__)
+
+SCRATCH = "archive-scratch"  # in the data folder; emptied at every start
+WORKS = {"restore": restore_task.steps, "export": export_task.steps, "import": import_task.steps}
+
+
+def reader_of(store: Store, scratch: Path | None, beside: ItemStore) -> Reader:
+    """Its scratch files are encrypted if the store `beside` them is."""
+    if scratch is not None:
+        shutil.rmtree(scratch, ignore_errors=True)  # what a killed process has left
+    cipher = getattr(beside, "scratch_cipher", None)
+    return Reader(store.archive, scratch, cipher, by_watermarks=True)
+
+
+def register(node: Node, store: Store, folder: Path | None) -> None:
+    reader = reader_of(store, folder and folder / SCRATCH, node.host.store)
+    sink, pace = ClusterSink(node.partition_calls), Pace(node.host.meters.consumed)
+    runner, answering = TaskRunner(TaskContext(store, reader, sink, pace), WORKS), Tasks()
+
+    async def answer(request: Request) -> None:
+        asked = orjson.loads(request.body)
+        found: Json = {}
+        try:
+            if "facts" in asked:
+                found = await runner.answer(asked)
+            else:
+                runner.end(asked)
+        except Exception as error:  # noqa: BLE001  # The control role meets it again, and judges it.
+            logger.warning("%s %r has failed here: %r", *asked["id"][:2], error)
+            found = {"failed": str(error)}
+        request.answer(Status.RESULT, orjson.dumps(found))
+
+    def receive(request: Request) -> None:
+        answering.start(answer(request))
+
+    def stop(_: object) -> None:
+        answering.cancel()
+        runner.stop()
+
+    async def live() -> None:
+        await asyncio.Event().wait()
+
+    node.requests.register({OperationCode.TASK: receive})
+    node.requests.reported[TASKS] = lambda: 1
+    node.background.append(life := node.host.loop.create_task(live()))
+    life.add_done_callback(stop)
