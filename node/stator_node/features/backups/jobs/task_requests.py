@@ -52,7 +52,7 @@ def register(node: Node, store: Store, folder: Path | None) -> None:
                 found = await runner.answer(asked)
             else:
                 runner.end(asked)
-        except Exception as error:  # noqa: BLE001  # The control role meets it again, and judges it.
+        except Exception as error:  # noqa: BLE001  # The control role judges it.
             logger.warning("%s %r has failed here: %r", *asked["id"][:2], error)
             found = {"failed": str(error)}
         request.answer(Status.RESULT, orjson.dumps(found))
