@@ -181,7 +181,7 @@ class ArchiveCommand:
             if job["Status"] != "IN_PROGRESS":
                 return job
             if pause == longest:
-                self._line.show(job)
+                self._line.show(job | job.get("Restoring", {}))
             self._sleep(pause)
             pause = min(1.5 * pause, longest)
 

@@ -116,3 +116,10 @@ def test_a_pool_s_restore_is_cancelled_by_its_owner():
 
     assert ArchiveCommand(commands.parse(["archive", "cancel", "ab"]), call).run() == 0
     assert asked[-1] == ("StatorRestoreAll", {"Owner": "ab", "Cancel": True})
+
+
+def test_a_rehearsal_shows_how_far_its_restore_is(capsys):
+    half = RUNNING | {"Restoring": {"Percent": 50, "Items": 7, "Bytes": 0}}
+
+    assert run("rehearse Music", [THERE, *[half] * 12, PASSED])[0] == 0
+    assert capsys.readouterr().err == "stator: 50%, 7 items, 0 B: restoring\n"

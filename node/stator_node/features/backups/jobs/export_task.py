@@ -34,7 +34,7 @@ Lines = AsyncGenerator[tuple[bytes, bytes, int]]  # a stored key, its line or b"
 
 
 async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
-    names, file = ExportFiles(task.facts["shown"]), DataFile()
+    names, file, began_at = ExportFiles(task.facts["shown"]), DataFile(), None
     read = unrested = unrested_size = 0
 
     async def end_file(position: bytes, *, is_done: bool) -> Step:
@@ -66,7 +66,7 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
                 file, read = DataFile(), 0
             if context.pace.is_full(unrested, unrested_size):
                 unrested = unrested_size = 0
-                await context.pace.rest()
+                began_at = await context.pace.rest(began_at)
     yield await end_file(b"", is_done=True)
 
 

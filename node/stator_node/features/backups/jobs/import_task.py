@@ -30,7 +30,7 @@ STEP_ROWS = 4_000
 async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
     shown, table = task.facts["shown"], from_json(task.facts["table"])
     rows = bytes_read = batch_rows = batch_size = step_size = 0
-    told = progress["rows"]
+    told, began_at = progress["rows"], None
     batch: dict[bytes, SizedItem] = {}
     wrong: list[tuple[int, int, str, bool]] = []
 
@@ -60,6 +60,6 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
             if rows - told >= STEP_ROWS or step_size >= tasks.STEP_BYTES:
                 yield Step({"rows": rows, "bytes_read": bytes_read, "is_done": False}, wrong)
                 told, step_size, wrong = rows, 0, []
-            await context.pace.rest()
+            began_at = await context.pace.rest(began_at)
     await write()
     yield Step({"rows": max(rows, told), "bytes_read": bytes_read, "is_done": True}, wrong)

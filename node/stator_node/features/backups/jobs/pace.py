@@ -1,7 +1,8 @@
 """Paces the tasks of one process, so that its clients wait little for them.
 
 A batch holds the event loop while it is made and stored. So while clients are served, batches are
-small and begin at a fixed rate, which all tasks share. Otherwise they are large and do not wait.
+small, and each is followed by a longer rest than it took: the busier the process, its peers or its
+disk, the slower its tasks. Otherwise batches are large and do not wait.
 """
 
 from __future__ import annotations
@@ -13,7 +14,8 @@ BATCH_ITEMS = 256
 BATCH_BYTES = 256 << 10
 SERVING_UNITS_MIN = 20  # a second, of all tables
 SERVING_DIVISOR = 8  # of a batch
-SERVING_PAUSE_SECONDS = 0.004
+RESTED_TIMES = 4  # as long as a batch took
+REST_SECONDS_MAX = 0.2
 LOOK_SECONDS = 0.25
 
 
@@ -30,12 +32,14 @@ class Pace:
         times = SERVING_DIVISOR if self._is_serving else 1
         return items * times >= BATCH_ITEMS or size * times >= BATCH_BYTES
 
-    async def rest(self) -> None:
-        """Between two batches."""
+    async def rest(self, began_at: float | None) -> float:
+        """After a batch. Returns when the next begins. The rests of several tasks add up."""
         now = asyncio.get_running_loop().time()
         if (passed := now - self._looked_at) >= LOOK_SECONDS:
             before, self._units, self._looked_at = self._units, self._consumed(), now
             self._is_serving = self._units - before >= SERVING_UNITS_MIN * passed
-        begins_at = max(now, self._next_at)
-        self._next_at = begins_at + (SERVING_PAUSE_SECONDS if self._is_serving else 0.0)
-        await asyncio.sleep(begins_at - now)
+        if self._is_serving and began_at is not None:
+            seconds = min(REST_SECONDS_MAX, RESTED_TIMES * (now - began_at))
+            self._next_at = max(now, self._next_at) + seconds
+        await asyncio.sleep(self._next_at - now)
+        return asyncio.get_running_loop().time()

@@ -95,7 +95,7 @@ class Rehearsals:
             "Status": "IN_PROGRESS" if job.ended is None else "FAILED" if job.failure else "PASSED",
             "Message": job.failure or job.waits_for or job.facts["said"],
             "Seconds": round(max(0.0, (job.ended or self._context.clock.now()) - job.started), 3),
-            **(copied(job.facts["shares"]) if is_restoring else {}),
+            **({"Restoring": copied(job.facts["shares"])} if is_restoring else {}),
             **job.facts["found"],
         }
 

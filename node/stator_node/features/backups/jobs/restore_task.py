@@ -21,7 +21,7 @@ from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
     items, size = progress["items"], progress["size"]
-    told, batch_size = size, 0
+    told, batch_size, began_at = size, 0, None
     batch: list[SizedItem] = []
     async with (
         context.reader.state(Moment(*task.facts["moment"]), *task.facts["share"]) as state,
@@ -36,7 +36,7 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
                 if size - told >= tasks.STEP_BYTES:
                     position, told = some[-1][0] + b"\x00", size
                     yield Step(progress_of(items, size, False, position.hex()))
-                await context.pace.rest()
+                began_at = await context.pace.rest(began_at)
         if batch:
             await retried(partial(context.sink.write, table, batch))
     yield Step(progress_of(items, size + batch_size, True))
