@@ -8,12 +8,14 @@ from __future__ import annotations
 import asyncio
 import logging
 import shutil
+from functools import partial
 from pathlib import Path
 
 import orjson
 
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import Store
+from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
@@ -39,9 +41,19 @@ def reader_of(store: Store, scratch: Path | None, beside: ItemStore) -> Reader:
     return Reader(store.archive, scratch, cipher, by_watermarks=True)
 
 
+def _served(host: PartitionHost) -> float:
+    """A follower's meters count no writes, yet clients wait for it: its log's entries count too."""
+    entries = (
+        each.log.applied
+        for each in host.partitions.values()
+        if each.state is not None and each.state.table.is_served
+    )
+    return host.meters.consumed() + sum(entries)
+
+
 def register(node: Node, store: Store, folder: Path | None) -> None:
     reader = reader_of(store, folder and folder / SCRATCH, node.host.store)
-    sink, pace = ClusterSink(node.partition_calls), Pace(node.host.meters.consumed)
+    sink, pace = ClusterSink(node.partition_calls), Pace(partial(_served, node.host))
     runner, answering = TaskRunner(TaskContext(store, reader, sink, pace), WORKS), Tasks()
 
     async def answer(request: Request) -> None:
