@@ -157,6 +157,7 @@ bench-feeds: setup ## indexes and streams
 bench-backups: setup ## recovery, restore, export and import
 	$(BIN)/python benchmarks/backups.py
 	$(BIN)/python benchmarks/backups.py --zones 3 --items 300000
+	PYTHONPATH=tests:tests/kubernetes $(BIN)/python benchmarks/archive_requests.py
 
 bench-regions: setup ## a global table: lag and catching up
 	$(BIN)/python benchmarks/regions.py

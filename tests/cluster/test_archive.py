@@ -86,7 +86,7 @@ def set_keys(stator, *keys):
 def kind_of(request):
     """Such as `PUT changes`."""
     parts = re.findall(
-        r"/(data|changes|bases|slices|pins|lines|claims|records|watermarks)/",
+        r"/(data|changes|bases|slices|pins|lines|bundles|claims|records|watermarks)/",
         request.target + request.deletes,
     )
     verb = "LIST" if "list-type" in request.target else request.method
@@ -115,7 +115,7 @@ class Mortal(Archived):
             if death in self.deaths or (request.status and request.method == "GET"):
                 return None
             # Those have their tests in virtual time, in tests/node/features/backups/archive.
-            if death[0].endswith(("claims", "records", "watermarks")):
+            if death[0].endswith(("bundles", "claims", "records", "watermarks")):
                 return None
             self.deaths.add(death)
             process.kill()
@@ -169,6 +169,7 @@ def test_killed_at_every_kind_of_request_it_restores_exactly_and_leaves_nothing(
         (f"{verb} {part}", side)
         for verb in ("PUT", "DELETE")
         for part in ("changes", "slices", "bases", "lines", "pins")
+        if (verb, part) != ("DELETE", "changes")  # They go in one request with the slices.
         for side in ("before", "after")
     } | {(f"GET {part}", "before") for part in ("changes", "slices", "bases")}
 
@@ -204,10 +205,10 @@ def test_a_flipped_byte_is_named_and_spares_the_times_before_it(site):
 def test_a_frozen_leaders_late_segment_counts_for_nothing(site):
     stator = site.recovering("zones", kind=Zones)
     stator.back_up()
-    held, late, released = [], [], threading.Event()
+    held, late, frozen, released = [], [], threading.Event(), threading.Event()
 
     def hold(request):
-        if kind_of(request) == "PUT changes" and not held:
+        if kind_of(request) == "PUT changes" and not frozen.is_set():
             held.append(threading.current_thread())
             released.wait(60)
 
@@ -215,10 +216,12 @@ def test_a_frozen_leaders_late_segment_counts_for_nothing(site):
     stator.proxy.after = lambda each: late.append(each) if threading.current_thread() in held else 0
     stator.write()
     time, items = stator.moment()
+    stator.call("StatorCreateBackup", TableName=TABLE, BackupName="Held", ClientToken="held")
     stator.until(lambda: held, "a segment on its way")
     stator.write()  # Its successor's segment of that name will be longer.
     leader = stator.server.leader_zone()
     with stator.server.frozen(leader):
+        frozen.set()
         stator.until(lambda: stator.server.leader_zone() != leader, "another leader")
         assert stator.scan() == stator.items  # A read is resent until the gateway knows it too.
         stator.write()

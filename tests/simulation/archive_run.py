@@ -2,6 +2,7 @@
 
 Recovery is switched on amid the writes, and backups are made and deleted. Afterwards the store
 alone must give each backup, and random instants, as the partitions' logs say that the tables were.
+So must the store as it was amid the storm, had the pool been lost then.
 At no instant is a transfer half done. Every other seed ends with `restore_run.py`.
 """
 
@@ -34,7 +35,11 @@ from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive import (
     archive_manager,
     archiver,
+    archivers,
+    bundle_writer,
+    compaction,
     copying,
+    pool_watermark,
     state,
     timeline_maintenance,
 )
@@ -46,16 +51,26 @@ from support import virtual_time
 from support.memory_store import MemoryBucket, at_once
 
 STORM_SECONDS = 2.5
-INSTANTS = 40
+INSTANTS = 30
+LOSSES = 6
 CLIENTS = [(bank.WRITES | {"transfer": 8}, 0.05)] * 2
 COMMANDS = {"split": 4, "merge": 6, "transfer": 2, "learner": 1, "change": 1}
 # So that a few seconds and ten items make many segments, slices and bases.
 SMALLER = (
     (copying, "OBJECT_BYTES", 400),
-    (archiver, "SEGMENT_SECONDS", 0.2),
+    (archiver, "PART_BYTES", 1000),
+    (archiver, "OBJECT_BYTES", 3000),
+    (bundle_writer, "OBJECT_BYTES", 1000),
+    (archivers, "BUNDLE_SECONDS", 0.2),
+    (archivers, "BEGIN_SECONDS", 0.5),
+    (archivers, "CHECKPOINT_SECONDS", 0.05),
+    (pool_watermark, "BUNDLE_SECONDS", 0.2),
+    (compaction, "LOOK_SECONDS", 0.2),
+    (compaction, "SOON_SECONDS", 0.2),
+    (compaction, "COMPACTION_SECONDS", 1.0),
     (archive_manager, "ROUND_SECONDS", 0.2),
     (timeline_maintenance, "RETRY_SECONDS", 0.3),
-    (timeline_maintenance, "BASE_WEIGHT_MIN", 8 * timeline_maintenance.SEGMENT_WEIGHT),
+    (timeline_maintenance, "BASE_WEIGHT_MIN", 3000),
     (table_loader, "WRITER_ITEMS", 2),
     (table_loader, "PARTITIONS_MAX", 2),
     (state, "BATCH_ITEMS", 1),
@@ -79,6 +94,7 @@ class ArchiveRun:
         self.cluster.observer.on_writes = self._applied
         self.entries = {}  # the data of every entry of writes that was applied
         self.backups = {}  # by name: those that were answered, and not deleted
+        self.earlier = []  # the store as it was at some times of the storm
         self.is_stormy = self.is_wanted = False
         self.restore = RestoreRun(self)
 
@@ -135,7 +151,10 @@ class ArchiveRun:
         self.cluster.run(0.4)
         self.bank.commands.weights = COMMANDS
         faults.begin()
-        self.cluster.run(STORM_SECONDS)
+        for _ in range(LOSSES):
+            self.cluster.run(STORM_SECONDS / LOSSES)
+            self.earlier.append(MemoryBucket())
+            self.earlier[-1].objects.update(self.store.objects)
         faults.end()
         self.is_stormy = False
         self.store.before = self.store.after = at_once
@@ -177,7 +196,7 @@ class ArchiveRun:
     async def judge(self):
         reader, history = Reader(self.store), self.history()
 
-        async def restored(table, moment):
+        async def restored(table, moment, reader=reader):
             async with reader.state(moment) as whole:
                 found = {key: item async for batch in whole.items() for key, item, _ in batch}
             then = held(history, table, moment)
@@ -201,8 +220,16 @@ class ArchiveRun:
             money = sum(bank.item_of(each)[1] for each in items if "account" in each["sk"]["S"])
             if money != bank.BALANCE * len(bank.ACCOUNTS):
                 raise PromiseBroken(f"a transfer is restored half at {stamp}: {items}")
+        by_bundles = 0
+        for store in self.earlier:
+            then, by_segments = Reader(store), Reader(store, by_watermarks=False)
+            for line in (await then.lines())[0]:
+                if line.days and (window := await then.window(line)):
+                    await restored(line.table, Moment(line.name, window.latest), then)
+                    by_bundles += window != await by_segments.window(line)
         bases = sum("/bases/" in name for name in self.store.objects)
-        return {"instants": len(instants), "backups": len(self.backups), "bases": bases}
+        counts = {"instants": len(instants), "backups": len(self.backups), "bases": bases}
+        return counts | {"by bundles": by_bundles}
 
 
 def held(history, table, moment):

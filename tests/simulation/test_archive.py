@@ -7,10 +7,15 @@ import pytest
 from simulation import archive_run
 from simulation.world import SimulationFailed
 from stator_core.engine.partitions import archive_spans
-from stator_node.features.backups.archive import reader
+from stator_node.features.backups.archive import reader, walk
 from stator_node.features.backups.jobs import item_sinks
 
 pytestmark = pytest.mark.long
+
+
+async def only_segments(self, name, records, hand_over=walk.Walk._hand_over):
+    await hand_over(self, name, records if "/changes/" in name else ())
+
 
 # What is replaced and by what, and the harm that it does.
 MISTAKES = {
@@ -21,6 +26,7 @@ MISTAKES = {
         lambda *_: (),
         "is not whole|lacks the segment",
     ),
+    "a bundle is not read": (walk.Walk, "_hand_over", only_segments, "is restored"),
     "a batch is lost": (item_sinks.ClusterSink, "_parts", lambda *_: (), "is filled with"),
 }
 

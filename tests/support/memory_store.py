@@ -81,3 +81,20 @@ class MemoryStore:
         absent = MemoryBucket()
         absent.before = missing
         return self.buckets.get(name, absent)
+
+
+def requests_to(bucket):
+    """From now on, (verb, name) of each as S3 counts them: one request deletes a thousand."""
+    requests, delete = [], bucket.delete
+
+    async def note(verb, name):
+        await asyncio.sleep(0)
+        if verb != "delete":
+            requests.append((verb, name))
+
+    async def delete_together(names):
+        requests.extend(("delete", name) for name in names[::1000])
+        await delete(names)
+
+    bucket.before, bucket.delete = note, delete_together
+    return requests

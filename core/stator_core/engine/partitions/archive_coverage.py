@@ -8,9 +8,12 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Collection
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from stator_core.model.keys.key_format import HASH_SPACE
+
+Hashes = tuple[int, int]  # [start, end)
+ALL_HASHES: Final = (0, HASH_SPACE)
 
 
 class Cover(NamedTuple):
@@ -51,12 +54,18 @@ class Covers:
             self.joined.append(cover)
 
 
-def reach(covers: Collection[Cover], since: int) -> Reach:
+def has_all_hashes(covers: Collection[Cover]) -> bool:
+    return bool(reach([each._replace(after=0) for each in covers], 0).until)
+
+
+def reach(covers: Collection[Cover], since: int, hashes: Hashes = ALL_HASHES) -> Reach:
     """How far the covers lead on from a stamp."""
-    borders = sorted({0, HASH_SPACE, *(place for each in covers for place in each[:2])})
+    start, end = hashes
+    borders = sorted({start, end, *(at for each in covers for at in each[:2] if start < at < end)})
     until, watermark = [since] * (len(borders) - 1), [0] * (len(borders) - 1)
     for cover in sorted(covers, key=lambda each: each.after):
-        for part in range(bisect_left(borders, cover.start), bisect_left(borders, cover.end)):
+        last = bisect_left(borders, min(cover.end, end))
+        for part in range(bisect_left(borders, cover.start), last):
             if cover.after <= until[part]:
                 until[part] = max(until[part], cover.until)
                 watermark[part] = max(watermark[part], cover.vouched)

@@ -7,6 +7,8 @@ import os
 import sys
 from collections.abc import Callable
 
+from stator_core.features.backups.archive.schedule import ArchivedLoad, requests_per_day
+from stator_core.features.capacity.cost.estimate import MONTH_HOURS
 from stator_node.cli.backups.endpoint import Endpoint, Refused
 from stator_node.cli.backups.listing import Json
 from stator_node.cli.global_tables.actions import OWN_REGION
@@ -49,4 +51,19 @@ def all_costs(settings: CostSettings, call: Call) -> Json:
     while last := answer.pop("LastEvaluatedTableName", None):
         page = call("StatorEstimateCost", asked | {"ExclusiveStartTableName": last})
         answer = page | {"Tables": answer["Tables"] + page["Tables"]}
-    return answer
+    return answer | _archive_cost(answer)
+
+
+def _archive_cost(answer: Json) -> Json:
+    """Tables share their requests, so no page could tell it. A release's server names no nodes."""
+    if "StorageNodes" not in answer:
+        return {}
+    loads = [
+        ArchivedLoad(table["ArchivedPartitions"], table["UnitsPerSecond"][0]["Write"]["Mean"])
+        for table in answer["Tables"]
+        if "ArchivedPartitions" in table
+    ]
+    requests = requests_per_day(loads, answer["StorageNodes"])
+    dollars = requests * MONTH_HOURS / 24 * answer["DollarsPerMillionArchiveRequests"] / 1e6
+    cost = {"RequestsPerDay": requests, "DollarsPerMonth": round(dollars, 6)}
+    return {"Archive": cost} if loads else {}

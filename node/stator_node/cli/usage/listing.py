@@ -98,7 +98,16 @@ def cost_listing(answer: Json) -> str:
     head = "TABLE MEASURED READS/S WRITES/S GB ON-DEMAND PROVISIONED FOR-PEAK AUTO-SCALED"
     return (
         f"{table_text(head, rows)}Dollars a month at the prices of {answer['Region']}, with "
-        "indexes and storage, if traffic goes on as measured.\n"
+        f"indexes and storage, if traffic goes on as measured.\n{_archive(answer)}"
+    )
+
+
+def _archive(answer: Json) -> str:
+    if (archive := answer.get("Archive")) is None:
+        return ""
+    return (
+        f"Stator's own archive of them makes at most about {archive['RequestsPerDay']:,} requests "
+        f"a day to its object store: {_dollars(archive['DollarsPerMonth'])} dollars a month.\n"
     )
 
 

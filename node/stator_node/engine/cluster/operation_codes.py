@@ -81,6 +81,9 @@ class OperationCode(IntEnum):
     SYSTEM_CLAIM = 85
     SYSTEM_WRITE = 86
     SYSTEM_READ = 87
+    ARCHIVE_COVERS = 96  # these three: `archive/node_requests.py`
+    ARCHIVE_RELAY = 97
+    ARCHIVE_SETTLE = 98
 
 
 NAMES: dict[int, str] = {

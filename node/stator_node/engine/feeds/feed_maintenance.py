@@ -96,10 +96,11 @@ def has_delivered(store: ItemStore, state: PartitionState) -> bool:
     return not store.cursor("changes", *bounds).take(1)
 
 
-def is_archive_late(store: ItemStore, state: PartitionState, now_milliseconds: int) -> bool:
+def is_archive_late(hosted: HostedPartition, now_milliseconds: int) -> bool:
     """Whether a change has waited for the archive for longer than it does when all is well."""
     until = stamp_at(now_milliseconds - ARCHIVE_LATE_MILLISECONDS)
-    if state.archived is None or until <= state.archived:
+    if hosted.state is None or hosted.state.archived is None:
         return False
-    bounds = change_format.feed_bounds(state.descriptor.partition_id, state.archived, until)
-    return bool(store.cursor("changes", *bounds).take(1))
+    after = max(hosted.state.archived, hosted.bundled)
+    bounds = change_format.feed_bounds(hosted.partition_id, after, until)
+    return after < until and bool(hosted.commit.store.cursor("changes", *bounds).take(1))

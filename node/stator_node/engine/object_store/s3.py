@@ -13,8 +13,9 @@ import os
 import re
 import urllib.error
 import urllib.request
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
+from functools import partial
 from typing import Any, TypeVar
 from urllib.parse import quote, unquote_plus, urlencode
 from xml.etree import ElementTree
@@ -23,8 +24,14 @@ import obstore
 from obstore import exceptions
 
 from stator_node.engine.object_store import clouds
-from stator_node.engine.object_store.bucket import AccessRefused, Listed
-from stator_node.engine.object_store.obstore_buckets import NO_NAME, CloudBucket, Request
+from stator_node.engine.object_store.bucket import AccessRefused, Listed, NoSuchObject
+from stator_node.engine.object_store.obstore_buckets import (
+    NO_NAME,
+    PAGE_NAMES,
+    CloudBucket,
+    Request,
+    check_name,
+)
 
 T = TypeVar("T")
 LESSONS_MAX = 2  # the Region, and the checksum
@@ -39,6 +46,19 @@ _learned: dict[tuple[str | None, str], dict[str, str]] = {}
 
 
 class S3Bucket(CloudBucket):
+    async def delete(self, names: Sequence[str]) -> None:
+        """A thousand in one request."""
+        for at in range(0, len(names), PAGE_NAMES):
+            some = names[at : at + PAGE_NAMES]
+            for name in some:
+                check_name(name)
+                self._check_open(name)
+            paths = [self._place.prefix + name for name in some]
+            try:
+                await self._ask(some[0], partial(_delete, paths))
+            except NoSuchObject:  # Some stores say so, and may have left the others.
+                await super().delete(some)
+
     async def _send(self, request: Callable[[], Awaitable[T]]) -> T:
         for _ in range(LESSONS_MAX):
             used = self._config()
@@ -136,6 +156,10 @@ class ClientsS3Bucket(S3Bucket):
         at = dict.fromkeys(("endpoint", "endpoint_url_s3"), f"{url}#")
         config = self._config() | at | {"virtual_hosted_style_request": "true"}
         return clouds.new_client("s3", self._place.bucket, tuple(_with_full_names(config).items()))
+
+
+async def _delete(paths: list[str], client: Any, _path: str) -> None:
+    await client.delete_async(paths)
 
 
 def _with_full_names(config: dict[str, str]) -> dict[str, str]:

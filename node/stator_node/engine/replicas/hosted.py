@@ -74,6 +74,7 @@ class HostedPartition:
         self.last_active = replica_context.now()
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
         self.stopped = False
+        self.bundled = 0  # The archive has its changes up to here, though its cursor is behind.
         self.writing = 0  # Ready writes under way
         self.range_since: int | None = (
             None  # when its range last changed, if since this process started

@@ -65,7 +65,7 @@ def _freeze(host: PartitionHost, request: Request) -> None:
     assert hosted.state is not None
     epoch = hosted.state.descriptor.range_epoch
     partition_merge.frozen(hosted.state, left, epoch)
-    if is_archive_late(host.store, hosted.state, host.now_milliseconds()):
+    if is_archive_late(hosted, host.now_milliseconds()):
         raise ValueError("its archive is late, and clients would wait for it")
     hosted.propose_change(EntryKind.FREEZE, partition_merge.freeze_body(left, epoch))
     request.answer(Status.RESULT, OK)

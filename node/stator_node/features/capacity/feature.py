@@ -74,8 +74,8 @@ class Capacity(Feature):
         from stator_node.features.capacity.cost.costs import WATCHED, Costs
 
         collector = self._monitoring.collector
-        usage = collector.history, collector.gather
-        costs = Costs(role.catalog, role.life.statistics, *usage, role.clock, role.settings.prices)
+        usage = role.life.statistics, collector.history, collector.gather
+        costs = Costs(role.catalog, *usage, role.clock, role.settings.prices, role.view)
         role.sources.add(WATCHED.metric, costs.watched)  # A topic apart: it is no metric to show.
         role.sinks.add(WATCHED.metric, collector.history.take)
         role.operations |= costs.operations()

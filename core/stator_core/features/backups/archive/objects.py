@@ -9,6 +9,7 @@ IT, make a version 2.
     data/LINE/changes/PARTITION-AFTER   a segment: its `Cover`s, and records of the feed
     data/LINE/bases/BEGAN-ENDED         a base: its `Slice`s. Written when they all are there
     data/LINE/slices/BEGAN/NAME         stored items, in the order of their keys
+    bundles/...                         see `bundles.py`
     records/..., watermarks/...         see `pool_objects.py`
 
     checksum u64 | version u8 | head length u32 | head, JSON | entries

@@ -76,10 +76,16 @@ def read_record(owner: str, stamp: int, stored: bytes) -> PoolRecord:
 
 
 def encode_watermark(owner: str, covers: Mapping[str, Sequence[Cover]]) -> bytes:
-    head = {timeline: objects.covers_to_json(its) for timeline, its in covers.items()}
-    return objects.encode(watermark_name(owner), head)
+    return objects.encode(watermark_name(owner), to_json(covers))
 
 
 def read_watermark(owner: str, stored: bytes) -> dict[str, list[Cover]]:
-    head, _ = objects.read(watermark_name(owner), stored)
-    return {timeline: objects.covers_from_json(its) for timeline, its in head.items()}
+    return from_json(objects.read(watermark_name(owner), stored)[0])
+
+
+def to_json(covers: Mapping[str, Sequence[Cover]]) -> dict[str, list[list[str]]]:
+    return {timeline: objects.covers_to_json(its) for timeline, its in covers.items()}
+
+
+def from_json(stored: Mapping[str, list[list[str]]]) -> dict[str, list[Cover]]:
+    return {timeline: objects.covers_from_json(its) for timeline, its in stored.items()}

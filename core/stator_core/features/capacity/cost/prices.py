@@ -1,7 +1,8 @@
 """Parses a price file: TOML with a Region and the prices of both table classes, in dollars.
 
 In: its bytes, in whatever way an editor has saved them. Out: `Prices`, or the line and the cause of
-the first mistake. Every price must be there: filling gaps from another Region's would mislead.
+the first mistake. Every price of DynamoDB must be there: filling gaps from another Region's would
+mislead. The section of the archive may be left out, as in the files of releases.
 """
 
 from __future__ import annotations
@@ -32,10 +33,17 @@ class ClassPrices(NamedTuple):
     recovery_gb_month: float
 
 
+class ArchivePrices(NamedTuple):
+    """Of the object store that has Stator's archive. By default S3's, for writes and lists."""
+
+    million_requests: float = 5.0
+
+
 class Prices(NamedTuple):
     region: str
     standard: ClassPrices
     standard_infrequent_access: ClassPrices
+    archive: ArchivePrices = ArchivePrices()
 
 
 class BadPrices(ValueError):
@@ -70,25 +78,31 @@ def parse(text: str) -> Prices:
         raise BadPrices(line, f"{_PLACE.sub('', str(error))}: {example}") from None
     except (RecursionError, ValueError):
         raise BadPrices(1, "a value is too long, or nested too deeply") from None
+    found.setdefault("archive", ArchivePrices()._asdict())
     _check_names(found, Prices._fields, lines, 1, "the file")
     region = found["region"]
     if not (isinstance(region, str) and region.isprintable()) or not (
         0 < len(region) <= REGION_CHARACTERS_MAX
     ):
         raise BadPrices(_line_of("region", lines, 1), 'region is a short name, like "us-east-1"')
-    return Prices(region, *(_of_class(name, found[name], lines) for name in Prices._fields[1:]))
+    standard, infrequent = (
+        ClassPrices(**_section(name, found[name], ClassPrices._fields, lines))
+        for name in ("standard", "standard_infrequent_access")
+    )
+    archive = _section("archive", found["archive"], ArchivePrices._fields, lines)
+    return Prices(region, standard, infrequent, ArchivePrices(**archive))
 
 
-def _of_class(name: str, found: Any, lines: list[str]) -> ClassPrices:
+def _section(name: str, found: Any, keys: Collection[str], lines: list[str]) -> dict[str, float]:
     head = _line_of(name, lines, 1)
     if not isinstance(found, dict):
         raise BadPrices(head, f"{name} is a section: write [{name}], and its prices below")
-    _check_names(found, ClassPrices._fields, lines, head, f"[{name}]")
+    _check_names(found, keys, lines, head, f"[{name}]")
     for key, price in found.items():
         if type(price) not in (int, float) or not 0 <= price <= PRICE_MAX:
             cause = f"{key} must be a number from 0 to {PRICE_MAX:,}, without quotes"
             raise BadPrices(_line_of(key, lines, head), cause)
-    return ClassPrices(**{key: float(price) for key, price in found.items()})
+    return {key: float(price) for key, price in found.items()}
 
 
 def _check_names(

@@ -27,9 +27,10 @@ from stator_core.features.backups.archive.timelines import (
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.compaction import Compaction
 from stator_node.features.backups.archive.partitions import Progress
 from stator_node.features.backups.archive.pool_watermark import PoolWatermark
-from stator_node.features.backups.archive.problems import Problem
+from stator_node.features.backups.archive.problems import NoArchive, Problem
 from stator_node.features.backups.archive.record import TimelineRecord
 from stator_node.features.backups.archive.record_recovery import find_all
 from stator_node.features.backups.archive.removal import CLAIM_SECONDS
@@ -46,7 +47,8 @@ logger = logging.getLogger(__name__)
 ROUND_SECONDS = 1.0
 HURRIED_SECONDS = 0.05
 IDLE_SECONDS = 60.0
-PROBE_SECONDS = 60.0
+PROBE_SECONDS = 300.0
+PROBE_BESIDE_CLAIMS_SECONDS = 3600.0  # They try the store each minute.
 ANSWER_SECONDS = 3.5
 PROBES = "probes/"
 OVERWRITES = "the store ignores If-None-Match: use one that can create an object only if absent"
@@ -68,6 +70,7 @@ class ArchiveManager:
         self._tasks = Tasks()
         self._works: dict[str, TimelineMaintenance] = {}
         self.watermark = PoolWatermark(shared, self._works)
+        self.compaction = Compaction(shared, self._works)
         self._held: list[str] = []  # timelines that a request is busy with
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
         self._reported_problem: Problem | None = None
@@ -242,6 +245,7 @@ class ArchiveManager:
         if timeline in self._record.lines:
             self._record.change_line(timeline, days=0)
         self._catalog.save(table.unarchived())
+        self.compaction.news.set()
         self._tidy(timeline)
 
     def _give_up(self, table: Table, timeline: str) -> None:
@@ -282,6 +286,8 @@ class ArchiveManager:
         shared, is_taken_up = self.shared, False
         self._tasks.start(self._claim())
         self._tasks.start(self.watermark.run())
+        if not isinstance(shared.archive, NoArchive):
+            self._tasks.start(self.compaction.run())
         if self._probes:
             self._tasks.start(self._probe())
         try:
@@ -322,7 +328,9 @@ class ArchiveManager:
                 self._open(table)  # The record was lost before the store had the timeline.
         timelines = (each.archive_line for each in self._catalog.tables.values())
         works = [self._work(timeline) for timeline in timelines if timeline is not None]
-        requests = {each.name: each.checkpoint() for each in works}
+        # A copy's changes show only in segments, and a release's nodes write nothing else.
+        by_segments = bool(self._record.wary_seconds) or not self._partitions.all_bundle()
+        requests = {each.name: each.checkpoint(by_segments=by_segments) for each in works}
         reports = await self._partitions.progress(self._record.owner, requests)
         self._reported_problem = next((each.trouble for each in reports if each.trouble), None)
         by_timeline = defaultdict(list)
@@ -331,7 +339,8 @@ class ArchiveManager:
         for work in works:
             self._look_after(work, by_timeline[work.name])
         self._passes_on = not self._passes_on and any(
-            len(by_timeline[each.name]) > 1 and each.checkpoint() != requests[each.name]
+            len(by_timeline[each.name]) > 1
+            and each.checkpoint(by_segments=by_segments) != requests[each.name]
             for each in works
         )
         if self._reported_problem is None and (
@@ -347,7 +356,11 @@ class ArchiveManager:
         self._record.change_line(
             timeline, table=table.unarchived(), days=table.recovery_days, ended=0
         )
+        moved = work.moved
         work.receive(reports)
+        if work.moved > moved:
+            self.watermark.advance()
+            self.compaction.has_changes = True
         # The feed of a table that is being deleted grows no more, and its last backup needs it.
         if timeline in self._held or table.status == "DELETING":
             return
@@ -391,4 +404,5 @@ class ArchiveManager:
                 await archive.delete([name])
                 if overwrites:
                     raise StoreFailed(OVERWRITES)
-            await asyncio.sleep(RETRY_SECONDS if work in problems.present else PROBE_SECONDS)
+            seconds = PROBE_BESIDE_CLAIMS_SECONDS if self._record.lines else PROBE_SECONDS
+            await asyncio.sleep(RETRY_SECONDS if work in problems.present else seconds)

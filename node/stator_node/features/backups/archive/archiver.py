@@ -1,15 +1,22 @@
-"""Reads one partition's feed at its leader, and writes it to the object store in segments.
+"""Reads one partition's feed at its leader, and hands it to the store: in bundles, then segments.
+
+New changes go into the process' next bundle. They stay in the feed until a segment has them too,
+which is written when they fill one, or when the archive manager asks. Each term and each range of
+hashes begins with a segment.
 
 A segment is named by the cursor, and created only if it is absent. It holds only what is committed,
 so it is right whoever wrote it: who finds the name taken goes on from that segment's end.
 If its changes are not the feed's, the data was put back from a copy, and the timeline is given up.
-Invariants: the cursor passes nothing that the store lacks, and is at most one segment behind.
+Invariant: the cursor passes nothing that segments lack.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from functools import partial
 from typing import Protocol
 
 from stator_core.clock import milliseconds_of
@@ -17,25 +24,28 @@ from stator_core.engine.partitions import archive_spans
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.engine.partitions.archive_spans import Spans
 from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.bundles import Part
+from stator_core.features.backups.archive.schedule import OBJECT_BYTES, PART_BYTES
 from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.model.formats import change_format
 from stator_core.model.formats.change_format import ChangeDamaged, stamp_of
 from stator_node.engine.commit.group_commit import Commit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.object_store.bucket import ObjectDamaged, Objects
+from stator_node.engine.object_store.retries import hedged, seconds_to_write
 from stator_node.features.backups.archive import copying
 from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
 from stator_node.features.backups.archive.problems import Problems
-from stator_node.interfaces import Clock, Cursor, StorageDamaged
-from stator_node.pending import rest
+from stator_node.interfaces import Clock, Cursor, StorageDamaged, StorageFailed
 
 logger = logging.getLogger(__name__)
 
-SEGMENT_SECONDS = 2.0
-# Idle partitions checkpoint this often if no archive manager reports their siblings' progress.
-ALONE_SECONDS = 60.0
+LOOK_SECONDS = 0.05
 LATE_SECONDS = 10.0  # from then on, what waits is counted
 WAITING_SECONDS_MAX = 3 * 86_400.0
+
+# Waits for the next bundle. It takes the part, if any, and whether there are new changes.
+Join = Callable[[Part | None, bool], Awaitable[None]]
 
 
 class Feed(Protocol):
@@ -61,23 +71,15 @@ class Feed(Protocol):
 
     async def advance(self, cursor: int) -> None: ...
 
+    def note_bundled(self, stamp: int) -> None:
+        """The store has all changes up to here, though the cursor is behind."""
+
     def repair(self) -> bool:
         """It is damaged. False: there is no other copy."""
 
 
-def idle_covers(feed: Feed, checkpoint: Checkpoint) -> list[Cover]:
-    """Of the segment up to a checkpoint, if that would be empty. Raises NotLeading."""
-    after = feed.cursor()
-    bounds = change_format.feed_bounds(feed.partition_id, after, checkpoint.stamp + 1)
-    if not checkpoint.vouched or after >= checkpoint.stamp:
-        return []
-    if feed.commit.store.cursor("changes", *bounds).take(1):
-        return []
-    return archive_spans.covers(feed.spans(), after, *checkpoint)
-
-
 class Archiver:
-    """`slots` limits how many segments the process holds at once."""
+    """`slots` limits how many segments the process holds at once. `hurry` begins its next round."""
 
     def __init__(
         self,
@@ -86,58 +88,97 @@ class Archiver:
         clock: Clock,
         problems: Problems,
         slots: asyncio.Semaphore,
+        hurry: Callable[[], None],
     ) -> None:
         self.feed = feed
-        self.hurry = asyncio.Event()
+        self.work = f"archiving partition {feed.partition_id} to {feed.line}"
+        self.is_busy = False
         self.waiting_bytes = 0
         self._counted = 0  # the stamp up to which those are counted
         self._archive = archive
         self._clock = clock
         self._problems = problems
         self._slots = slots
-        self._work = f"archiving partition {feed.partition_id} to {feed.line}"
-        self._watermark = self._desired = self._moved = self._segments = self._size = 0
+        self._hurry = hurry
+        self._watermark = self._desired = 0  # of its segments
         self._watermark_for: tuple[int, int, int] | None = None
-        self._asked_at = self._caught_up_at = self._checkpoint_at = clock.monotonic()
+        self._owed = 0  # the cursor should pass this change
+        self._bundled = self._bundled_bytes = 0  # the last change in a bundle; all since a segment
+        self._latest = self._moved = self._segments = self._size = 0
+        self._caught_up_at = clock.monotonic()
         self._is_lost = False
-        self._update_at: float | None = None
 
-    async def run(self) -> None:
-        """For as long as the feed is led here."""
-        loop = asyncio.get_running_loop()
+    def has_work(self) -> bool:
         try:
-            while self.feed.is_led():
-                due = loop.time() + SEGMENT_SECONDS
-                with self._problems.noted(self._work):
-                    await self._try()
-                if self._work in self._problems.present:
-                    await asyncio.sleep(SEGMENT_SECONDS)
-                await rest(self.hurry, due - loop.time())
-        finally:
-            self._problems.present.pop(self._work, None)
+            if self._oldest():
+                return True
+        except StorageFailed:
+            return True  # Its turn says so.
+        self._caught_up_at = self._clock.monotonic()
+        return self._needs_segment() or self.work in self._problems.present
+
+    async def take_turn(self, join: Join) -> None:
+        """Store what there is now."""
+        with self._problems.noted(self.work):
+            try:
+                await self._catch_up(join)
+            except (ChangeDamaged, StorageDamaged) as error:
+                logger.error("%s: %s", self.work, error)
+                self._is_lost = not self.feed.repair()
 
     def progress(self, request: CheckpointRequest, *, is_too_large: bool) -> Progress:
         """Take the archive manager's request, and answer. Raises StorageFailed."""
-        feed, problem = self.feed, self._problems.present.get(self._work)
-        self._asked_at = self._clock.monotonic()
+        feed, problem = self.feed, self._problems.present.get(self.work)
         self._desired = max(self._desired, *request)
-        watermark = self._watermark_now()
-        has_rested = self._asked_at - self._checkpoint_at >= SEGMENT_SECONDS
-        if watermark < (self._desired if has_rested else request.at_once):
-            self.hurry.set()
-        oldest = self._oldest()
-        is_idle = not (oldest or feed.commit.open.locks or problem)
-        latest = feed.now() if is_idle else watermark or feed.cursor()
-        waited = self._asked_at - self._caught_up_at if problem and oldest else 0
+        watermark, oldest = self._watermark_now(), self._oldest()
+        if watermark < request.at_once and not (self.is_busy or problem):
+            self._hurry()
+        if not (oldest or feed.commit.open.locks or problem):
+            self._latest = feed.now()
+        if oldest and not problem:  # Its siblings need not wait until it is stored.
+            self._moved = feed.now()
+        latest = max(self._latest, watermark or feed.cursor())
+        waited = self._clock.monotonic() - self._caught_up_at if problem and oldest else 0
         gives_up = self._is_lost or is_too_large or waited > WAITING_SECONDS_MAX
         written, self._segments, self._size = (self._segments, self._size), 0, 0
         start, end, _ = feed.held()
         stamps, lag = (watermark, latest, self._moved), self._age_seconds(oldest)
         return Progress(feed.line, start, end - 1, *stamps, *written, lag, gives_up, problem)
 
+    async def idle_cover(self, above: int) -> Cover | None:
+        """From its last change up to a checkpoint. None: its first segment will tell its siblings.
+
+        Raises NotLeading, StorageFailed, and as a write does.
+        """
+        checkpoint = await self.feed.checkpoint(above)
+        if not (checkpoint.vouched and self._watermark_now()) or self._is_lost:
+            return None
+        start, end, _ = self.feed.held()
+        return Cover(start, end, self._last_change(checkpoint.stamp), *checkpoint)
+
+    async def settled_cover(self) -> Cover | None:
+        """The same, once segments have all changes before it."""
+        if (cover := await self.idle_cover(0)) is not None:
+            self._owe(cover.after)
+            while self.feed.cursor() < cover.after:
+                if self.work in self._problems.present:
+                    return None
+                await asyncio.sleep(LOOK_SECONDS)
+        return cover
+
+    def write_all(self) -> None:
+        """Have segments take its changes now."""
+        with suppress(StorageFailed):  # Its turn says so.
+            self._owe(self._last_change(2**64 - 2))
+
     def lag_seconds(self) -> float:
         """The age of the oldest change that the store lacks. Raises StorageFailed."""
         return self._age_seconds(self._oldest())
+
+    def _owe(self, stamp: int) -> None:
+        self._owed = max(self._owed, stamp)
+        if self.feed.cursor() < self._owed:
+            self._hurry()
 
     def _age_seconds(self, stamp: int) -> float:
         return milliseconds_of(max(0, self.feed.now() - stamp)) / 1000 if stamp else 0.0
@@ -145,49 +186,84 @@ class Archiver:
     def _watermark_now(self) -> int:
         return self._watermark if self._watermark_for == self.feed.held() else 0
 
+    def _needs_segment(self) -> bool:
+        return self._watermark_now() < max(self._desired, 1) or self.feed.cursor() < self._owed
+
+    def _stored(self) -> int:
+        return max(self.feed.cursor(), self._bundled)
+
     def _oldest(self) -> int:
-        found = self._changes(self.feed.cursor()).take(1)
+        found = self._changes(self._stored()).take(1)
         return stamp_of(found[0][0]) if found else 0
 
-    def _changes(self, after: int, until: int = 2**64) -> Cursor:
+    def _last_change(self, until: int) -> int:
+        """Or the cursor, if it has passed that."""
+        cursor = self.feed.cursor()
+        found = self._changes(cursor, until, reverse=True).take(1) if cursor < until else ()
+        return stamp_of(found[0][0]) if found else min(cursor, until)
+
+    def _changes(self, after: int, until: int = 2**64, *, reverse: bool = False) -> Cursor:
         bounds = change_format.feed_bounds(self.feed.partition_id, after, until + 1)
-        return self.feed.commit.store.cursor("changes", *bounds)
+        return self.feed.commit.store.cursor("changes", *bounds, reverse=reverse)
 
-    async def _try(self) -> None:
-        try:
-            await self._catch_up()
-        except (ChangeDamaged, StorageDamaged) as error:
-            logger.error("%s: %s", self._work, error)
-            self._is_lost = not self.feed.repair()
-        except (NotRestorable, ObjectDamaged):
-            self._is_lost = True
-            raise
-
-    async def _catch_up(self) -> None:
+    async def _catch_up(self, join: Join) -> None:
         feed, began = self.feed, self._clock.monotonic()
-        if began - self._asked_at >= ALONE_SECONDS:
-            self._asked_at, self._desired = began, max(self._desired, feed.now())
-        # People name whole seconds: one more checkpoint takes in the second of the last change.
-        rounds_off = self._update_at is not None and began - self._update_at >= 1
-        if (
-            rounds_off
-            or self._oldest()
-            or self._watermark_now() < max(self._desired, self._moved, 1)
-        ):
-            held, self._checkpoint_at = feed.held(), began
-            checkpoint = await feed.checkpoint(self._desired)
-            # What a predecessor stored last may be unknown to the siblings, too.
-            has_update = bool(self._oldest()) or not self._watermark
-            while feed.cursor() < checkpoint.stamp and (
-                has_update or checkpoint.vouched > self._watermark_now()
-            ):
-                async with self._slots:
-                    await self._count_waiting()
-                    if await self._write_segment(checkpoint) and checkpoint.vouched:
-                        self._watermark, self._watermark_for = checkpoint.vouched, held
-            if has_update or rounds_off:
-                self._moved, self._update_at = checkpoint.stamp, began if has_update else None
-        self._caught_up_at = began
+        await self._count_waiting()
+        held = feed.held()
+        checkpoint = await feed.checkpoint(self._desired)
+        # What a predecessor stored last may be unknown to the siblings, too.
+        has_update = bool(self._oldest()) or not self._watermark_now()
+        if self._needs_segment() or not await self._bundle(checkpoint, join):
+            await self._write_segments(checkpoint, held, join)
+        if has_update:
+            self._moved = max(self._moved, checkpoint.stamp)
+        self._caught_up_at, self.waiting_bytes = began, 0
+        if feed.cursor() < self._owed:
+            self._hurry()
+
+    async def _bundle(self, checkpoint: Checkpoint, join: Join) -> bool:
+        """False: a segment should have the changes instead."""
+        feed, after = self.feed, self._stored()
+        start, end, _ = feed.held()
+        changes = self._changes(after, checkpoint.stamp)
+        records, _, is_all = await copying.portion(changes, change_format.checked_size, PART_BYTES)
+        size = sum(len(key) + len(value) for key, value in records)
+        held_bytes = self._bundled_bytes + size
+        # The next part must still fit into the same segment.
+        is_small = is_all and size <= PART_BYTES and held_bytes <= OBJECT_BYTES - PART_BYTES
+        if not (is_small and checkpoint.vouched):
+            return False
+        if records:
+            cover = Cover(start, end, after, *checkpoint)
+            await join(Part(feed.line, cover, feed.partition_id, feed.cursor(), records), True)
+            self._bundled, self._bundled_bytes = stamp_of(records[-1][0]), held_bytes
+            self._latest = max(self._latest, checkpoint.vouched)
+            feed.note_bundled(self._bundled)
+        return True
+
+    async def _write_segments(
+        self, checkpoint: Checkpoint, held: tuple[int, int, int], join: Join
+    ) -> None:
+        feed = self.feed
+        has_changes = self._last_change(checkpoint.stamp) > feed.cursor()
+
+        def is_due() -> bool:
+            is_news = has_changes or checkpoint.vouched > self._watermark_now()
+            return is_news and feed.cursor() < checkpoint.stamp
+
+        if is_due():
+            await join(None, has_changes)
+        while is_due():
+            async with self._slots:
+                await self._count_waiting()
+                try:
+                    is_whole = await self._write_segment(checkpoint)
+                except (NotRestorable, ObjectDamaged):
+                    self._is_lost = True
+                    raise
+            if is_whole and checkpoint.vouched:
+                self._watermark, self._watermark_for = checkpoint.vouched, held
+        self._bundled_bytes = 0
 
     async def _write_segment(self, checkpoint: Checkpoint) -> bool:
         """True: it reaches the checkpoint, and advances the watermark."""
@@ -200,7 +276,8 @@ class Archiver:
         content = objects.encode_segment(
             name, archive_spans.covers(owed, after, until, watermark), records
         )
-        if after < until and not await self._archive.create(name, content):
+        create = partial(self._archive.create, name, content)
+        if after < until and not await hedged(create, seconds_to_write(content)):
             stored = await self._archive.get(name)
             covers, found = objects.read_segment(name, stored)
             until, is_all = max(each.until for each in covers), is_all and stored == content
@@ -227,7 +304,7 @@ class Archiver:
             return
         is_all, now = False, self.feed.now()
         while not is_all:
-            changes = self._changes(max(self._counted, self.feed.cursor()), now)
+            changes = self._changes(max(self._counted, self._stored()), now)
             records, size, is_all = await copying.portion(changes, lambda _, value: len(value))
             if records:
                 self.waiting_bytes += size

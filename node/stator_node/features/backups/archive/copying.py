@@ -9,6 +9,7 @@ from collections.abc import Callable
 from stator_core.clock import HybridClock
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.objects import Entry, Slice
+from stator_core.features.backups.archive.schedule import OBJECT_BYTES
 from stator_core.model.formats import item_format
 from stator_core.model.formats.transaction_format import LOCK, read_lock
 from stator_node.engine.commit.group_commit import Commit
@@ -17,7 +18,6 @@ from stator_node.features.backups.archive.partitions import Checkpoint
 from stator_node.interfaces import Clock, Cursor
 from stator_node.pending import Pending, then
 
-OBJECT_BYTES = 4 << 20
 TURN_BYTES = 256 << 10  # then the event loop serves others
 TAKEN_ENTRIES = 16
 
@@ -35,14 +35,14 @@ def take_checkpoint(
 
 
 async def portion(
-    cursor: Cursor, size_of: Callable[[bytes, bytes], int]
+    cursor: Cursor, size_of: Callable[[bytes, bytes], int], bytes_max: int = 0
 ) -> tuple[list[Entry], int, bool]:
     """Entries for one object, their size, and whether they are the last. `size_of` checks each."""
     entries: list[Entry] = []
     size = held = rested_at = 0
     while found := cursor.take(TAKEN_ENTRIES):
         for key, value in found:
-            if held >= OBJECT_BYTES:
+            if held >= (bytes_max or OBJECT_BYTES):
                 return entries, size, False
             size += size_of(key, value)
             held += len(key) + len(value)

@@ -77,6 +77,9 @@ class HostedFeed:
         while self.cursor() < cursor:  # noqa: ASYNC110  # Raft tells nobody.
             await asyncio.sleep(LOOK_SECONDS)
 
+    def note_bundled(self, stamp: int) -> None:
+        self._hosted.bundled = stamp
+
     def repair(self) -> bool:
         self._host.rebuild(self._hosted)
         return True

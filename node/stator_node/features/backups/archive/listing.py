@@ -9,6 +9,7 @@ import asyncio
 import heapq
 from bisect import bisect_left, bisect_right
 from collections import deque
+from collections.abc import Collection
 
 from stator_core.clock import stamp_at
 from stator_core.features.backups.archive import objects
@@ -97,6 +98,11 @@ class SegmentsInTime:
             if later:
                 heapq.heappush(self._heap, (later.popleft(), partition, later, is_all))
         return taken
+
+    def leave(self, partitions: Collection[int]) -> None:
+        """No more of theirs are taken."""
+        self._heap = [each for each in self._heap if each[1] not in partitions]
+        heapq.heapify(self._heap)
 
     async def _later(self, partition: int, stamp: int) -> tuple[deque[int], bool]:
         found, is_last = await self._segments.after((partition, stamp))

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
 from stator_core.clock import stamp_at
-from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.engine.partitions.archive_spans import Span, Spans
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects
@@ -19,10 +19,14 @@ from stator_node.engine.commit.group_commit import Commit, GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive import copying
-from stator_node.features.backups.archive.archiver import idle_covers
 from stator_node.features.backups.archive.archivers import Archivers
-from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
-from stator_node.interfaces import Clock, StorageDamaged
+from stator_node.features.backups.archive.partitions import (
+    Checkpoint,
+    CheckpointRequest,
+    CoversByTimeline,
+    Progress,
+)
+from stator_node.interfaces import Clock, Operation, StorageDamaged
 from stator_node.pending import wait
 
 
@@ -33,6 +37,11 @@ class Cursors(Protocol):
         """None: the table does not feed this timeline."""
 
     def note_archived(self, identifier: int, cursor: int) -> None: ...
+
+
+async def save(commit: GroupCommit, operation: Operation) -> None:
+    """A `bundle_writer.Save`."""
+    await wait(commit.answer_after(commit.stage_beside([operation]), b""))
 
 
 @dataclass
@@ -57,10 +66,16 @@ class LocalPartitions:
             copying.take_checkpoint(self.commit, self.commit.stamps, self.clock, above)
         )
 
-    async def idle_covers(self, table: Table, above: int) -> list[Cover]:
-        assert table.archive_line is not None
-        checkpoint = await self.checkpoint(table, above)
-        return idle_covers(LocalFeed(self, table, table.archive_line), checkpoint)
+    def all_bundle(self) -> bool:
+        return True
+
+    async def store_idle_covers(self, lines: Sequence[str], above: int) -> list[str]:
+        covers, again = await self.archivers.idle_covers(set(lines), above)
+        self.archivers.relay(covers)
+        return again
+
+    async def settled_covers(self, lines: Sequence[str]) -> CoversByTimeline:
+        return await self.archivers.settled_covers(set(lines))
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
         assert table.archive_line is not None
@@ -117,6 +132,9 @@ class LocalFeed:
     async def advance(self, cursor: int) -> None:
         if self.cursor() < cursor:
             self._process.cursors.note_archived(self.partition_id, cursor)
+
+    def note_bundled(self, stamp: int) -> None:
+        """Only a merge asks."""
 
     def repair(self) -> bool:
         return False

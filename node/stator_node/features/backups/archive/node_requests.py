@@ -1,8 +1,12 @@
 """Registers a storage node's archivers, and the JSON requests of `archive/remote.py`.
 
-    ARCHIVE_CUT       [timeline, hash, above]           the checkpoint, idle covers, who has a slice
+    ARCHIVE_CUT       [timeline, hash, above]           the checkpoint, and who has a slice
     ARCHIVE_SLICE     [folder, start, applied, epoch]   the slice, a problem, or null: not here
     ARCHIVE_PROGRESS  [owner, requests by timeline]     a `Progress` of each archiver
+                      [the same, whether to begin]      [those, whether it is no copy]
+    ARCHIVE_COVERS    [timelines, above]                [covers, those to ask again, if it is busy]
+    ARCHIVE_RELAY     covers for its next bundle        true
+    ARCHIVE_SETTLE    timelines                         idle covers that follow the segments
 
 The node keeps the owner for a supervisor whose record is lost.
 """
@@ -11,13 +15,14 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
+from typing import Any
 
 import orjson
 
-from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive import pool_objects
 from stator_core.model.formats.item_format import Damaged
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -33,18 +38,18 @@ from stator_node.engine.storage_node.partition_requests import (
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.backups.archive import copying
-from stator_node.features.backups.archive.archiver import idle_covers
 from stator_node.features.backups.archive.archivers import Archivers
 from stator_node.features.backups.archive.hosted import LOOK_SECONDS, HostedFeed
 from stator_node.features.backups.archive.partitions import CheckpointRequest
 from stator_node.features.backups.archive.problems import NoArchive
-from stator_node.features.backups.archive.remote import ARCHIVE
-from stator_node.interfaces import StorageDamaged, StorageFailed
+from stator_node.features.backups.archive.remote import ARCHIVE, BUNDLES
+from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
 
 logger = logging.getLogger(__name__)
 
 OWNER_KEY = b"archive-owner"  # in the family "meta"
 LOOKS_MAX = 50  # for a follower to apply a cut
+SAVE_SECONDS = 30.0
 SLICING = "writing a slice of a base"
 
 
@@ -52,7 +57,9 @@ class ArchiveRequests:
     def __init__(
         self, host: PartitionHost, archive: Objects | None, free_bytes: Callable[[], int]
     ) -> None:
-        self.archivers = Archivers(archive or NoArchive(), host.clock, free_bytes)
+        self.archivers = Archivers(
+            archive or NoArchive(), host.store, self._save, host.clock, free_bytes
+        )
         self._host = host
         self._has_archive = archive is not None
         self._owner = (host.store.get_from("meta", OWNER_KEY) or b"").decode()
@@ -68,10 +75,18 @@ class ArchiveRequests:
 
         cut = (OperationCode.ARCHIVE_CUT,)
         items.register(RequestKinds(of, writes=cut, give_reasons=cut))
-        requests.register({OperationCode.ARCHIVE_SLICE: self._slice})
-        requests.register({OperationCode.ARCHIVE_PROGRESS: self._progress})
+        requests.register(
+            {
+                OperationCode.ARCHIVE_SLICE: self._slice,
+                OperationCode.ARCHIVE_PROGRESS: self._progress,
+                OperationCode.ARCHIVE_COVERS: partial(self._answer, self._idle_covers),
+                OperationCode.ARCHIVE_RELAY: partial(self._answer, self._relay),
+                OperationCode.ARCHIVE_SETTLE: partial(self._answer, self._settled_covers),
+            }
+        )
         if self._has_archive:
             requests.reported[ARCHIVE] = lambda: self._owner
+            requests.reported[BUNDLES] = lambda: True
         host.on_feed_changed = partial(self._wake, host.on_feed_changed)
         life = host.loop.create_task(_until_cancelled())
         life.add_done_callback(lambda _: tasks.cancel())
@@ -88,7 +103,7 @@ class ArchiveRequests:
             if feed.is_led():
                 self.archivers.start(feed)
         elif state.frozen_for is not None:  # Clients wait for the merge, and that for the store.
-            archiver.hurry.set()
+            archiver.write_all()
 
     async def _checkpoint(self, hosted: HostedPartition, body: bytes) -> bytes:
         line, place, above = orjson.loads(body)
@@ -102,7 +117,6 @@ class ArchiveRequests:
         return orjson.dumps(
             {
                 **cut._asdict(),
-                "idle": objects.covers_to_json(idle_covers(feed, cut)),
                 "first": start,
                 "last": end - 1,
                 "epoch": epoch,
@@ -145,15 +159,43 @@ class ArchiveRequests:
         return archivers.problems.present.get(SLICING)
 
     def _progress(self, request: Request) -> None:
-        owner, requests = orjson.loads(request.body)
+        owner, requests, *may_begin = orjson.loads(request.body)
         if owner != self._owner:
             with suppress(StorageFailed):  # It is told again.
                 self._host.store.write([("meta", OWNER_KEY, owner.encode())], sync=True)
                 self._owner = owner
         told = self.archivers.progress(
-            {line: CheckpointRequest(*each) for line, each in requests.items()}
+            {line: CheckpointRequest(*each) for line, each in requests.items()},
+            may_begin=all(may_begin),
         )
-        request.answer(Status.RESULT, orjson.dumps(told, default=list))
+        answer = [told, self.archivers.is_original] if may_begin else told
+        request.answer(Status.RESULT, orjson.dumps(answer, default=list))
+
+    def _answer(self, work: Callable[[Any], Awaitable[object]], request: Request) -> None:
+        async def answer(asked: object) -> None:
+            request.answer(Status.RESULT, orjson.dumps(await work(asked)))
+
+        self.archivers.tasks.start(answer(orjson.loads(request.body)))
+
+    async def _idle_covers(self, asked: tuple[list[str], int]) -> object:
+        covers, again = await self.archivers.idle_covers(set(asked[0]), asked[1])
+        return pool_objects.to_json(covers), again, self.archivers.is_about_to_write()
+
+    async def _relay(self, covers: Any) -> bool:
+        self.archivers.relay(pool_objects.from_json(covers))
+        return True
+
+    async def _settled_covers(self, lines: list[str]) -> object:
+        return pool_objects.to_json(await self.archivers.settled_covers(set(lines)))
+
+    async def _save(self, operation: Operation) -> None:
+        is_durable = asyncio.Event()
+        self._host.sync.append([operation], is_durable.set)
+        try:
+            async with asyncio.timeout(SAVE_SECONDS):
+                await is_durable.wait()
+        except TimeoutError:
+            raise StorageFailed("the disk does not sync") from None
 
 
 async def _until_cancelled() -> None:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.model.tables.table import Table
 from stator_node.features.backups.archive.problems import Problem
+
+CoversByTimeline = dict[str, list[Cover]]
 
 
 class Checkpoint(NamedTuple):
@@ -33,14 +36,19 @@ class Progress(NamedTuple):
     line: str
     first: int
     last: int
-    vouched: int  # by the store
-    latest: int  # the same, or the present where there is nothing to store
+    vouched: int  # by its segments
+    latest: int  # by its bundles too, or the present where there is nothing to store
     moved: int  # its siblings should come up to here
     segments: int  # written since it was asked last
     size: int  # of the changes in those
     lag_seconds: float
     gives_up: bool
     trouble: Problem | None
+
+    @classmethod
+    def of_lost(cls, line: str) -> Progress:
+        """Of no hashes: the node knows that a copy has gone on with this timeline."""
+        return cls(line, 0, -1, 0, 0, 0, 0, 0, 0.0, gives_up=True, trouble=None)
 
 
 class Partitions(Protocol):
@@ -61,11 +69,17 @@ class Partitions(Protocol):
         Raises DynamoDBError.
         """
 
-    async def idle_covers(self, table: Table, above: int) -> list[Cover]:
-        """Checkpoint all. What their next segments would cover; none unless all would be empty.
+    def all_bundle(self) -> bool:
+        """False while some are of a version that writes only segments."""
 
-        Raises DynamoDBError.
+    async def store_idle_covers(self, lines: Sequence[str], above: int) -> list[str]:
+        """Checkpoint all of these timelines, and have one bundle say that they had no more changes.
+
+        Returns those to ask again: a partition was slow, or has a lock that is not above the stamp.
         """
+
+    async def settled_covers(self, lines: Sequence[str]) -> CoversByTimeline:
+        """Have segments take all their changes, and tell what lies after those. Some may lack."""
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
         """The next slice of a base, and a stamp at or above all in it.

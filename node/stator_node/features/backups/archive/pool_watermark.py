@@ -1,28 +1,25 @@
-"""Keeps idle tables archived as far as busy ones, by one object for the whole pool.
+"""Keeps idle partitions and tables archived as far as busy ones, without a request of their own.
 
-While any table changes, the partitions of the others pass a checkpoint and tell the `Cover` of the
-empty segment that they would write. Invariants: a timeline's covers leave the object only when its
-segments reach as far; nothing is asked or written while all tables rest.
+While any table changes, the partitions pass a checkpoint and tell the `Cover` of the time since
+their last change. One node puts all those into its next bundle. Invariant: nothing is asked or
+written while all tables rest.
 """
 
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Mapping
-from contextlib import suppress
 
-from stator_core.engine.partitions.archive_coverage import Cover
-from stator_core.errors import DynamoDBError
-from stator_core.features.backups.archive import pool_objects
-from stator_node.features.backups.archive.reader import idle_covers
+from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
 from stator_node.features.backups.archive.timeline_maintenance import (
     TimelineContext,
     TimelineMaintenance,
 )
 
-ROUND_SECONDS = 2.0
-CHECKPOINTS_PER_SECOND = 50  # so rounds take longer where over a hundred partitions are idle
-TABLES_AT_ONCE = 8
+# People name whole seconds: a checkpoint so long after the last change takes in its second.
+ROUNDING_SECONDS = 1.0
+CHECKPOINTS_PER_SECOND = 50  # of idle tables, which take turns beyond a hundred partitions
 WORK = "storing the pool's watermark"
 
 
@@ -30,69 +27,50 @@ class PoolWatermark:
     def __init__(self, shared: TimelineContext, works: Mapping[str, TimelineMaintenance]) -> None:
         self._shared = shared
         self._works = works
-        self._covers: dict[str, list[Cover]] | None = None  # as stored; None: not read yet
-        self._turns = asyncio.Semaphore(TABLES_AT_ONCE)
-        self._asked = self._answered = 0
+        self._news = asyncio.Event()
+        self._changed_at = -math.inf
+        self._credit = 0.0  # checkpoints that idle tables may have
 
     def advance(self) -> None:
-        """Bring all tables up to the present, though none has changed."""
-        self._asked += 1
+        """Bring all tables up to the present."""
+        self._changed_at = self._shared.clock.monotonic()
+        self._news.set()
 
     async def run(self) -> None:
-        while True:
-            checkpoints = 0
+        loop = asyncio.get_running_loop()
+        while await self._news.wait():
+            due = loop.time() + BUNDLE_SECONDS
             with self._shared.problems.noted(WORK):
-                checkpoints = await self._round()
-            await asyncio.sleep(max(ROUND_SECONDS, checkpoints / CHECKPOINTS_PER_SECOND))
+                await self._round()
+            await asyncio.sleep(due - loop.time())
 
-    async def _round(self) -> int:
-        """Returns the number of idle partitions that it has asked."""
-        shared, owner, asked = self._shared, self._shared.record.owner, self._asked
-        fed = {name: it for name, it in self._works.items() if it.table() and it.kept.days}
-        target, is_due = max((it.moved for it in fed.values()), default=0), asked > self._answered
-        behind = [it for it in fed.values() if it.watermark and (is_due or it.watermark < target)]
+    async def _round(self) -> None:
+        shared, now = self._shared, self._shared.clock.monotonic()
+        fed = [work for work in self._works.values() if work.table() and work.kept.days]
+        target = max((work.moved for work in fed), default=0)
+        behind = [work for work in fed if work.covered_at < self._changed_at + ROUNDING_SECONDS]
         if shared.record.wary_seconds:
             # Only their own segments prove that a timeline has not gone on with a copy's changes.
             for work in behind:
-                work.moved = target
-            return 0
+                work.moved, work.covered_at = target, now
+        elif behind:
+            asked = {work.name: work for work in self._chosen(behind)}
+            for work in asked.values():
+                work.asked_at = now
+            again = await shared.partitions.store_idle_covers(list(asked), target) if asked else ()
+            for name in asked.keys() - again:
+                asked[name].covered_at = now
         if not behind:
-            return 0
-        if self._covers is None:
-            self._covers = await idle_covers(shared.archive, owner)
-        stored = self._covers
-        idle = [
-            work
-            for work in behind
-            if not work.has_backlog and (is_due or _vouched(stored.get(work.name)) < target)
-        ]
-        found = await asyncio.gather(*(self._of(work, target) for work in idle))
-        newer = {
-            work.name: covers
-            for work, covers in zip(idle, found, strict=True)
-            if _vouched(covers) > max(work.watermark, _vouched(stored.get(work.name)))
-        }
-        if newer:
-            kept = {
-                name: covers
-                for name, covers in stored.items()
-                if name in shared.record.lines
-                and (name not in fed or fed[name].watermark < _vouched(covers))
-            }
-            content = pool_objects.encode_watermark(owner, kept | newer)
-            await shared.archive.put(pool_objects.watermark_name(owner), content)
-            self._covers = kept | newer
-        self._answered = asked
-        return sum(map(len, found))
+            self._news.clear()
 
-    async def _of(self, work: TimelineMaintenance, above: int) -> list[Cover]:
-        async with self._turns:
-            if work.name in self._shared.record.lines and (table := work.table()) is not None:
-                with suppress(DynamoDBError):  # A table without a leader holds up no other.
-                    return await self._shared.partitions.idle_covers(table, above)
-        return []
-
-
-def _vouched(covers: list[Cover] | None) -> int:
-    """A cover of what was split off has no watermark, and counts for nothing."""
-    return min((each.vouched for each in covers or () if each.vouched), default=0)
+    def _chosen(self, behind: list[TimelineMaintenance]) -> list[TimelineMaintenance]:
+        """Those that have changed, and of the others those that have waited longest."""
+        allowed = CHECKPOINTS_PER_SECOND * BUNDLE_SECONDS
+        self._credit, chosen = min(self._credit + allowed, allowed), []
+        for work in sorted(behind, key=lambda each: each.asked_at):
+            if work.covered_at < work.moved_at + ROUNDING_SECONDS:
+                chosen.append(work)
+            elif self._credit > 0:
+                self._credit -= work.partitions
+                chosen.append(work)
+        return chosen

@@ -9,18 +9,16 @@ Everything here raises NotRestorable, StoreFailed, and OSError for the scratch f
 
 from __future__ import annotations
 
-import asyncio
 import io
 import tempfile
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import ExitStack, asynccontextmanager, closing, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import IO, TypeVar
 
-from stator_core.engine.partitions.archive_coverage import Cover, Covers, reach
-from stator_core.features.backups.archive import objects, pool_objects, retention
-from stator_core.features.backups.archive.objects import Entry
+from stator_core.engine.partitions.archive_coverage import ALL_HASHES, Cover, Hashes, Reach
+from stator_core.features.backups.archive import objects, retention
 from stator_core.features.backups.archive.timelines import (
     Moment,
     NotRestorable,
@@ -28,33 +26,27 @@ from stator_core.features.backups.archive.timelines import (
     Timeline,
     Window,
 )
-from stator_core.model.formats import change_format
-from stator_core.model.formats.change_format import Change, ChangeDamaged
-from stator_node.engine.object_store.bucket import (
-    KeyMissing,
-    NoSuchObject,
-    ObjectDamaged,
-    ReadableObjects,
-)
+from stator_core.model.formats.change_format import Change
+from stator_core.model.keys.key_format import segment_bounds
+from stator_node.engine.object_store.bucket import ReadableObjects
+from stator_node.engine.object_store.retries import RetriedObjects
 from stator_node.features.backups.archive.changed_items import (
     Changed,
     ChangedItems,
     EncryptedChangedItems,
     ScratchCipher,
 )
-from stator_node.features.backups.archive.listing import SegmentsInTime
 from stator_node.features.backups.archive.state import State
+from stator_node.features.backups.archive.walk import Known, Walk, get_object
 
 T = TypeVar("T")
-BATCH_ITEMS = 200  # then the event loop serves others
-BATCH_BYTES = 1 << 20
-GETS_AT_ONCE = 4
 
 
 class Reader:
     """`scratch` is a folder for sorting changes; None: memory.
 
-    `by_watermarks`: an idle table reaches as far as its pool's watermark, beyond its segments.
+    `by_watermarks`: beyond its segments, a table reaches as far as its pool's bundles and
+    watermark. A request that fails or stalls is repeated.
     """
 
     def __init__(
@@ -63,16 +55,17 @@ class Reader:
         scratch: Path | None = None,
         scratch_cipher: ScratchCipher | None = None,
         *,
-        by_watermarks: bool = False,
+        by_watermarks: bool = True,
     ) -> None:
         self._by_watermarks = by_watermarks
         self.scratch_cipher = scratch_cipher
-        self._store = store
+        self._store = RetriedObjects(store)
+        self._known = Known(self._store)
         self._scratch = scratch
 
     def of(self, store: ReadableObjects) -> Reader:
-        """One like this, of another store."""
-        return Reader(store, self._scratch, self.scratch_cipher)
+        """One like this, of another Region's store, which shows only one timeline."""
+        return Reader(store, self._scratch, self.scratch_cipher, by_watermarks=False)
 
     async def lines(self, prefix: str = "") -> tuple[list[Timeline], list[str]]:
         """The timelines whose names begin so, and why others cannot be read."""
@@ -85,9 +78,11 @@ class Reader:
     async def window(self, timeline: Timeline) -> Window | None:
         """How far a timeline has come in the store. None: no moment of it is whole."""
         for began, ended in reversed(await self._numbers(objects.bases_of(timeline.name))):
-            until, watermark = reach(
-                await self._walk(timeline.name, began, retention.FOREVER), began
-            )
+            walk = Walk(self._known, timeline.name, began, Reach(0, retention.FOREVER))
+            await walk.run(by_watermarks=self._by_watermarks)
+            until, watermark = walk.reached()
+            if walk.damage and any(each.after > until for each in walk.covers):
+                raise NotRestorable(walk.damage)
             if until >= ended and watermark >= max(began, timeline.earliest):
                 return Window(timeline.name, timeline.earliest, watermark, timeline.days)
         return None
@@ -124,7 +119,7 @@ class Reader:
                 done.note(c._replace(before=b"") for c in own if _time(c) <= moment.stamp)
                 undone.note(c for c in own if _time(c) > moment.stamp and c.stamp <= ended)
 
-            await self._whole(moment, began, ended, take)
+            await self._whole(moment, began, ended, take, segment_bounds(share, shares))
             yield state
 
     @asynccontextmanager
@@ -157,46 +152,15 @@ class Reader:
         after: int,
         until: int,
         take: Callable[[list[Change]], None] | None = None,
+        hashes: Hashes = ALL_HASHES,
     ) -> list[Cover]:
-        covers = await self._walk(moment.line, after, moment.stamp, until, take)
-        reached = reach(covers, after)
-        if reached.until < until or reached.vouched < moment.stamp:
+        walk = Walk(self._known, moment.line, after, Reach(until, moment.stamp), take, hashes)
+        await walk.run(by_watermarks=self._by_watermarks)
+        if not walk.is_enough():
             where = objects.segments_of(moment.line)
-            raise NotRestorable(f"{where} lacks the segment after {reached.until:016x}")
-        return covers
-
-    async def _walk(
-        self,
-        timeline: str,
-        after: int,
-        vouched: int,
-        until: int = 0,
-        take: Callable[[list[Change]], None] | None = None,
-    ) -> list[Cover]:
-        """Read segments in the order of time, until they reach both stamps or are at their end."""
-        segments, covers = SegmentsInTime(self._store, timeline), Covers()
-        # Before the segments are listed: a cover leaves the watermark once they reach as far.
-        owner = timeline.partition("/")[0]
-        idle = (await idle_covers(self._store, owner) if self._by_watermarks else {}).get(timeline)
-        await segments.begin(after)
-        while True:
-            some = await segments.take(GETS_AT_ONCE, max(vouched, until))
-            if not some:  # Later ones are needed only for locks that were open, or after a merge.
-                known = [*covers.joined, *(idle or ())]
-                reached = reach(known, after)
-                is_enough = reached.until >= until and reached.vouched >= vouched
-                if is_enough or not (some := await segments.take(1, retention.FOREVER)):
-                    return known
-            names = [objects.segment_name(timeline, *each) for each in some]
-            contents = await asyncio.gather(*(get_object(self._store, name) for name in names))
-            for name, content in zip(names, contents, strict=True):
-                covered, records = objects.read_segment(name, content)
-                for cover in covered:
-                    covers.add(cover)
-                if take is not None:
-                    for batch in _batches(records):
-                        take([each for each in _changes(name, batch) if each.stamp > after])
-                        await asyncio.sleep(0)
+            lacks = f"{where} lacks the segment after {walk.reached().until:016x}"
+            raise NotRestorable(walk.damage or lacks)
+        return walk.covers
 
     async def _numbers(self, prefix: str) -> list[tuple[int, int]]:
         return objects.numbers_in(each.name for each in await self._store.listed(prefix))
@@ -226,41 +190,5 @@ class Reader:
             yield stack.enter_context(closing(items))
 
 
-async def idle_covers(store: ReadableObjects, owner: str) -> dict[str, list[Cover]]:
-    """By timeline. A watermark that cannot be read only shortens windows."""
-    try:
-        stored = await get_object(store, pool_objects.watermark_name(owner))
-        return pool_objects.read_watermark(owner, stored)
-    except NotRestorable:
-        return {}
-
-
-async def get_object(store: ReadableObjects, name: str) -> bytes:
-    try:
-        return await store.get(name)
-    except (NoSuchObject, ObjectDamaged, KeyMissing) as error:
-        raise NotRestorable(str(error)) from error
-
-
 def _time(change: Change) -> int:
     return change.commit_time or change.stamp
-
-
-def _changes(name: str, records: list[Entry]) -> list[Change]:
-    try:
-        return [change_format.decode(key, value) for key, value in records]
-    except ChangeDamaged as error:
-        raise NotRestorable(f"{name} is damaged: {error}") from None
-
-
-def _batches(entries: Iterable[Entry]) -> Iterator[list[Entry]]:
-    batch: list[Entry] = []
-    size = 0
-    for entry in entries:
-        batch.append(entry)
-        size += len(entry[1])
-        if len(batch) == BATCH_ITEMS or size >= BATCH_BYTES:
-            yield batch
-            batch, size = [], 0
-    if batch:
-        yield batch

@@ -3,25 +3,32 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any
 
 import orjson
 
 from stator_core.engine.partitions.archive_coverage import Cover, reach
 from stator_core.errors import ServiceUnavailable
-from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive import objects, pool_objects
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import NO_LEADER, PartitionCalls
+from stator_node.engine.cluster.view import NodeView
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.transport.frame_format import Status
-from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
+from stator_node.features.backups.archive.partitions import (
+    Checkpoint,
+    CheckpointRequest,
+    CoversByTimeline,
+    Progress,
+)
 from stator_node.pending import wait
 
 ARCHIVE = "archive"  # in the report of every node that has an archive: the owner that it knows
+BUNDLES = "archive_bundles"  # in that of every such node that writes bundles
 ANSWER_SECONDS = 1.0
 CHECKPOINT_SECONDS = 3.0
 SLICE_SECONDS = 120.0
@@ -38,6 +45,7 @@ class RemotePartitions:
         self._partition_calls = partition_calls
         self._view = partition_calls.view
         self._describe = describe
+        self._may_begin = False  # No node has found itself to be a copy.
 
     def known_owner(self) -> str:
         return max((each.report.get(ARCHIVE, "") for each in self._view.nodes.values()), default="")
@@ -55,9 +63,23 @@ class RemotePartitions:
         told = await self._checkpoints(table, above)
         return Checkpoint(max(each["stamp"] for each in told), min(e["vouched"] for e in told))
 
-    async def idle_covers(self, table: Table, above: int) -> list[Cover]:
-        told = [each.get("idle") for each in await self._checkpoints(table, above)]  # Not releases.
-        return [c for each in told for c in objects.covers_from_json(each)] if all(told) else []
+    def all_bundle(self) -> bool:
+        return all(BUNDLES in node.report for node in self._view.fresh())
+
+    async def store_idle_covers(self, lines: Sequence[str], above: int) -> list[str]:
+        told = await self._ask_all(OperationCode.ARCHIVE_COVERS, [lines, above], ANSWER_SECONDS)
+        answers = {node_id: each for node_id, each in told.items() if each}
+        covers = _together(each[0] for each in answers.values())
+        is_done = len(answers) == len(told)
+        if covers:  # Best by a node that writes a bundle anyway.
+            writer = max(answers, key=lambda it: (answers[it][2], bool(answers[it][0])))
+            code, body = OperationCode.ARCHIVE_RELAY, orjson.dumps(pool_objects.to_json(covers))
+            is_done &= bool(await self._ask(writer, 0, code, body, ANSWER_SECONDS))
+        return [line for each in answers.values() for line in each[1]] if is_done else list(lines)
+
+    async def settled_covers(self, lines: Sequence[str]) -> CoversByTimeline:
+        told = await self._ask_all(OperationCode.ARCHIVE_SETTLE, lines, SLICE_SECONDS)
+        return _together(filter(None, told.values()))
 
     async def _checkpoints(self, table: Table, above: int) -> list[Any]:
         for _ in range(int(CHECKPOINT_SECONDS / LOOK_SECONDS)):
@@ -90,18 +112,19 @@ class RemotePartitions:
         raise failure
 
     async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
-        code, body = (
-            OperationCode.ARCHIVE_PROGRESS,
-            orjson.dumps([owner, requests], default=list),
-        )
-        asked = [
-            self._ask(node.node_id, 0, code, body, ANSWER_SECONDS)
-            for node in self._view.fresh()
-            if requests or node.report.get(ARCHIVE, owner) != owner
-        ]
-        return [
-            Progress(*each) for reports in await asyncio.gather(*asked) for each in reports or ()
-        ]
+        async def of(node: NodeView) -> Any:
+            more = [self._may_begin] if BUNDLES in node.report else []
+            body = orjson.dumps([owner, requests, *more], default=list)
+            code = OperationCode.ARCHIVE_PROGRESS
+            told = await self._ask(node.node_id, 0, code, body, ANSWER_SECONDS)
+            return (told or ((), False)) if more else (told or (), True)
+
+        fresh = self._view.fresh()
+        asked = [of(node) for node in fresh if requests or node.report.get(ARCHIVE, owner) != owner]
+        answers = await asyncio.gather(*asked)
+        if requests and 0 < len(answers) == len(self._view.nodes):
+            self._may_begin |= all(is_original for _, is_original in answers)
+        return [Progress(*each) for reports, _ in answers for each in reports]
 
     def stop(self) -> None:
         """The nodes go on by themselves."""
@@ -113,8 +136,23 @@ class RemotePartitions:
         )
         return orjson.loads(await wait(asked))
 
+    async def _ask_all(self, code: OperationCode, asked: object, seconds: float) -> dict[str, Any]:
+        """By node that writes bundles. None: it has not answered."""
+        body = orjson.dumps(asked)
+        nodes = [each.node_id for each in self._view.fresh() if BUNDLES in each.report]
+        told = await asyncio.gather(*(self._ask(each, 0, code, body, seconds) for each in nodes))
+        return dict(zip(nodes, told, strict=True))
+
     async def _ask(
         self, node_id: str, partition_id: int, code: OperationCode, body: bytes, seconds: float
     ) -> Any:
         answer = await wait(self._view.links.request(node_id, partition_id, code, 0, body, seconds))
         return orjson.loads(answer.body) if answer.status is Status.RESULT else None
+
+
+def _together(answers: Iterable[Any]) -> CoversByTimeline:
+    covers: CoversByTimeline = {}
+    for answer in answers:
+        for line, its in pool_objects.from_json(answer).items():
+            covers.setdefault(line, []).extend(its)
+    return covers

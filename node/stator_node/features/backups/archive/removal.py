@@ -20,6 +20,7 @@ from stator_node.interfaces import Clock
 logger = logging.getLogger(__name__)
 
 CLAIM_SECONDS = 60.0
+CLAIMS_PER_LOOK = 15  # Whoever removes something looks first, and so does who has met another.
 SAID_SECONDS = 3 * CLAIM_SECONDS
 WARY_SECONDS = 3600.0
 RUNS_KEPT = 32
@@ -77,7 +78,8 @@ class Claims:
     async def _renew(self) -> None:
         record, sightings, now = self._record, self.sightings, self._clock.monotonic()
         last, self._renewed_at = self._renewed_at, None
-        older = await self._look()
+        is_due = record.wary_seconds or last is None or self._count % CLAIMS_PER_LOOK == 0
+        older = await self._look() if is_due else []
         # While the store was away, the other could not show itself.
         calm = now - last if last is not None and sightings == self.sightings else 0
         self._count += 1

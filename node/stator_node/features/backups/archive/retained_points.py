@@ -64,7 +64,11 @@ class RetainedPoints:
     async def make_whole(self, point: RetainedPoint) -> bool:
         """Once no partition owes it anything. False: it never will be. Raises StoreFailed."""
         try:
-            whole = replace(point, whole_at=await Reader(self._archive).whole_at(point.moment))
+            # Bundles do not last, so an own point may need only segments.
+            reader = Reader(
+                self._archive, by_watermarks=point.moment.line not in self._record.lines
+            )
+            whole = replace(point, whole_at=await reader.whole_at(point.moment))
         except NotRestorable as error:
             if isinstance(error.__cause__, KeyMissing):  # A new key reaches one pod after another.
                 raise error.__cause__ from None

@@ -8,6 +8,7 @@ store's watermark.
 from __future__ import annotations
 
 import asyncio
+import math
 from dataclasses import dataclass, field
 
 from stator_core.clock import stamp_at
@@ -19,8 +20,11 @@ from stator_core.features.backups.archive.timelines import NotRestorable, Timeli
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.object_store.retries import RetriedObjects
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive import removal
+from stator_node.features.backups.archive.bundle_index import BundleIndex
+from stator_node.features.backups.archive.missing_segments import write_missing_segments
 from stator_node.features.backups.archive.partitions import CheckpointRequest, Partitions, Progress
 from stator_node.features.backups.archive.problems import Problems
 from stator_node.features.backups.archive.reader import Reader
@@ -36,8 +40,8 @@ SILENT_SECONDS = 10.0  # then a partition may be lost, and only what the store h
 TIDY_SECONDS = 3600.0
 # Removal follows a clock that has jumped, or a long stop, only this much faster than time passes.
 AGING_RATE_MAX = 1.1
-SEGMENT_WEIGHT = 64 << 10  # what one more request costs a restore, in bytes
 BASE_WEIGHT_MIN = 64 << 20
+DAILY_BASE_SHARE = 0.1  # With less change, a table gets one base in the length of its window.
 REQUESTS_AT_ONCE = 4
 
 
@@ -56,6 +60,16 @@ class TimelineContext:
     news: asyncio.Event = field(default_factory=asyncio.Event)
     slicing: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_AT_ONCE))
     tidying: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_AT_ONCE))
+    _bundles: BundleIndex | None = None
+
+    def bundles(self) -> BundleIndex:
+        self._bundles = self._bundles or BundleIndex(
+            RetriedObjects(self.archive), self.record.owner
+        )
+        return self._bundles
+
+    def forget_bundles(self) -> None:
+        self._bundles = None
 
     def now(self) -> int:
         return stamp_at(int(self.clock.now() * 1000))
@@ -74,7 +88,9 @@ class TimelineMaintenance:
         self.latest = 0
         self.watermark = 0  # of its segments
         self.moved = 0  # all its partitions should come up to here
-        self.has_backlog = False
+        self.moved_at = -math.inf
+        self.asked_at = self.covered_at = -math.inf  # for idle covers; and all were given
+        self.partitions = 0
         self.lag_seconds = 0.0
         self.news = asyncio.Event()
         self.is_untidy = True
@@ -82,6 +98,7 @@ class TimelineMaintenance:
         self._record = shared.record
         self._weight = self.kept.weight
         self._base: GrowingBase | None = None
+        self._proved = 0  # Its segments must reach here before a base is stored.
         self._base_due = asyncio.Event()
         self._copied: Timeline | None = None
         self._aged_at = self._received_at = shared.clock.monotonic()
@@ -97,11 +114,13 @@ class TimelineMaintenance:
         table = self._shared.catalog.tables.get(self.kept.table.name)
         return table if table is not None and table.archive_line == self.name else None
 
-    def checkpoint(self) -> CheckpointRequest:
+    def checkpoint(self, *, by_segments: bool = False) -> CheckpointRequest:
+        """`by_segments`: idle partitions follow their siblings with empty ones."""
         retained = [
             each.moment.stamp for each in self._shared.retained_points.waiting_on(self.name)
         ]
-        return CheckpointRequest(self.moved, max([self.kept.based, self.kept.earliest, *retained]))
+        at_once = max([self.kept.based, self.kept.earliest, self._proved, *retained])
+        return CheckpointRequest(self.moved if by_segments else 0, at_once)
 
     def is_awaited(self) -> bool:
         """Whether somebody waits for the next report of its partitions."""
@@ -119,13 +138,15 @@ class TimelineMaintenance:
         if kept.whole_from:
             self.latest = max(self.latest, latest)
         self.lag_seconds = max([now - self._received_at, *(each.lag_seconds for each in reports)])
-        self.has_backlog = any(each.lag_seconds for each in reports)
-        self.moved = max([self.moved, *(each.moved for each in reports)])
-        self._weight += sum(each.size + each.segments * SEGMENT_WEIGHT for each in reports)
+        self.partitions = len(reports)
+        if (moved := max((each.moved for each in reports), default=0)) > self.moved:
+            self.moved, self.moved_at = moved, now
+        self._weight += sum(each.size for each in reports)
         if any(each.size for each in reports):
             self._record.change_line(self.name, has_changed=True)
         is_heavy = self._weight > max(kept.base_bytes, BASE_WEIGHT_MIN)
-        is_old = kept.has_changed and self.latest - kept.based > DAY
+        days = 1 if self._weight >= kept.base_bytes * DAILY_BASE_SHARE else kept.days
+        is_old = kept.has_changed and self.latest - kept.based > days * DAY
         if not kept.based or (kept.days and (is_heavy or is_old)):
             self._base_due.set()
         self.news.set()
@@ -172,6 +193,8 @@ class TimelineMaintenance:
             first = self.kept.whole_from
             is_stored = first and self.watermark >= max(first, point.moment.stamp)
             if is_stored or self.table() is None:
+                if not is_stored and self.kept.days:
+                    await write_missing_segments(shared.archive, shared.bundles(), self.name)
                 if not await shared.retained_points.make_whole(point):
                     self._base_due.set()  # Later moments shall not need what is damaged.
                 shared.news.set()
@@ -186,7 +209,9 @@ class TimelineMaintenance:
 
     async def _read_window(self) -> None:
         if self._copied is not None and not self._has_read_window:
-            window = await Reader(self._shared.archive).window(self._copied)
+            archive = self._shared.archive
+            await write_missing_segments(archive, self._shared.bundles(), self.name)
+            window = await Reader(archive, by_watermarks=False).window(self._copied)
             self.watermark = max(self.watermark, window.latest if window else 0)
             if self._shared.clock.monotonic() - self._received_at > SILENT_SECONDS:
                 self.latest, self._has_read_window = self.watermark, True
@@ -203,7 +228,6 @@ class TimelineMaintenance:
         days = 0 if 0 < kept.ended < horizon else kept.days
         change = {"aged": aged, "earliest": earliest, "days": days, "weight": self._weight}
         self._record.change_line(self.name, **change)
-        self.moved = max(self.moved, self.latest)  # The store's window of an idle table, too.
         self.is_untidy |= (earliest, days) != (kept.earliest, kept.days)
 
     async def _copy(self) -> None:
@@ -280,7 +304,7 @@ class TimelineMaintenance:
             base.ended = max(base.ended, stamp)
         if self.kept.based and not await shared.claims.is_alone():
             # Only its own segments prove that the timeline has not gone on with another's changes.
-            self.moved = max(self.moved, base.ended)
+            self._proved = base.ended
             while self.watermark < base.ended:  # noqa: ASYNC110  # The partitions do it.
                 await asyncio.sleep(RETRY_SECONDS)
         if self.table() is None:  # Its items may have been going meanwhile.

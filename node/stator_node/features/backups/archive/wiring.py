@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Awaitable, Callable
+from functools import partial
 
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.partition_call import PartitionCalls
@@ -13,7 +14,7 @@ from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.archive_manager import ArchiveManager
 from stator_node.features.backups.archive.archivers import Archivers
-from stator_node.features.backups.archive.local import Cursors, LocalPartitions
+from stator_node.features.backups.archive.local import Cursors, LocalPartitions, save
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.record import ArchiveRecord
 from stator_node.features.backups.archive.remote import RemotePartitions
@@ -32,7 +33,8 @@ def local_archive_manager(
     free_bytes: Callable[[], int] = lambda: sys.maxsize,
 ) -> ArchiveManager:
     archive = archive or NoArchive()
-    record, archivers = ArchiveRecord(commit.store), Archivers(archive, clock, free_bytes)
+    record = ArchiveRecord(commit.store)
+    archivers = Archivers(archive, commit.store, partial(save, commit), clock, free_bytes)
     partitions = LocalPartitions(catalog, commit, cursors, archivers, clock)
     claims = Claims(record, archive, clock)
     points = RetainedPoints(record, archive, claims)

@@ -19,7 +19,7 @@ from xxhash import xxh3_128_intdigest
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_node.features.backups.archive.changed_items import Changed, ScratchCipher
-from stator_node.features.backups.archive.reader import BATCH_ITEMS
+from stator_node.features.backups.archive.walk import BATCH_ITEMS
 
 Items = AsyncIterator[dict[str, Any]]
 ABSENT = 0  # the digest of no item

@@ -19,7 +19,7 @@ from stator_core.features.backups.archive.timelines import Moment, NotRestorable
 from stator_core.features.backups.requests import backup
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import shown_time
-from stator_node.features.backups.archive.reader import get_object
+from stator_node.features.backups.archive.walk import get_object
 from stator_node.features.backups.jobs.context import BackupContext
 
 T = TypeVar("T")

@@ -38,7 +38,7 @@ def reader_of(store: Store, scratch: Path | None, beside: ItemStore) -> Reader:
     if scratch is not None:
         shutil.rmtree(scratch, ignore_errors=True)  # what a killed process has left
     cipher = getattr(beside, "scratch_cipher", None)
-    return Reader(store.archive, scratch, cipher, by_watermarks=True)
+    return Reader(store.archive, scratch, cipher)
 
 
 def _served(host: PartitionHost) -> float:

@@ -22,8 +22,10 @@ from stator_core.features.capacity.cost.estimate import Estimate
 from stator_core.features.capacity.cost.load import MINUTE, Load, Span
 from stator_core.features.capacity.cost.prices import Prices
 from stator_core.model import samples
+from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
@@ -45,7 +47,10 @@ Members = dict[str, Any]
 
 
 class Costs:
-    """`gather` brings `past` up to date. `prices` is read anew each time; None: Stator's own."""
+    """`gather` brings `past` up to date. `prices` is read anew each time; None: Stator's own.
+
+    `view` tells of nodes and partitions; None: there is one of each.
+    """
 
     def __init__(
         self,
@@ -55,6 +60,7 @@ class Costs:
         gather: Callable[[], Awaitable[None]],
         clock: Clock,
         prices: Path | None,
+        view: ClusterView | None = None,
     ) -> None:
         self._catalog = catalog
         self._statistics = statistics
@@ -62,6 +68,7 @@ class Costs:
         self._gather = gather
         self._clock = clock
         self._prices = prices
+        self._view = view
         self._tasks = Tasks()
         self._told = clock.monotonic()
         self._worked = 0.0  # seconds
@@ -126,7 +133,9 @@ class Costs:
         names = sorted(name for name in tables if name > asked.after)
         await self._gather()
         spans, deadline = self._spans(asked.window_seconds), self._now() + PAGE_SECONDS
-        page = {"Region": prices.region, "WindowSeconds": asked.window_seconds}
+        page: Members = {"Region": prices.region, "WindowSeconds": asked.window_seconds}
+        page["StorageNodes"] = len(self._view.nodes) if self._view else 1
+        page["DollarsPerMillionArchiveRequests"] = prices.archive.million_requests
         shown = []
         for number, name in enumerate(names):
             if number and (number == PAGE_TABLES or self._now() > deadline):
@@ -162,6 +171,9 @@ class Costs:
         began, size = self._now(), self._statistics(present)
         bill = estimate.estimate(table, size, loads, prices)
         shown = estimate.members(table, size, loads, bill, time.seconds)
+        if present.recovery_days:
+            known = self._view.partitions_of(table.identifier, 0, HASH_SPACE) if self._view else ()
+            shown["ArchivedPartitions"] = max(1, len(known))
         self._worked += self._now() - began
         return bill, shown
 

@@ -20,6 +20,10 @@ def test_marks_and_line_ends_change_nothing(encoding, end):
     assert (prices.region, prices.standard.storage_gb_month) == ("us-east-1", 0.25)
 
 
+def test_a_releases_file_has_no_price_of_the_archive_and_gets_the_built_in_one():
+    assert parse(TEXT.partition("[archive]")[0]) == parse(TEXT)
+
+
 @pytest.mark.parametrize(
     "right,wrong,cause",
     [
@@ -32,6 +36,7 @@ def test_marks_and_line_ends_change_nothing(encoding, end):
         (PRICE, "Storage_GB_month = 1", "did you mean storage_gb_month?"),
         (PRICE, "read_capacity_unit_hour = 1", "Cannot overwrite"),
         (PRICE, "# é\udce9", "save the file as UTF-8"),
+        ("million_requests = 5.0", "million_requests = -5", "from 0 to 1,000,000"),
         ("[standard]", "[standart]", "did you mean standard?"),
         ("[standard]", "[[standard]]", "is a section"),
         ('region = "us-east-1"', 'region = "\\u001b[2J"', "a short name"),

@@ -76,7 +76,7 @@ def test_one_process_restores_exactly_and_leaves_nothing():
         await doom.through(lambda: asyncio.sleep(2))
         assert await it.restored(it.archive_manager.retained_points["b"].moment) == it.history[0][1]
         it.archive_manager.release("b")
-        await doom.through(lambda: asyncio.sleep(2))
+        await doom.through(lambda: asyncio.sleep(5))
         assert it.names("") == it.names("claims/"), place  # It never takes itself for a copy.
         await doom.through(*[lambda: hours_pass(1)] * 2)
         assert it.archive.objects == {}, place

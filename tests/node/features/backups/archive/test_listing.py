@@ -58,7 +58,7 @@ class LongLine(MemoryBucket):
 @pytest.mark.parametrize("day", [1, 34])
 def test_a_moment_of_a_long_timeline_lists_a_few_pages(day):
     store, stamp = LongLine(day * DAY), day * DAY + 30 * STEP
-    assert run(Reader(store).whole_at(Moment(LINE, stamp))) == stamp
+    assert run(Reader(store, by_watermarks=False).whole_at(Moment(LINE, stamp))) == stamp
 
 
 def test_removing_an_hour_of_a_long_timeline_lists_little_more_than_that_hour():

@@ -21,7 +21,7 @@ async def resting(*names):
 
 
 @in_virtual_time
-async def test_one_object_speaks_for_all_idle_tables_and_nothing_is_written_at_rest():
+async def test_the_busy_tables_bundles_speak_for_idle_ones_and_nothing_is_written_at_rest():
     pool, written = await resting("Idle", "Still"), []
 
     async def note(verb, name):
@@ -36,8 +36,7 @@ async def test_one_object_speaks_for_all_idle_tables_and_nothing_is_written_at_r
     await asyncio.sleep(60)
 
     assert min([await latest(pool, name) for name in pool.tables]) >= changed
-    others = [name for name in written if pool.tables["Busy"].archive_line not in name]
-    assert others in ([f"watermarks/{pool.owner}"] * count for count in (1, 2))
+    assert [name.partition("/")[0] for name in written] in (["bundles"] * n for n in (1, 2, 3))
 
 
 @in_virtual_time
@@ -71,6 +70,8 @@ async def test_a_damaged_watermark_only_shortens_windows():
     await pool.put("Busy", "second")
     changed = pool.now()
     await asyncio.sleep(8)
+    await pool.process.archive_manager.compaction.compact()
+    assert await latest(pool, "Idle") > changed
     pool.archive.objects[f"watermarks/{pool.owner}"] += b"!"
 
     assert changed - 30 < await latest(pool, "Idle") < changed

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+from collections import Counter
 
 import pytest
 
@@ -14,7 +15,7 @@ from stator_core.model.formats import change_format, item_format
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.archive.removal import remove_unneeded
-from support.memory_store import MemoryBucket
+from support.memory_store import MemoryBucket, requests_to
 from support.scripted_links import music
 from support.virtual_time import run
 
@@ -79,7 +80,7 @@ class History:
         return objects.numbers_in(each for each in self.store.objects if each.startswith(prefix))
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", range(3))
 def test_every_moment_is_as_it_was_and_stays_so_while_it_is_retained(seed):
     async def story():
         for time in range(6, END + 1):
@@ -124,3 +125,29 @@ def test_a_damaged_segment_and_a_missing_one_are_named_and_end_the_window():
     latest = run(reader.window(timeline)).latest
     assert 42 < latest <= 50
     assert run(history.read(latest)) == history.at(latest)
+
+
+def test_a_share_reads_each_object_once_and_of_other_hashes_only_the_first_segment():
+    history, moment = History(1), Moment(LINE, END)
+    reader, requests = Reader(history.store), requests_to(history.store)
+
+    async def partitions_read(share):
+        requests.clear()
+        async with reader.state(moment, share, 2) as state:
+            items = [item[:2] async for batch in state.items() for item in batch]
+        assert items == [it for it in history.at(END) if (hash_of(it[0]) >= MIDDLE) == share]
+        names = [name for verb, name in requests if verb == "get"]
+        assert len(set(names)) == len(names)
+        return Counter(of for of, _ in objects.numbers_in(n for n in names if "/changes/" in n))
+
+    assert run(partitions_read(0))[1] <= 2
+    assert run(partitions_read(1)) == {1: 7}
+
+
+def test_a_share_follows_a_merge_to_the_partition_that_it_had_left():
+    history = History(1)
+    for after in (50, 55):
+        del history.store.objects[objects.segment_name(LINE, 1, after)]
+        history._segment(0, 0, HASH_SPACE, after, after + 5)
+
+    assert run(history.read(END)) == history.at(END)

@@ -67,6 +67,7 @@ async def test_a_split_a_merge_and_a_new_leader_leave_no_gap_and_no_double(clust
     await cluster.until(cluster.has_leader)
     await it.put(KEYS, "led anew")
     await it.check_history()
+    await it.archive_manager.compaction.compact()
     assert archived_changes(it) == 4 * len(KEYS)
     assert cluster.leader().partitions[1].state.spans == ()
 
@@ -95,7 +96,7 @@ async def test_a_deposed_archiver_writes_nothing_that_counts(cluster, it):
     held, goes_on = [], asyncio.Event()
 
     async def hold_the_first(verb, name):
-        if verb == "create" and not held:
+        if verb == "create" and "/changes/" in name and not held:
             held.append(name)
             await goes_on.wait()
 
@@ -109,6 +110,7 @@ async def test_a_deposed_archiver_writes_nothing_that_counts(cluster, it):
     written = it.archive.objects[held[0]]
     goes_on.set()
     await it.check_history()
+    await it.archive_manager.compaction.compact()
     assert (it.archive.objects[held[0]], archived_changes(it)) == (written, 2 * len(KEYS))
 
 
@@ -213,7 +215,7 @@ async def test_without_an_archive_manager_an_idle_sibling_checkpoints_once_a_min
     await asyncio.sleep(50)
     with pytest.raises(NotRestorable, match="lacks the segment"):
         await it.restored(it.history[-1][0])
-    before = len(it.names("/changes/"))
+    before = it.names("/changes/")
     await asyncio.sleep(12)
     await it.check_history()
-    assert len(it.names("/changes/")) == before + 2
+    assert it.names("/changes/") == before

@@ -28,7 +28,9 @@ async def test_a_transaction_of_which_one_table_is_archived_is_in_neither():
     old = await ArchivedPool().make("Ann", "Bob")
 
     async def both(key):
-        puts = [{"Put": {"TableName": name, "Item": item(key)}} for name in ("Ann", "Bob")]
+        large = {"v": {"S": "x" * 300_000}}  # for a segment, and not the bundle that has Ann's
+        items = {"Ann": item(key), "Bob": item(key) | large}
+        puts = [{"Put": {"TableName": name, "Item": each}} for name, each in items.items()]
         await old.call("TransactWriteItems", TransactItems=puts)
 
     async def hold_bob(verb, name):

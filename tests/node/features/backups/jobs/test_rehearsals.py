@@ -29,7 +29,7 @@ async def archived(items=5):
     )
     await asyncio.sleep(5)
     await put(node, 0, n=1)
-    await asyncio.sleep(5)
+    await node.archive_manager.compaction.compact()
     return node
 
 

@@ -9,6 +9,9 @@ import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.model import samples
+from stator_node.cli import commands
+from stator_node.cli.usage.actions import all_costs
+from stator_node.cli.usage.listing import cost_listing
 from stator_node.features.capacity.cost import costs
 from stator_node.features.capacity.cost.costs import Costs
 from stator_node.features.capacity.cost.price_file import SHIPPED
@@ -140,3 +143,22 @@ def test_metrics_follow_the_price_file_and_a_bad_one_is_reported(tmp_path, caplo
         running.cancel()
 
     virtual_time.run(main())
+
+
+def test_the_archives_requests_are_estimated_for_tables_with_recovery(tmp_path):
+    async def main():
+        watched = Watched(tmp_path / "prices.toml")
+        (tmp_path / "prices.toml").write_text(SHIPPED.read_text().replace("= 5.0", "= 10"))
+        table = await watched.node.create(table_body())
+        await watched.run(10, 0.5)
+        without = await watched.ask()
+        await watched.node.archive_manager.set_recovery(table, 35)
+        return without, await watched.ask()
+
+    settings = commands.parse(["cost"])
+    without, with_it = (
+        all_costs(settings, lambda *_, it=it: it) for it in virtual_time.run(main())
+    )
+
+    assert "archive" not in cost_listing(without)
+    assert "46,156 requests a day to its object store: 14.04 dollars" in cost_listing(with_it)

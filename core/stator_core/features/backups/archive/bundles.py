@@ -1,0 +1,81 @@
+"""Bundles: what one process has to archive in one interval, in the layout of `objects.py`.
+
+    bundles/OWNER/WRITER-NUMBER   an index of `Part`s, and their records in that order
+
+Version 1. Golden bytes in tests/core/features/backups/archive/test_bundles.py pin it: DO NOT CHANGE
+IT, make a version 2. A bundle lasts only until segments have its changes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from itertools import islice
+from typing import Final, NamedTuple
+
+from stator_core.engine.partitions.archive_coverage import Cover
+from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.objects import Entry
+from stator_core.model.formats.change_format import stamp_of
+
+NO_PARTITION: Final = 0
+
+
+class Part(NamedTuple):
+    """Changes of a partition whose next segment is named by `cursor`; or only a cover of none."""
+
+    line: str
+    cover: Cover
+    partition_id: int = NO_PARTITION
+    cursor: int = 0
+    records: Sequence[Entry] = ()
+
+
+class Bundle(NamedTuple):
+    """`run` is drawn by the process. `has_changes`: here, or in segments that wait for it."""
+
+    run: int
+    has_changes: bool
+    parts: Sequence[Part]
+
+
+def bundles_of(owner: str) -> str:
+    return f"bundles/{owner}/"
+
+
+def bundles_by(owner: str, writer: int) -> str:
+    return f"{bundles_of(owner)}{writer:016x}-"
+
+
+def bundle_name(owner: str, writer: int, number: int) -> str:
+    """A data folder and its copy choose one name, and only one can create it."""
+    return f"{bundles_by(owner, writer)}{number:016x}"
+
+
+def encode_bundle(name: str, bundle: Bundle) -> bytes:
+    index = [
+        (line, *(f"{number:x}" for number in (*cover, partition_id, cursor, len(records))))
+        for line, cover, partition_id, cursor, records in bundle.parts
+    ]
+    head = {"run": f"{bundle.run:x}", "has_changes": bundle.has_changes, "parts": index}
+    return objects.encode(name, head, (each for part in bundle.parts for each in part.records))
+
+
+def read_bundle(name: str, stored: bytes) -> Bundle:
+    """Raises NotRestorable."""
+    head, records = objects.read(name, stored)
+    parts = []
+    for line, *numbers in head["parts"]:
+        *cover, partition_id, cursor, count = (int(each, 16) for each in numbers)
+        parts.append(Part(line, Cover(*cover), partition_id, cursor, tuple(islice(records, count))))
+    return Bundle(int(head["run"], 16), head["has_changes"], parts)
+
+
+def joined(parts: Iterable[Part], after: int) -> tuple[Cover, list[Entry]] | None:
+    """The segment that one partition's parts make after a stamp, up to the first gap."""
+    cover, records = None, dict[bytes, bytes]()
+    for part in sorted(parts, key=lambda each: each.cover.after):
+        reached = cover.until if cover else after
+        if part.cover.after <= reached < part.cover.until:
+            cover = part.cover._replace(after=after)
+            records.update(each for each in part.records if stamp_of(each[0]) > after)
+    return cover and (cover, sorted(records.items()))

@@ -1,0 +1,67 @@
+"""Repeats single requests to an object store that stall or fail. Each must be safe to repeat."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+from stator_node.engine.object_store.bucket import Listed, Page, ReadableObjects, StoreFailed
+
+T = TypeVar("T")
+SENDS_MAX = 4
+PAUSES_SECONDS = (0.05, 0.1, 0.2, 0.4)
+READ_SECONDS = 5.0
+WRITE_SECONDS = 1.0
+WRITE_BYTES_PER_SECOND = 1 << 20
+
+
+async def hedged(request: Callable[[], Awaitable[T]], seconds: float) -> T:
+    """Sends it again beside itself, after `seconds` and ever longer waits. The first to end counts.
+
+    None is given up before that, so a store that is only slow still gets to answer.
+    """
+    sent: list[asyncio.Future[T]] = []
+    try:
+        while not (ended := [each for each in sent if each.done()]):
+            sent.append(asyncio.ensure_future(request()))
+            patience = seconds * 2 ** (len(sent) - 1) if len(sent) < SENDS_MAX else None
+            await asyncio.wait(sent, timeout=patience, return_when=asyncio.FIRST_COMPLETED)
+        return ended[0].result()
+    finally:
+        for each in sent:
+            if not each.cancel() and not each.cancelled():
+                each.exception()  # Else asyncio logs it.
+
+
+async def retried(request: Callable[[], Awaitable[T]], seconds: float) -> T:
+    """`hedged`, and tried a few times more after a failure that may pass."""
+    for pause in PAUSES_SECONDS:
+        try:
+            return await hedged(request, seconds)
+        except StoreFailed as error:
+            if type(error) is not StoreFailed:
+                raise
+        await asyncio.sleep(pause)
+    return await hedged(request, seconds)
+
+
+def seconds_to_write(content: bytes) -> float:
+    """After which a write counts as stalled."""
+    return WRITE_SECONDS + len(content) / WRITE_BYTES_PER_SECOND
+
+
+class RetriedObjects:
+    """A `bucket.ReadableObjects`."""
+
+    def __init__(self, store: ReadableObjects) -> None:
+        self._store = store
+
+    async def get(self, name: str) -> bytes:
+        return await retried(lambda: self._store.get(name), READ_SECONDS)
+
+    async def listed(self, prefix: str) -> list[Listed]:
+        return await retried(lambda: self._store.listed(prefix), READ_SECONDS)
+
+    async def page(self, folder: str, after: str) -> Page:
+        return await retried(lambda: self._store.page(folder, after), READ_SECONDS)

@@ -1,0 +1,129 @@
+"""Knows what the bundles of one owner say of each timeline, and reads a timeline's changes in them.
+
+Everything raises StoreFailed. Invariant: no cover is given whose changes could not be read.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from stator_core.engine.partitions.archive_coverage import Cover, Covers
+from stator_core.features.backups.archive import bundles, objects
+from stator_core.features.backups.archive.bundles import Part
+from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, ReadableObjects
+
+GETS_AT_ONCE = 8
+
+Take = Callable[[str, Part], Awaitable[None]]  # with the name of its bundle
+
+
+class Source(NamedTuple):
+    """A partition while it had the hashes [start, end)."""
+
+    partition_id: int
+    start: int
+    end: int
+
+
+@dataclass
+class Bundled:
+    """Of one timeline."""
+
+    idle: Covers = field(default_factory=Covers)  # of no changes
+    changed: Covers = field(default_factory=Covers)
+    names: dict[Source, list[str]] = field(default_factory=dict)
+    sizes: dict[int, int] = field(default_factory=dict)  # by partition
+
+    @property
+    def covers(self) -> list[Cover]:
+        return [*self.idle.joined, *self.changed.joined]
+
+
+class BundleIndex:
+    """Each bundle is read once for all timelines. `damaged` says why some could not be."""
+
+    def __init__(self, store: ReadableObjects, owner: str) -> None:
+        self._store = store
+        self._owner = owner
+        self._reading = asyncio.Lock()
+        self._read: set[str] = set()
+        self._timelines: dict[str, Bundled] = defaultdict(Bundled)
+        self.damaged: list[str] = []
+
+    async def read(
+        self,
+        timeline: str,
+        take: Take | None = None,
+        is_wanted: Callable[[Source], bool] = lambda _: True,
+    ) -> Bundled:
+        """`take` gets the wanted parts that have changes, in any order, and maybe twice."""
+
+        async def offer(name: str, parts: Iterable[Part]) -> None:
+            for part in parts:
+                if take and part.line == timeline and part.records and is_wanted(_source(part)):
+                    await take(name, part)
+
+        async with self._reading:
+            while True:
+                names = await self._listed()
+                if not self._read.issubset(names):
+                    self._forget()
+                known = self._timelines[timeline].names.items() if take else ()
+                again = {name for source, its in known if is_wanted(source) for name in its}
+                self.damaged = []
+                if await self._get([n for n in names if n in again or n not in self._read], offer):
+                    return self._timelines[timeline]
+                self._forget()
+
+    async def _listed(self) -> list[str]:
+        listed = await self._store.listed(bundles.bundles_of(self._owner))
+        numbers = objects.numbers_in(each.name for each in listed)
+        return [bundles.bundle_name(self._owner, *each) for each in dict.fromkeys(numbers)]
+
+    async def _get(
+        self, names: list[str], offer: Callable[[str, Iterable[Part]], Awaitable[None]]
+    ) -> bool:
+        """False: one that was read before is there no more."""
+        for at in range(0, len(names), GETS_AT_ONCE):
+            some = names[at : at + GETS_AT_ONCE]
+            for name, parts in zip(
+                some, await asyncio.gather(*map(self._parts, some)), strict=True
+            ):
+                if parts is None and name in self._read:
+                    return False
+                if parts is not None:
+                    await offer(name, parts)
+                    if name not in self._read:
+                        self._add(name, parts)
+        return True
+
+    async def _parts(self, name: str) -> Iterable[Part] | None:
+        try:
+            return bundles.read_bundle(name, await self._store.get(name)).parts
+        except NoSuchObject:
+            return None  # Segments have its changes by now.
+        except (ObjectDamaged, NotRestorable) as error:
+            self.damaged.append(str(error))
+            return None
+
+    def _add(self, name: str, parts: Iterable[Part]) -> None:
+        self._read.add(name)
+        for part in parts:
+            its = self._timelines[part.line]
+            (its.changed if part.records else its.idle).add(part.cover)
+            if part.records:
+                its.names.setdefault(_source(part), []).append(name)
+                size = sum(len(value) for _, value in part.records)
+                its.sizes[part.partition_id] = its.sizes.get(part.partition_id, 0) + size
+
+    def _forget(self) -> None:
+        self._read, self._timelines = set(), defaultdict(Bundled)
+
+
+def _source(part: Part) -> Source:
+    return Source(part.partition_id, part.cover.start, part.cover.end)

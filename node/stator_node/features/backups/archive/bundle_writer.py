@@ -1,0 +1,203 @@
+"""Writes one process' bundles, and finds out by their names if its data folder has a copy.
+
+A bundle is named by a counter, which is on disk first, and is created only if it is absent. So a
+name that is taken by another's changes shows that the data was copied: then all timelines that it
+knows are lost, and it goes on under a new name. No segment is written but after a bundle.
+
+    archive-bundles   in the family "meta": a `Position`, as JSON in the item format. Version 1
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections.abc import Awaitable, Callable, Collection, Iterable
+from contextlib import suppress
+from functools import partial
+from typing import NamedTuple
+
+import orjson
+
+from stator_core.features.backups.archive import bundles, objects
+from stator_core.features.backups.archive.bundles import Bundle, Part
+from stator_core.features.backups.archive.schedule import OBJECT_BYTES
+from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.model.formats import item_format
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
+from stator_node.engine.object_store.retries import retried, seconds_to_write
+from stator_node.interfaces import ItemStore, Operation
+
+logger = logging.getLogger(__name__)
+
+VERSION = 1
+KEY = b"archive-bundles"
+
+Save = Callable[[Operation], Awaitable[None]]  # durable on return; fails as a write does
+
+
+class Position(NamedTuple):
+    """No bundle of this folder has a greater number. `lost`: timelines that it must not feed."""
+
+    owner: str
+    writer: int
+    number: int = 0
+    lost: Collection[str] = ()
+
+
+class Waiting(NamedTuple):
+    """An archiver's changes; or no part, where it is about to write segments."""
+
+    line: str
+    part: Part | None
+    has_changes: bool
+    stored: asyncio.Future[None]
+
+
+class BundleWriter:
+    """`timelines` gives those that the process knows to be fed.
+
+    Raises StoreFailed and StorageFailed.
+    """
+
+    def __init__(
+        self, archive: Objects, store: ItemStore, save: Save, timelines: Callable[[], Iterable[str]]
+    ) -> None:
+        self.is_checked = False
+        self._archive = archive
+        self._store = store
+        self._save = save
+        self._timelines = timelines
+        self._run = _drawn()
+        self._position = Position("", 0)
+        self._is_number_used = True
+        self._waiting: list[Waiting] = []
+        self._covers: dict[tuple[str, int], Part] = {}  # by timeline and first hash
+
+    @property
+    def lost(self) -> Collection[str]:
+        return self._position.lost
+
+    def add(self, line: str, part: Part | None, *, has_changes: bool) -> asyncio.Future[None]:
+        """Ends as the next `flush` does, or with NotLeading if the timeline is lost."""
+        stored: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._waiting.append(Waiting(line, part, has_changes, stored))
+        return stored
+
+    def add_covers(self, parts: Iterable[Part]) -> None:
+        """They are tried until they are stored, or newer ones replace them."""
+        self._covers.update(((each.line, each.cover.start), each) for each in parts)
+
+    async def flush(self, *, may_write: bool) -> None:
+        """Look for a copy's bundles once, and write what waits now."""
+        try:
+            await self._check()
+            if self._covers:
+                known = set(self._timelines())
+                self._covers = {key: it for key, it in self._covers.items() if it.line in known}
+            left = len(self._waiting)
+            if may_write and (left or self._covers):
+                while left := left - await self._write(self._waiting[:left]):
+                    pass
+        except Exception as error:
+            self._end(len(self._waiting), error)
+            raise
+
+    async def _check(self) -> None:
+        known = list(self._timelines())
+        if not self.is_checked:
+            self._position = position = self._read()
+            if position.owner:
+                await self._pass_later(position)
+        # A copy that is made from now on must have the same name.
+        if known and (owner := known[0].partition("/")[0]) != self._position.owner:
+            await self._move_to(Position(owner, _drawn()))
+        if self.lost:
+            known = list(self._timelines())
+            self._position = self._position._replace(lost=[it for it in self.lost if it in known])
+        self.is_checked = True
+
+    async def _pass_later(self, own: Position) -> None:
+        listed = await self._archive.listed(bundles.bundles_by(own.owner, own.writer))
+        for _, number in objects.numbers_in(each.name for each in listed):
+            if number > own.number:
+                await self._pass(bundles.bundle_name(own.owner, own.writer, number))
+                if self._position.writer != own.writer:
+                    return
+                self._position = own._replace(number=number)
+
+    async def _write(self, waiting: list[Waiting]) -> int:
+        """One bundle, for as many as fit into it. Returns their number."""
+        size, taken, covers = 0, list[Waiting](), dict(self._covers)
+        for each in waiting:
+            if size >= OBJECT_BYTES:
+                break
+            size += sum(len(value) for _, value in each.part.records) if each.part else 0
+            taken.append(each)
+        parts = [*(each.part for each in taken if each.part), *covers.values()]
+        has_changes = any(each.has_changes for each in taken)
+        while not await self._create(parts, has_changes=has_changes):
+            pass
+        self._covers = {key: it for key, it in self._covers.items() if covers.get(key) is not it}
+        self._end(len(taken), None)
+        return len(taken)
+
+    async def _create(self, parts: list[Part], *, has_changes: bool) -> bool:
+        """False: the name was taken. A name is tried until it is, so that a copy finds no gap."""
+        if self._is_number_used:
+            await self._move_to(self._position._replace(number=self._position.number + 1))
+            self._is_number_used = False
+        name = bundles.bundle_name(*self._position[:3])
+        kept = [each for each in parts if each.line not in self.lost]
+        content = bundles.encode_bundle(name, Bundle(self._run, has_changes, kept))
+        create = partial(self._archive.create, name, content)
+        is_stored = await retried(create, seconds_to_write(content))
+        is_stored = is_stored or await self._pass(name) == content
+        self._is_number_used = True
+        return is_stored
+
+    async def _pass(self, name: str) -> bytes:
+        """Look at a bundle that was there already, and return it."""
+        stored, is_harmless = b"", False
+        try:
+            stored = await retried(partial(self._archive.get, name), seconds_to_write(b""))
+            found = bundles.read_bundle(name, stored)
+            is_harmless = found.run == self._run or not found.has_changes
+        except NoSuchObject:
+            is_harmless = True  # It was compacted, so segments show whose it was.
+        except (ObjectDamaged, NotRestorable) as error:
+            logger.error("%s", error)
+        if not is_harmless:
+            logger.error("%s has changes that this data folder has not had: it is a copy", name)
+            lost = list(self._timelines())
+            await self._move_to(Position(self._position.owner, _drawn(), lost=lost))
+        return stored
+
+    def _end(self, count: int, error: Exception | None) -> None:
+        ended, self._waiting = self._waiting[:count], self._waiting[count:]
+        for each in ended:
+            if each.stored.done():
+                continue
+            if failure := error or (NotLeading() if each.line in self.lost else None):
+                each.stored.set_exception(failure)
+            else:
+                each.stored.set_result(None)
+
+    def _read(self) -> Position:
+        """One that cannot be read is replaced: segments still show a copy, if later."""
+        if (stored := self._store.get_from("meta", KEY)) is not None:
+            with suppress(item_format.Damaged):
+                members = orjson.loads(item_format.payload_of(KEY, stored))
+                if members.pop("version") == VERSION:
+                    return Position(**members)
+        return Position("", 0)
+
+    async def _move_to(self, position: Position) -> None:
+        payload = orjson.dumps({"version": VERSION, **position._asdict()})
+        await self._save(("meta", KEY, item_format.encode(KEY, payload, len(payload), 0)))
+        self._position = position
+
+
+def _drawn() -> int:
+    return uuid.uuid4().int & (2**62 - 1)
