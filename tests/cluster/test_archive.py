@@ -83,14 +83,14 @@ def set_keys(stator, *keys):
     (stator.server.folder / "new-keys").replace(stator.server.folder / "keys")
 
 
-def kind_of(request):
-    """Such as `PUT changes`."""
+def kinds_of(request):
+    """Such as `PUT changes`. One request may delete objects of several kinds."""
     parts = re.findall(
-        r"/(data|changes|bases|slices|pins|lines|bundles|claims|records|watermarks)/",
+        r"/(changes|bases|slices|pins|lines|bundles|claims|records|watermarks)/",
         request.target + request.deletes,
     )
     verb = "LIST" if "list-type" in request.target else request.method
-    return f"{'DELETE' if request.deletes else verb} {parts[-1] if parts else 'probe'}"
+    return {f"{'DELETE' if request.deletes else verb} {each}" for each in parts or ["probe"]}
 
 
 class Mortal(Archived):
@@ -107,17 +107,19 @@ class Mortal(Archived):
         self.proxy.before = self.proxy.after = self._meet
 
     def _meet(self, request):
-        death = kind_of(request), "after" if request.status else "before"
+        deaths = {
+            (kind, "after" if request.status else "before")
+            for kind in kinds_of(request)
+            # Those have their tests in virtual time, in tests/node/features/backups/archive.
+            if not kind.endswith(("claims", "records", "watermarks"))
+        }
         with self._dying:
             process = self.server.process
             if process is None or process.poll() is not None:
                 return HANG_UP
-            if death in self.deaths or (request.status and request.method == "GET"):
+            if deaths <= self.deaths or (request.status and request.method == "GET"):
                 return None
-            # Those have their tests in virtual time, in tests/node/features/backups/archive.
-            if death[0].endswith(("bundles", "claims", "records", "watermarks")):
-                return None
-            self.deaths.add(death)
+            self.deaths |= deaths
             process.kill()
             process.wait()
             return HANG_UP
@@ -168,8 +170,7 @@ def test_killed_at_every_kind_of_request_it_restores_exactly_and_leaves_nothing(
     assert stator.deaths >= {
         (f"{verb} {part}", side)
         for verb in ("PUT", "DELETE")
-        for part in ("changes", "slices", "bases", "lines", "pins")
-        if (verb, part) != ("DELETE", "changes")  # They go in one request with the slices.
+        for part in ("bundles", "changes", "slices", "bases", "lines", "pins")
         for side in ("before", "after")
     } | {(f"GET {part}", "before") for part in ("changes", "slices", "bases")}
 
@@ -208,7 +209,7 @@ def test_a_frozen_leaders_late_segment_counts_for_nothing(site):
     held, late, frozen, released = [], [], threading.Event(), threading.Event()
 
     def hold(request):
-        if kind_of(request) == "PUT changes" and not frozen.is_set():
+        if "PUT changes" in kinds_of(request) and not frozen.is_set():
             held.append(threading.current_thread())
             released.wait(60)
 

@@ -99,7 +99,7 @@ def test_a_leader_leaves_no_gap():
                 await cluster.until(cluster.has_leader)
 
             await it.put("abc", "first")
-            doom = Doom(place, leader.archive, succeed)
+            doom = Doom(place, leader.object_store.archive, succeed)
             await back_up_and_judge(it, doom)
             return doom.left >= 0
 
