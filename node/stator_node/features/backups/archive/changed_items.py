@@ -70,7 +70,8 @@ class ChangedItems:
         """`file` None: in memory."""
         self._file, self._unchecked = file, 0
         with _as_os_error():
-            self._database = sqlite3.connect(file or ":memory:")
+            # The garbage collector may close it, in any thread.
+            self._database = sqlite3.connect(file or ":memory:", check_same_thread=False)
             self._database.executescript(_BEGIN)
 
     def note(self, changes: Iterable[Change]) -> None:
