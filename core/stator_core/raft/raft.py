@@ -382,6 +382,11 @@ class Raft:
                 limit = min(limit, max(peer.match, peer.pending_snapshot))
         return limit
 
+    def applied_and_replicated(self) -> int:
+        """Up to here no peer needs an entry, in reach or not, as far as this replica knows."""
+        state = self._state
+        return min([state.log.applied, *(peer.match for peer in state.others)])
+
     def compact(self, to: int) -> None:
         """The shell is about to delete its log's entries up to `to`, which must be applied.
 

@@ -213,6 +213,8 @@ def test_the_log_may_be_cut_to_what_every_peer_in_reach_has() -> None:
         environment.run_block(["advance-time 100 1", "stabilize 1 2"])
     assert raft.compaction_limit() == 3
     assert environment.nodes[2].running.compaction_limit() == 3
+    assert raft.applied_and_replicated() == 2
+    assert environment.nodes[2].running.applied_and_replicated() == 3
 
 
 def test_a_change_keeps_a_quorum_if_most_of_those_it_leads_to_are_there() -> None:

@@ -33,6 +33,9 @@ from stator_node.engine.replicas.context import ReplicaContext
 from stator_node.engine.storage.log_store import LogStore
 from stator_node.interfaces import Operation, StorageDamaged
 
+# A restore or import writes large entries. Forgotten soon, they never reach a table file.
+FILLING_ENTRIES_KEPT = 16
+
 
 class AppliedTo(Protocol):
     """What applying needs of a replica. It sets state, configuration and `range_since`."""
@@ -210,8 +213,10 @@ class Applying(Generic[Hosted]):
             self._around.changed(hosted)
         if (hosted.state.followers or hosted.state.table.strong) and hosted.raft.leads:
             self._around.followed(hosted)
-        if last - self._compacted_at >= self._around.settings.compact_every:
-            self._compact(last)
+        is_filled = hosted.state.table.is_being_filled
+        every = FILLING_ENTRIES_KEPT if is_filled else self._around.settings.compact_every
+        if last - self._compacted_at >= every:
+            self._compact(last, is_being_filled=is_filled)
         if batch.when_stored is not None:
             batch.when_stored(last)
         if self._proposing.term_start:
@@ -268,12 +273,14 @@ class Applying(Generic[Hosted]):
             self._around.store.delete_range("expiries", start, end)
         return [each for each in operations if each[0] != "expiries"]
 
-    def _compact(self, applied: int) -> None:
+    def _compact(self, applied: int, *, is_being_filled: bool) -> None:
         """Forget entries that nobody in reach needs."""
         hosted = self._hosted
         self._compacted_at = applied
-        kept = self._around.settings.log_entries_kept
-        to = min(hosted.raft.compaction_limit(), applied - kept)
+        to = applied - self._around.settings.log_entries_kept
+        if is_being_filled:
+            to = max(to, hosted.raft.applied_and_replicated() - FILLING_ENTRIES_KEPT)
+        to = min(hosted.raft.compaction_limit(), to)
         if to >= hosted.log.first_index():
             hosted.raft.compact(to)
             self._around.store.write(hosted.log.compact(to), sync=False)

@@ -13,6 +13,7 @@ import pytest
 
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
+from stator_node.engine.replicas import applying
 from stator_node.features.backups.jobs import export_task, table_loader, tasks, workers
 from stator_node.features.backups.jobs.import_run import LOGS
 from stator_node.features.backups.jobs.item_sinks import TASKS
@@ -114,6 +115,32 @@ async def test_a_zone_that_is_lost_amid_its_slices_costs_those(pool):
     await pool.check_copy()
     assert SUPERVISOR not in pool.readers
     assert len(pool.reads) <= len(ITEMS) + 4 + 2 * 4  # of each share, one and the next
+
+
+@pytest.mark.parametrize("is_one_away", [False, True])
+def test_logs_forget_a_restores_entries_unless_a_replica_lacks_them(monkeypatch, is_one_away):
+    async def story(pool):
+        pool.patch.setattr(applying, "FILLING_ENTRIES_KEPT", 1)
+        pool.patch.setattr(table_loader, "WRITER_ITEMS", 100)
+        await pool.begin()
+        await pool.part_done()
+        identifier = pool.tables["Copy"].identifier
+        replicas = [
+            (pod, hosted)
+            for pod in pool.cluster.pods
+            for hosted in pod.node.host.partitions.values()
+            if hosted.state.descriptor.table_identifier == identifier
+        ]
+        leader = next(hosted for _, hosted in replicas if hosted.raft.leads)
+        follower, away = next(each for each in replicas if each[1] is not leader)
+        if is_one_away:
+            await follower.kill()
+        last = away.log.last_index()
+
+        await pool.check_copy()
+        assert (leader.log.first_index() <= last + 1) is is_one_away
+
+    in_a_pool(story)(monkeypatch)
 
 
 @in_a_pool
