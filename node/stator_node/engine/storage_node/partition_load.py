@@ -34,13 +34,15 @@ logger = logging.getLogger(__name__)
 
 WINDOW_SECONDS = 10.0
 SAMPLES_MAX = 400
-SLICE_ENTRIES = 500
+SLICE_ENTRIES = 100  # Requests wait for a slice.
+SLICE_REST_SECONDS = 0.002
 ROUND_SECONDS = 5.0
 SAMPLE_ROUND_SECONDS = 1.0
 FIRST_SAMPLES_SECONDS = (0.01, 0.04, 0.15, 0.3, 0.5)  # a pod that starts soon says what it holds
 SAMPLE_RESTS = 20  # times as long as a sample took
 SAMPLE_REST_SECONDS_MIN = 0.25  # but for the first: many busy partitions cost no more than a few
 WALK_RESTS = 2  # times as long as a walk took, before the next one of the partition
+FILLING_WALK_RESTS = 100  # the same while a restore or import outdates each walk at once
 UNREADABLE_SECONDS = 60.0
 FREE_BYTES_UNKNOWN = 1 << 40
 
@@ -63,6 +65,7 @@ class Load:
     walk: Walk | None = None
     walked_index: int = 0
     walk_at: float = 0.0  # not before this, monotonic
+    was_being_filled: bool = False  # at the last walk
 
 
 class PartitionLoads:
@@ -133,7 +136,7 @@ class PartitionLoads:
         """Measure sizes, forever. A long walk keeps no partition from being sampled."""
         sampling = itertools.chain(FIRST_SAMPLES_SECONDS, itertools.repeat(SAMPLE_ROUND_SECONDS))
         await asyncio.gather(
-            self._rounds(partitions, sampling, self._sample),
+            self._rounds(partitions, sampling, self._sample_unless_filled),
             self._rounds(partitions, itertools.repeat(ROUND_SECONDS), self._walk),
         )
 
@@ -154,6 +157,11 @@ class PartitionLoads:
             for partition_id in self._loads.keys() - partitions.keys():
                 del self._loads[partition_id]
 
+    async def _sample_unless_filled(self, hosted: HostedPartition, load: Load) -> None:
+        assert hosted.state is not None
+        if load.sample is None or not hosted.state.table.is_being_filled:
+            await self._sample(hosted, load)
+
     async def _sample(self, hosted: HostedPartition, load: Load) -> None:
         """Update the estimates, where anything was applied since."""
         state, began = hosted.state, self._clock.monotonic()
@@ -161,17 +169,20 @@ class PartitionLoads:
         if load.sampled == (state, hosted.log.applied):
             return
         is_routine = load.sampled is not None and load.sampled[0].descriptor == state.descriptor
-        load.sampled = state, hosted.log.applied
-        counted = CountedRange(*state.owned_ranges()[0])
-        if counted != load.counted:  # Split, or merged.
-            load.counted, load.walk = counted, None
-        load.sample = counted.sample(self._store)
-        load.figures = carried_on(load.walk, load.sample)
+        applied, counted = hosted.log.applied, CountedRange(*state.owned_ranges()[0])
         local = () if state.is_of_index else state.table.local_indexes
         shared = replace(counted, family="indexes", shares=len(local) + 1)
+        ranges = counted, *(replace(shared, local=index) for index in local)
+        try:
+            sample, *others = [await each.sample_in_turns(self._store) for each in ranges]
+        finally:
+            load.sampled = state, applied  # What cannot be read is tried after the next change.
+        if counted != load.counted:  # Split, or merged.
+            load.counted, load.walk = counted, None
+        load.sample, load.figures = sample, carried_on(load.walk, sample)
         load.local = {
-            index.name: list(carried_on(None, replace(shared, local=index).sample(self._store)))
-            for index in local
+            index.name: list(carried_on(None, its))
+            for index, its in zip(local, others, strict=True)
         }
         rest = SAMPLE_RESTS * (self._clock.monotonic() - began)
         await asyncio.sleep(max(rest, SAMPLE_REST_SECONDS_MIN) if is_routine else rest)
@@ -183,10 +194,16 @@ class PartitionLoads:
         """
         await self._sample(hosted, load)
         counted, sample, began = load.counted, load.sample, self._clock.monotonic()
-        if counted is None or sample is None or began < load.walk_at:
+        if counted is None or sample is None:
             return
         assert load.sampled is not None
-        _, applied = load.sampled  # Writes since the sample skew the estimates until the next walk.
+        # Writes since the sample skew the estimates until the next walk.
+        state, applied = load.sampled
+        if load.was_being_filled and not state.table.is_being_filled:
+            load.walk, load.walk_at, load.figures = None, 0.0, carried_on(None, sample)
+        load.was_being_filled = state.table.is_being_filled
+        if began < load.walk_at:
+            return
         if not is_walk_due(load.walk, sample, applied - load.walked_index, began):
             return
         figures, size = RangeSize(), 0
@@ -196,9 +213,10 @@ class PartitionLoads:
             figures = figures.plus(counted.figures(found))
             size += sum(len(key) + len(value) for key, value in found)
             marks.append((size, int.from_bytes(found[-1][0][4:12], "big")))
-            await asyncio.sleep(0.01)
+            await asyncio.sleep(SLICE_REST_SECONDS)
         ended = self._clock.monotonic()
-        load.walk_at = ended + WALK_RESTS * (ended - began)
+        rests = FILLING_WALK_RESTS if load.was_being_filled else WALK_RESTS
+        load.walk_at = ended + rests * (ended - began)
         if counted != load.counted:
             return
         load.walk, load.walked_index = Walk(figures, sample.estimate, ended), applied

@@ -11,6 +11,7 @@ counts are never below what the sample has seen.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -21,7 +22,7 @@ from stator_core.model.keys.key_format import PREFIX_BYTES
 from stator_core.model.tables.table import Index
 from stator_node.interfaces import Family, ItemStore
 
-SAMPLE_ENTRIES = 1_000  # a millisecond or two
+SAMPLE_ENTRIES = 1_000  # some milliseconds
 SAMPLE_BYTES = 8 << 20
 SAMPLE_SLICE_ENTRIES = 50
 SAMPLE_HASHES_MIN = 20  # fewer partition keys say nothing of the others
@@ -91,14 +92,28 @@ class CountedRange:
 
     def sample(self, store: ItemStore) -> Sample:
         """Read the beginning. Raises StorageFailed."""
+        return next(each for each in self._sampling(store) if each is not None)
+
+    async def sample_in_turns(self, store: ItemStore) -> Sample:
+        """The same, and requests are served between its slices."""
+        sampling = self._sampling(store)
+        while (sample := next(sampling)) is None:  # noqa: ASYNC110
+            await asyncio.sleep(0)
+        return sample
+
+    def _sampling(self, store: ItemStore) -> Iterator[Sample | None]:
+        """None after each whole slice, and then the sample."""
         found: Entries = []
         size = 0
         for more in self.slices(store, SAMPLE_SLICE_ENTRIES):
             if len(found) >= SAMPLE_ENTRIES * self.shares or size >= SAMPLE_BYTES:
-                return Sample(self.figures(found), False, self._estimate(found))
+                yield Sample(self.figures(found), False, self._estimate(found))
+                return
             found += more
             size += sum(len(stored) for _, stored in more)
-        return Sample(self.figures(found), True)
+            if len(more) == SAMPLE_SLICE_ENTRIES:
+                yield None
+        yield Sample(self.figures(found), True)
 
     def _estimate(self, found: Entries) -> RangeSize | None:
         if len({key[:PREFIX_BYTES] for key, _ in found}) < SAMPLE_HASHES_MIN:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -12,11 +13,13 @@ import pytest
 from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.table import Fill
 from stator_node.engine.storage_node.partition_load import (
     FREE_BYTES_UNKNOWN,
     ROUND_SECONDS,
     SAMPLES_MAX,
     SLICE_ENTRIES,
+    SLICE_REST_SECONDS,
     WALK_RESTS,
     WINDOW_SECONDS,
     PartitionLoads,
@@ -169,7 +172,7 @@ def test_a_walk_that_takes_long_is_seldom(measured: Measured) -> None:
 
     async def slow() -> None:
         walk = asyncio.ensure_future(measured.loads.run({1: measured.held}))
-        await asyncio.sleep(ROUND_SECONDS + 0.005)  # Behind its first slice.
+        await asyncio.sleep(ROUND_SECONDS + SLICE_REST_SECONDS / 2)  # Behind its first slice.
         measured.clock.advance(took)
         await asyncio.sleep(1)
         walk.cancel()
@@ -183,6 +186,30 @@ def test_a_walk_that_takes_long_is_seldom(measured: Measured) -> None:
     measured.measure(measured.held)
     assert (measured.report["item_count"], measured.report["size_bytes"]) == (2, 100)
     measured.clock.advance(1)
+    measured.measure(measured.held)
+    assert measured.report["size_bytes"] == 200
+
+
+def test_a_table_that_is_filled_is_walked_seldom_and_then_at_once(measured):
+    served = measured.held.state
+    measured.held.state = replace(served, table=served.table.changed(fill=Fill(None)))
+
+    async def slow():
+        walk = asyncio.ensure_future(measured.loads.run({1: measured.held}))
+        await asyncio.sleep(ROUND_SECONDS + SLICE_REST_SECONDS / 2)
+        measured.clock.advance(1)
+        await asyncio.sleep(1)
+        walk.cancel()
+
+    measured.put(1, 100)
+    run(slow())
+    measured.put(2, 100)
+    measured.held.log.applied += 1
+    measured.clock.advance(2 * WALK_RESTS)
+    measured.measure(measured.held)
+    assert measured.report["size_bytes"] == 100
+
+    measured.held.state = served
     measured.measure(measured.held)
     assert measured.report["size_bytes"] == 200
 
