@@ -2,8 +2,8 @@
 
     PYTHONPATH=tests:tests/kubernetes python benchmarks/archive_requests.py [--seconds S] [--quick]
 
-What is rarer than a turn is long, such as a compaction, is in the formula's figure beside the
-count. Prints as it goes and, unless --quick, writes docs/performance.md.
+A turn of 15 minutes has one compaction, as a day has one in each. What is rarer is in the
+formula's figure beside the count. Unless --quick, it writes docs/performance.md.
 """
 
 from __future__ import annotations
@@ -26,13 +26,14 @@ from partitions import by_partition, check_count, split_evenly
 from performance_page import Section, table
 from servers import SIGNER, Server
 from stator_core.features.backups.archive.schedule import (
+    COMPACTION_SECONDS,
     DAY_SECONDS,
     ArchivedLoad,
     requests_per_day,
 )
 from workloads import create_table, item
 
-LOOK_SECONDS = 0.1
+LOOK_SECONDS = 0.3
 CALM_SECONDS = 5.0
 IDLE = "idle-table"
 COLUMNS = ("load", "requests", "a day", "a day by formula", "latest restorable time, at most")
@@ -41,7 +42,7 @@ COLUMNS = ("load", "requests", "a day", "a day by formula", "latest restorable t
 def main() -> None:
     parser = argparse.ArgumentParser(description="Requests to the object store")
     parser.add_argument("--partitions", type=int, default=100)
-    parser.add_argument("--seconds", type=int, default=16, help="of each load")
+    parser.add_argument("--seconds", type=int, default=round(COMPACTION_SECONDS), help="of a load")
     parser.add_argument("--quick", action="store_true", help="printed only")
     options = parser.parse_args()
     count, seconds = options.partitions, options.seconds
@@ -60,13 +61,14 @@ def main() -> None:
             switch_on(server, name)
             catch_up(server, name)
         time.sleep(CALM_SECONDS)
-        loads = {"one write every 2 s": 1, "one to each partition every 2 s": count}
-        rows = [(name, *turn(server, seen, count, each, seconds)) for name, each in loads.items()]
+        rows = [("one write every 2 s", *turn(server, seen, count, 1, seconds))]
+        time.sleep(seconds)  # Its last changes are compacted.
+        rows.append(("none", *turn(server, seen, count, 0, seconds)))
         check_count(Zones(server), count)
     lines = [
         f"Three nodes, a table of {count} partitions and an idle one, both with recovery. Counted",
         f"for {seconds} s each in front of SeaweedFS. The [formula](backups/cost.md) adds what is",
-        "rarer than that: compactions, bases and removal.",
+        "rarer than that: bases and removal.",
         *table(COLUMNS, rows),
     ]
     print("\n".join(lines))

@@ -34,7 +34,7 @@ from workloads import ITEMS, PAYLOAD_BYTES, batches, changing_puts, create_table
 CLIENTS = 64
 LAG_TURNS = 5  # in one piece, so that an archive that falls behind shows
 LOOK_SECONDS = 0.1
-BESIDE_RATE = 300
+BESIDE_RATE = 100  # On three zones, 300 take two slow cores.
 OTHER_BYTES = 116  # of an item beside its payload
 WRITTEN_AT_ONCE = 50_000
 WAIT_SECONDS_MAX = 900.0
@@ -50,17 +50,14 @@ def main() -> None:
     parser.add_argument("--items", type=int, default=500_000, help="of the table that is moved")
     parser.add_argument("--item-bytes", type=int, default=1000, help="as DynamoDB JSON, about")
     parser.add_argument("--quick", action="store_true", help="small and short, printed only")
-    parser.add_argument("--moves-only", action="store_true", help="no cost of recovery, nor p99")
+    parser.add_argument("--moves-only", action="store_true", help="not the cost of recovery")
     parser.add_argument("--program", action="append", help="another `stator`; each is measured")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     seconds, items = (1.0, options.items // 50) if options.quick else (4.0, options.items)
     parts: list[Callable[[Server], list[str]]] = [
         lambda server: cost_and_lag(server, seconds),
-        lambda server: (
-            moving(server, items, options.item_bytes, options.zones)
-            + ([] if options.moves_only else beside_a_restore(server, seconds))
-        ),
+        lambda server: moving(server, items, options.item_bytes, options.zones),
     ]
     section = Section(
         f"Backups in {'one process' if options.zones == 1 else 'three zones'}",
@@ -189,41 +186,17 @@ def moving(server: Server, count: int, item_bytes: int, zones: int) -> list[str]
     ]
 
 
-def beside_a_restore(server: Server, seconds: float) -> list[str]:
-    """Turns with and without alternate, since the machine's speed may change."""
-    other = Rewriting(server, "other")
-    turns: dict[bool, list[int]] = {False: [], True: []}
-    rates = []
-    for number in range(ROUNDS):
-        turns[False] += other.at_rate(seconds)
-        names = {"SourceTableName": "source", "TargetTableName": f"beside{number}"}
-        asked = {**names, "UseLatestRestorableTime": True, "ClientToken": f"beside{number}"}
-        call(server, "StatorRestore", **asked)
-        turns[True] += other.at_rate(seconds)
-        shown = call(server, "StatorRestore", **asked)["Restore"]
-        rates.append(
-            shown["Bytes"] / 1e6 / (shown.get("EndTime", time.time()) - shown["StartTime"])
-        )
-        with contextlib.suppress(RuntimeError):  # It has ended.
-            call(server, "StatorCancelRestore", TableName=f"beside{number}")
-        until(lambda: call(server, "StatorDescribeArchive"), "Jobs", [])
-    alone, beside = (statistics.quantiles(each, n=100) for each in turns.values())
-    return [
-        *head(f"{BESIDE_RATE} PutItem a second to another table", "", "p50 ms", "p99 ms"),
-        f"| alone | {alone[49] / 1e6:.2f} | {alone[98] / 1e6:.2f} |",
-        f"| beside a restore | {beside[49] / 1e6:.2f} | {beside[98] / 1e6:.2f} |",
-        "",
-        f"That is {beside[98] / alone[98]:.2f} times the p99 (aim: at most 1.5). The restore moves",
-        f"{statistics.median(rates):.1f} MB a second meanwhile.",
-    ]
+def pids(server: Server, zones: int) -> list[int]:
+    """Of the first process, and then of each storage node."""
+    assert server.process is not None and server.folder is not None
+    nodes = [f"zone-{each + 1}" for each in range(zones)] if zones > 1 else []
+    return [server.process.pid, *(storage_pid(server.folder / "data", each) for each in nodes)]
 
 
 def processor_seconds(server: Server, zones: int) -> list[float]:
-    """So far, of the first process and then of each storage node."""
-    assert server.process is not None and server.folder is not None
-    nodes = [f"zone-{each + 1}" for each in range(zones)] if zones > 1 else []
-    pids = [server.process.pid, *(storage_pid(server.folder / "data", each) for each in nodes)]
-    stats = (Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split() for pid in pids)
+    """So far, of each of `pids`."""
+    texts = (Path(f"/proc/{pid}/stat").read_text() for pid in pids(server, zones))
+    stats = (each.rpartition(")")[2].split() for each in texts)
     return [(int(each[11]) + int(each[12])) / os.sysconf("SC_CLK_TCK") for each in stats]
 
 
