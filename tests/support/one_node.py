@@ -23,6 +23,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.features.backups.archive.wiring import local_archive_manager
 from stator_node.features.backups.jobs.item_sinks import LocalSink
+from stator_node.features.backups.jobs.pace import Pace
 from stator_node.features.backups.jobs.service import BackupService
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
@@ -67,7 +68,8 @@ class Node:
         sink = LocalSink(self.replica, lambda: self.free_bytes)
         parts = self.store, self.catalog, self.life, sink, self.archive_manager
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
-        self.backups = BackupService(*parts, self.object_store, self.clock, scan)
+        pace = Pace(self.replica.meters.consumed)
+        self.backups = BackupService(*parts, self.object_store, self.clock, scan, pace=pace)
         self.backing_up = loop.create_task(self.backups.run())
         self.router = Router(
             self.catalog,

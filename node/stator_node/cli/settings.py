@@ -53,6 +53,7 @@ class ArchiveSettings:
     target: str | None = None
     time: float | None = None
     dry_run: bool = False
+    full_speed: bool = False
     every: float | None = None
     all: bool = False
     owner: str | None = None

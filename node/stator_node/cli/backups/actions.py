@@ -124,6 +124,7 @@ class ArchiveCommand:
             RestoreDateTime=given.time,
             UseLatestRestorableTime=(given.backup is None and given.time is None) or None,
             DryRun=given.dry_run,
+            FullSpeed=given.full_speed or None,
         )
         source = f"{ended['SourceTableName']} as of {time_text(ended['RestoreDateTime'])}"
         if given.dry_run:

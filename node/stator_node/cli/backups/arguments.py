@@ -30,6 +30,9 @@ def add_archive(parser: argparse.ArgumentParser) -> None:
     restore.add_argument("--table-id", metavar="ID", help="which one, of several with that name")
     restore.add_argument("--time", type=_time, help="such as 2026-03-01T12:00:00Z (the latest)")
     restore.add_argument("--dry-run", action="store_true", help="only say what it would make")
+    restore.add_argument(
+        "--full-speed", action="store_true", help="do not give way to other tables' clients"
+    )
     cancel = actions.add_parser("cancel", help="end a job, and delete its unfinished table")
     cancel.add_argument(
         "target", metavar="JOB", help="an ARN, table or owner, as `status` shows it"
@@ -51,6 +54,8 @@ def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Arc
     made = ArchiveSettings(**{k: v for k, v in vars(parsed).items() if k != "command"})
     if made.backup is not None and (made.time is not None or made.table_id is not None):
         parser.error("--time and --table-id go with --table: a backup has one table and one time")
+    if made.all and made.full_speed:
+        parser.error("--full-speed does not go with --all: it is for one table")
     if made.all and (made.target is not None or made.table_id is not None):
         parser.error("NEW_TABLE and --table-id do not go with --all: every table keeps its name")
     if made.action == "restore" and not made.all:

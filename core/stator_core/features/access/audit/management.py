@@ -33,7 +33,9 @@ TargetTableName TimeRangeLowerBound TimeRangeUpperBound TimeToLiveSpecification
 UseLatestRestorableTime WarmThroughput
 """
 _OF_KMS: Final = "KeyId "
-_OF_STATOR: Final = "AcceptLoss Action Cancel DryRun Minutes Owner SourceTableId WindowSeconds"
+_OF_STATOR: Final = """
+AcceptLoss Action Cancel DryRun FullSpeed Minutes Owner SourceTableId WindowSeconds
+"""
 _OF_ACCESS: Final = """
 AccessKeyId ActionNames AssumeRolePolicyDocument ClientID ClientIDList Description DurationSeconds
 EntityFilter GroupName MaxItems MaxSessionDuration NewGroupName NewPath NewUserName OnlyAttached

@@ -20,7 +20,7 @@ LOOK_SECONDS = 0.25
 
 
 class Pace:
-    """`consumed` gives the units that clients have consumed in this process so far."""
+    """`consumed` gives the units that clients have consumed in this process; else none."""
 
     def __init__(self, consumed: Callable[[], float] = float) -> None:
         self._consumed = consumed

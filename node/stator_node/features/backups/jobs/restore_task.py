@@ -1,6 +1,6 @@
 """The task of a restore or rehearsal: copies a share of a moment from the archive to the new table.
 
-facts      table, moment, share: [its number, of how many]
+facts      table, moment, share: [its number, of how many], is_at_full_speed
 progress   items, size, is_done, position: the source's stored key to go on from, in hexadecimal
 """
 
@@ -15,11 +15,13 @@ from stator_core.features.backups.bulk import SizedItem
 from stator_core.model.tables.table import from_json
 from stator_node.features.backups.jobs import tasks
 from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.pace import Pace
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 
 
 async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
+    pace = Pace() if task.facts["is_at_full_speed"] else context.pace
     items, size = progress["items"], progress["size"]
     told, batch_size, began_at = size, 0, None
     batch: list[SizedItem] = []
@@ -30,13 +32,13 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
         async for some in found:
             batch += some
             items, batch_size = items + len(some), batch_size + sum([len(e[1]) for e in some])
-            if context.pace.is_full(len(batch), batch_size):
+            if pace.is_full(len(batch), batch_size):
                 await retried(partial(context.sink.write, table, batch))
                 size, batch, batch_size = size + batch_size, [], 0
                 if size - told >= tasks.STEP_BYTES:
                     position, told = some[-1][0] + b"\x00", size
                     yield Step(progress_of(items, size, False, position.hex()))
-                began_at = await context.pace.rest(began_at)
+                began_at = await pace.rest(began_at)
         if batch:
             await retried(partial(context.sink.write, table, batch))
     yield Step(progress_of(items, size + batch_size, True))

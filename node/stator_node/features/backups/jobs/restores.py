@@ -71,11 +71,11 @@ class Restores:
         return definition
 
     def start(
-        self, source: Source, body: Members, caller: Caller, token: str, shown_seconds: float = 0.0
+        self, source: Source, body: Members, caller: Caller, token: str, more: Members
     ) -> tuple[Job, Table]:
-        """Raises DynamoDBError, StorageFailed."""
+        """With `more` facts. Raises DynamoDBError, StorageFailed."""
         facts = self._facts(source, body, self.check(source, body, caller), caller)
-        job = self._context.jobs.start(KIND, token, facts | {"shown_seconds": shown_seconds})
+        job = self._context.jobs.start(KIND, token, facts | more)
         return job, self._begin(job)
 
     def start_with_settings(self, source: Source, caller: Caller, name: str, more: Members) -> None:
@@ -160,7 +160,8 @@ class Restores:
         return self._answer(source, body, caller)
 
     def _answer(self, source: Source, body: Members, caller: Caller) -> Members:
-        _, table = self.start(source, body, caller, str(uuid.uuid4()), SHOWN_SECONDS)
+        more = {"shown_seconds": SHOWN_SECONDS}
+        _, table = self.start(source, body, caller, str(uuid.uuid4()), more)
         return {"TableDescription": description(table)}
 
     def _retain(self, source: Source, name: str) -> str | None:
@@ -241,6 +242,7 @@ class Restores:
         shares = job.facts["shares"]
         of = share, len(shares)
         facts = {"work": KIND, "table": to_json(table), "moment": job.facts["moment"], "share": of}
+        facts["is_at_full_speed"] = job.facts.get("is_at_full_speed", False)
         remote = reader if job.facts.get("remote_arn") else None
         task = Task(share, facts, table.identifier, segment_bounds(*of)[0], remote)
 

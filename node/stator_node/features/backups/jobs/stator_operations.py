@@ -25,7 +25,8 @@ from stator_node.interfaces import Caller
 
 SHAPE = Structure(
     "StatorInput",
-    {"TableName": STRING, "ClientToken": STRING, "SourceTableId": STRING, "DryRun": BOOLEAN},
+    dict.fromkeys(("TableName", "ClientToken", "SourceTableId"), STRING)
+    | dict.fromkeys(("DryRun", "FullSpeed"), BOOLEAN),
 )
 TOKEN_CHARACTERS_MAX = 255
 ENDED_SHOWN_MAX = 100
@@ -137,7 +138,9 @@ class StatorOperations:
                 feasible = {"Status": "FEASIBLE", "TableDefinition": definition}
                 return {"Restore": plan_of(source, body) | feasible}
             # A repeat of this request may have come while the store was read.
-            job = jobs.get(KIND, token) or self._restores.start(source, body, caller, token)[0]
+            if (job := jobs.get(KIND, token)) is None:
+                more = {"is_at_full_speed": bool(body.get("FullSpeed"))}
+                job, _ = self._restores.start(source, body, caller, token, more)
         shown = progress(job)
         begun = shown | {"BackupArn": shown.get("SourceBackupArn")}
         named = "TargetTableName", "BackupArn", "SourceTableName", "RestoreDateTime"

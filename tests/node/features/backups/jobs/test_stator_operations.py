@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
+from stator_node.features.backups.jobs.item_sinks import LocalSink
 from support.archived_table import away
-from support.one_node import item
-from support.restoring import LATEST, with_music
+from support.one_node import item, table_body
+from support.restoring import ITEMS, LATEST, in_small_steps, with_music
 
 
 @with_music
@@ -39,6 +42,35 @@ async def test_a_dry_run_judges_and_makes_nothing(music):
     )
     assert "already exists" in await music.refusal("StatorRestore", TargetTableName="Music", **dry)
     assert "Give either" in await music.refusal("StatorRestore", BackupArn=music.arn, **dry)
+
+
+@with_music
+async def test_a_restore_gives_way_to_clients_unless_it_is_at_full_speed(music):
+    write, now, took = LocalSink.write, asyncio.get_running_loop().time, {}
+
+    async def slowly(*arguments):
+        await asyncio.sleep(0.04)
+        await write(*arguments)
+
+    async def serve():
+        while True:
+            await music.call("PutItem", TableName="Other", Item=item())
+            await asyncio.sleep(0.01)
+
+    await music.call("CreateTable", **table_body("Other"))
+    await music.until(lambda: music.tables["Other"].status == "ACTIVE")
+    serving = asyncio.create_task(serve())
+    with pytest.MonkeyPatch.context() as patch:
+        in_small_steps(patch)
+        patch.setattr(LocalSink, "write", slowly)
+        for name, more in {"Paced": {}, "Fast": {"FullSpeed": True}}.items():
+            began = now()
+            await music.restore(name, **LATEST, **more)
+            await music.check_copy(name)
+            took[name] = now() - began
+    serving.cancel()
+
+    assert took["Paced"] - took["Fast"] > 3 * 0.04 * len(ITEMS)
 
 
 @with_music
