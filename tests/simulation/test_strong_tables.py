@@ -11,7 +11,7 @@ from simulation import strong_scenarios as plots
 from simulation.world import SimulationFailed
 from stator_core.features.global_tables.strong.member import Member
 from stator_core.features.global_tables.strong.ordering import Ordering
-from stator_node.features.global_tables.node_requests import HostedSource
+from stator_node.engine.feeds.sources import HostedSource
 from stator_node.features.global_tables.strong.items import StrongItems
 from stator_node.pending import as_pending
 

@@ -18,7 +18,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any
@@ -36,6 +36,7 @@ from stator_core.model.feeds.stream import Stream
 from stator_core.model.feeds.stream_shards import Shard, Shards
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.change_format import ChangeDamaged
+from stator_core.model.keys.key_format import IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
@@ -93,8 +94,30 @@ class LocalStreams:
         self._store = commit.store
         self._clock = clock
         self.feeds = {feed.table.identifier: feed for feed in read_feeds(self._store)}
-        self.on_described: Callable[[int], None] | None = None
+        self._watchers: list[Callable[[int], None]] = []
         catalog.feeds = self
+
+    @contextmanager
+    def watched(self, wake: Callable[[int], None]) -> Iterator[None]:
+        """`wake` gets the identifier of each feed: now, and when it is written or described."""
+        self._watchers.append(wake)
+        self._commit.on_written = self._written
+        try:
+            for identifier in list(self.feeds):
+                wake(identifier)
+            yield
+        finally:
+            self._watchers.remove(wake)
+            if not self._watchers:
+                self._commit.on_written = None
+
+    def _written(self, group: Group) -> None:
+        for prefix in {key[:IDENTIFIER_BYTES] for key in group.values}:
+            self._wake(identifier_of(prefix))
+
+    def _wake(self, identifier: int) -> None:
+        for wake in self._watchers if identifier in self.feeds else ():
+            wake(identifier)
 
     # What follows from a descriptor: `catalog.Feeds`.
 
@@ -126,8 +149,7 @@ class LocalStreams:
 
         def stored() -> None:
             self._keep(after)
-            if self.on_described is not None:
-                self.on_described(descriptor.identifier)
+            self._wake(descriptor.identifier)
 
         return self._stored(after), stored
 

@@ -14,19 +14,13 @@ from functools import partial
 
 import orjson
 
-from stator_core.engine.partitions.changes import follow_body
-from stator_core.engine.partitions.state import FeedConsumer, PartitionState
 from stator_core.exposition import Family
 from stator_core.features.global_tables import batches
-from stator_core.model.formats.entry_format import EntryKind
-from stator_core.model.tables.table import Table
-from stator_core.raft.refusals import Refusal
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.commit.group_commit import Commit
 from stator_node.engine.commit.open_records import ItemsLocked
-from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.operations.fence import Fence
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
@@ -50,7 +44,7 @@ from stator_node.features.global_tables.replication.remote import (
 from stator_node.features.global_tables.replication.senders import Senders
 from stator_node.features.global_tables.strong.hosted_members import HostedMembers
 from stator_node.features.global_tables.strong.items import StrongItems
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending
 
 
 def replicate(node: Node, carrier: Carrier) -> ReplicationRequests:
@@ -138,50 +132,3 @@ def _check_older_locks(replica: Replica, stamps: dict[bytes, int]) -> None:
     locks = filter(None, map(replica.write_view().lock, stamps))
     if older := [each for each in locks if each.prepared_at <= stamps[each.item_key]]:
         raise ItemsLocked(older)
-
-
-class HostedSource:
-    """The `sender.Source` of a replicated partition. Its cursors are in the log."""
-
-    def __init__(self, host: PartitionHost, hosted: HostedPartition) -> None:
-        self.partition_id = hosted.partition_id
-        self.commit: Commit = hosted.commit
-        self._host = host
-        self._hosted = hosted
-        self._term = hosted.raft.term
-
-    def is_led(self) -> bool:
-        state = self._hosted.state
-        has_table = state is not None and not state.is_of_deleted
-        return has_table and self._host.still_leads(self._hosted, self._term)
-
-    def table(self) -> Table:
-        return self._state().table
-
-    def held(self) -> tuple[int, int]:
-        held = self._state().descriptor.range
-        return held.start, held.end
-
-    async def confirm(self) -> None:
-        self._state()
-        if (waiting := self._hosted.confirm_lead()) is not None:
-            await wait(waiting)
-        if self._state().frozen_for is not None:
-            raise NotLeading
-
-    def follower(self, name: str) -> FeedConsumer | None:
-        return self._state().follower(name)
-
-    def note(self, follower: FeedConsumer) -> None:
-        try:
-            self._hosted.propose_change(EntryKind.FOLLOW, follow_body(follower))
-        except Refusal:
-            raise NotLeading from None
-
-    def repair(self) -> None:
-        self._host.rebuild(self._hosted)
-
-    def _state(self) -> PartitionState:
-        if self._hosted.state is None or not self.is_led():
-            raise NotLeading
-        return self._hosted.state

@@ -6,16 +6,15 @@ from collections.abc import Iterable
 
 import orjson
 
-from stator_core.engine.partitions.state import FeedConsumer
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.global_tables.batches import Head, Write
-from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables.table import Table
-from stator_node.engine.commit.group_commit import Commit, Group, GroupCommit
+from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.replica import Replica
-from stator_node.engine.local.streams import Feed, LocalStreams
+from stator_node.engine.local.feed_source import LocalSource
+from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.global_tables.replication import tombstone_sweep
 from stator_node.features.global_tables.replication.applying import BatchApplier
@@ -63,13 +62,10 @@ class LocalReplication:
     async def run(self) -> None:
         """Until cancelled."""
         streams = self._streams
-        self._commit.on_written, streams.on_described = self._written, self._wake
         try:
-            for identifier in streams.feeds:
-                self._wake(identifier)
-            await tombstone_sweep.run(lambda: map(self._source, streams.feeds))
+            with streams.watched(self._wake):
+                await tombstone_sweep.run(lambda: map(self._source, streams.feeds))
         finally:
-            self._commit.on_written = streams.on_described = None
             self._senders.tasks.cancel()
             self._members.tasks.cancel()
 
@@ -94,45 +90,10 @@ class LocalReplication:
     async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
         return list(orjson.loads(await wait(self._taking.take(self._replica, table, head, writes))))
 
-    def _written(self, group: Group) -> None:
-        for table in {key[:IDENTIFIER_BYTES] for key in group.values}:
-            self._wake(identifier_of(table))
-
     def _wake(self, identifier: int) -> None:
-        if identifier in self._streams.feeds:
-            source = self._source(identifier)
-            self._senders.wake(source)
-            self._members.wake(source)
+        source = self._source(identifier)
+        self._senders.wake(source)
+        self._members.wake(source)
 
     def _source(self, identifier: int) -> LocalSource:
         return LocalSource(self._streams, self._commit, identifier)
-
-
-class LocalSource:
-    def __init__(self, streams: LocalStreams, commit: Commit, identifier: int) -> None:
-        self.partition_id = identifier
-        self.commit = commit
-        self._streams = streams
-
-    def table(self) -> Table:
-        return self._feed().table
-
-    def held(self) -> tuple[int, int]:
-        return 0, HASH_SPACE
-
-    async def confirm(self) -> None:
-        """There is no other leader."""
-
-    def follower(self, name: str) -> FeedConsumer | None:
-        return next((each for each in self._feed().followers if each.name == name), None)
-
-    def note(self, follower: FeedConsumer) -> None:
-        self._streams.note_consumer(self.partition_id, follower)
-
-    def repair(self) -> None:
-        """There is no other copy here."""
-
-    def _feed(self) -> Feed:
-        if self.partition_id not in self._streams.feeds:
-            raise NotLeading
-        return self._streams.feeds[self.partition_id]

@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from dataclasses import replace
-from typing import Protocol
 
 import orjson
 
@@ -23,9 +22,8 @@ from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.samples import Point, value
 from stator_core.model.tables.replication import Peer
-from stator_core.model.tables.table import Table
-from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.sources import Source, until_durable
 from stator_node.features.global_tables.replication import reading
 from stator_node.features.global_tables.replication.progress import Carrier, Progress
 from stator_node.features.global_tables.replication.receiver import packed
@@ -40,29 +38,6 @@ IDLE_SECONDS = 60.0
 RETRY_SECONDS_MIN = 0.05
 RETRY_SECONDS_MAX = 1.0
 COUNTED_BATCHES_MAX = 20  # each second
-
-
-class Source(Protocol):
-    """A partition under one leadership. The methods raise NotLeading once that is over."""
-
-    partition_id: int
-    commit: Commit
-
-    def table(self) -> Table: ...
-
-    def held(self) -> tuple[int, int]:
-        """Its hashes [start, end)."""
-
-    async def confirm(self) -> None:
-        """Wait until it is sure that no later leader had written when this was called."""
-
-    def follower(self, name: str) -> FeedConsumer | None: ...
-
-    def note(self, follower: FeedConsumer) -> None:
-        """Store how far it has come, soon."""
-
-    def repair(self) -> None:
-        """It is damaged."""
 
 
 class Sender:
@@ -128,7 +103,7 @@ class Sender:
             self._problem = None
             await asyncio.sleep(NOTE_SECONDS)
             return
-        await self._until_durable()
+        await until_durable(source.commit)
         if found.writes:
             await self._send(found.writes)
             self.latency = self._lag_seconds()
@@ -158,7 +133,7 @@ class Sender:
             self._has_drained = True
         end = place_key(source.table().identifier, source.held()[1])
         writes, following = reading.held_from(source.commit.store, start, end)
-        await self._until_durable()
+        await until_durable(source.commit)
         if writes and (desired := await self._send(writes, is_offer=True)):
             await self._send(desired)
         self._reached = replace(self._reached, filled=following.hex() if following else None)
@@ -169,14 +144,6 @@ class Sender:
             if self.source.table().is_served or not self.source.commit.open.locks:
                 return
             await asyncio.sleep(RETRY_SECONDS_MIN)
-
-    async def _until_durable(self) -> None:
-        """One process shows writes in its store while their sync is under way."""
-        commit = self.source.commit
-        if commit.reads_failed:
-            raise InternalServerError(STORAGE_FAILED)
-        if commit.syncing is not None:
-            await wait(commit.answer_after(commit.syncing, b""))
 
     async def _send(self, writes: list[Write], *, is_offer: bool = False) -> list[Write]:
         """Returns those that have won there, or would."""

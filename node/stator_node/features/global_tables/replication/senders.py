@@ -7,8 +7,9 @@ from collections.abc import Iterator
 
 from stator_core.exposition import Family
 from stator_core.model.samples import Sample, series
+from stator_node.engine.feeds.sources import Source
 from stator_node.features.global_tables.replication.progress import Carrier, Progress
-from stator_node.features.global_tables.replication.sender import Sender, Source
+from stator_node.features.global_tables.replication.sender import Sender
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending, Tasks
 

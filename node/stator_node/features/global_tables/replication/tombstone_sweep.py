@@ -18,7 +18,7 @@ from stator_core.model.formats.transaction_format import (
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
-from stator_node.features.global_tables.replication.sender import Source
+from stator_node.engine.feeds.sources import Source
 from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)

@@ -16,10 +16,10 @@ from stator_core.features.global_tables.strong import messages
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.transaction_format import LOCK, TOMBSTONE
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.sources import Source
 from stator_node.features.global_tables.replication.progress import Carrier
 from stator_node.features.global_tables.replication.receiver import Deliver
 from stator_node.features.global_tables.replication.region_log_client import QUESTION, Question
-from stator_node.features.global_tables.replication.sender import Source
 from stator_node.features.global_tables.strong.hosted_member import HostedMember, hosts_member
 from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
 from stator_node.pending import Tasks, wait

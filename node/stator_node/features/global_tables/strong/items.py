@@ -23,8 +23,8 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.engine.feeds.sources import Source
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
-from stator_node.features.global_tables.replication.sender import Source
 from stator_node.features.global_tables.strong.hosted_member import REQUEST_SECONDS
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending, Tasks

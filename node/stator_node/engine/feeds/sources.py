@@ -1,0 +1,107 @@
+"""What a feed consumer needs of its partition: its table, its cursors, and whether it leads.
+
+`HostedSource` is that of a cluster. `local/feed_source.py` has that of one process.
+"""
+
+from __future__ import annotations
+
+from typing import Protocol
+
+from stator_core.engine.partitions.changes import follow_body
+from stator_core.engine.partitions.state import FeedConsumer, PartitionState
+from stator_core.errors import InternalServerError
+from stator_core.model.feeds.stream_shards import Shards
+from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.tables.table import Table
+from stator_core.raft.refusals import Refusal
+from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.pending import wait
+
+
+class Source(Protocol):
+    """A partition under one leadership. The methods raise NotLeading once that is over."""
+
+    partition_id: int
+    commit: Commit
+
+    def table(self) -> Table: ...
+
+    def shards(self) -> Shards: ...
+
+    def held(self) -> tuple[int, int]:
+        """Its hashes [start, end)."""
+
+    async def confirm(self) -> None:
+        """Wait until it is sure that no later leader had written when this was called."""
+
+    def follower(self, name: str) -> FeedConsumer | None: ...
+
+    def note(self, follower: FeedConsumer) -> None:
+        """Store how far it has come, soon."""
+
+    def repair(self) -> None:
+        """It is damaged."""
+
+
+async def until_durable(commit: Commit) -> None:
+    """One process shows writes in its store while their sync is under way. Fails as they do."""
+    if commit.reads_failed:
+        raise InternalServerError(STORAGE_FAILED)
+    if commit.syncing is not None:
+        await wait(commit.answer_after(commit.syncing, b""))
+
+
+class HostedSource:
+    """Its cursors are in the log. `outlasts_table`: as the stream of a deleted table does."""
+
+    def __init__(
+        self, host: PartitionHost, hosted: HostedPartition, *, outlasts_table: bool = False
+    ) -> None:
+        self.partition_id = hosted.partition_id
+        self.commit: Commit = hosted.commit
+        self._host = host
+        self._hosted = hosted
+        self._term = hosted.raft.term
+        self._outlasts_table = outlasts_table
+
+    def is_led(self) -> bool:
+        state = self._hosted.state
+        has_table = state is not None and (self._outlasts_table or not state.is_of_deleted)
+        return has_table and self._host.still_leads(self._hosted, self._term)
+
+    def table(self) -> Table:
+        return self._state().table
+
+    def shards(self) -> Shards:
+        return self._state().shards
+
+    def held(self) -> tuple[int, int]:
+        held = self._state().descriptor.range
+        return held.start, held.end
+
+    async def confirm(self) -> None:
+        self._state()
+        if (waiting := self._hosted.confirm_lead()) is not None:
+            await wait(waiting)
+        if self._state().frozen_for is not None:
+            raise NotLeading
+
+    def follower(self, name: str) -> FeedConsumer | None:
+        return self._state().follower(name)
+
+    def note(self, follower: FeedConsumer) -> None:
+        try:
+            self._hosted.propose_change(EntryKind.FOLLOW, follow_body(follower))
+        except Refusal:
+            raise NotLeading from None
+
+    def repair(self) -> None:
+        self._host.rebuild(self._hosted)
+
+    def _state(self) -> PartitionState:
+        if self._hosted.state is None or not self.is_led():
+            raise NotLeading
+        return self._hosted.state
