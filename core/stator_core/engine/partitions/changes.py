@@ -287,7 +287,24 @@ def _consumers_of(
         names.append(archive_consumer(description.archive_line))
         kept.setdefault(names[-1], FeedConsumer(names[-1], stamp))
     followers = tuple(kept.get(name) or FeedConsumer(name, stamp, start) for name in names)
-    return followers + region_consumers(description, state.followers, stamp, start)
+    known = description, state.followers, stamp, start
+    return followers + region_consumers(*known) + trigger_consumers(*known)
+
+
+def trigger_consumers(
+    description: Table, known: tuple[FeedConsumer, ...], stamp: int, start: str
+) -> tuple[FeedConsumer, ...]:
+    """One for each group of a trigger. New groups go on where the slowest old one was."""
+    followers = []
+    for trigger in description.triggers:
+        before = {it.name: it for it in known if it.name.startswith(trigger.consumer_prefix)}
+        delivered, filled = min(stamp, trigger.start), start if trigger.has_items else None
+        if before:
+            delivered = min(each.delivered for each in before.values())
+            filled = min((it.filled for it in before.values() if it.filled), default=None)
+        names = map(trigger.consumer_name, range(trigger.groups))
+        followers += [before.get(name) or FeedConsumer(name, delivered, filled) for name in names]
+    return tuple(followers)
 
 
 def region_consumers(

@@ -2,7 +2,7 @@
 
 In: a partition's state and the time. Out: what its leader should propose (`feed_maintenance.py`).
 In one process `local/streams.py` asks the same of trimming. Invariants: nothing is trimmed that a
-stream still shows, or that an index or the archive lacks; of a table with none, everything is.
+stream still shows, or that a feed consumer lacks; of a table with none, everything is.
 """
 
 from __future__ import annotations

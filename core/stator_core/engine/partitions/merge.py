@@ -95,6 +95,8 @@ def _check_may_merge(state: PartitionState) -> None:
         # A shard has one parent (AWS: DescribeStream, Shard), and its line of descent is the order
         # of its records: one that goes on from two could not be read in order.
         raise ChangeRefused("a partition with a stream does not merge")
+    if state.table.triggers and not state.is_of_index:
+        raise ChangeRefused("a partition with a trigger does not merge")
     if any(each.filled is not None and each.name != EXPIRIES for each in state.followers):
         raise ChangeRefused("an index is being filled")
 

@@ -196,7 +196,7 @@ def _is_recorded(table: Table, view: View, images: tuple[bytes, bytes]) -> bool:
     if old == new:
         return False
     if table.stream_view is None and not (view.feeds_indexes and table.global_indexes):
-        return table.archive_line is not None
+        return table.records_all
     # The same attributes in another order are no change. The archive does not mind them.
     # No order changes the sum of the bytes, which is the lower half of Adler's checksum.
     if len(old) != len(new) or (adler32(old) ^ adler32(new)) & 0xFFFF:
@@ -219,7 +219,7 @@ def _change_write(
     if view.arrived:
         flags |= _ARRIVED
     # Index entries follow from both images, and a restore takes changes back by them.
-    if table.archive_line is None and not (view.feeds_indexes and table.global_indexes):
+    if not table.records_all and not (view.feeds_indexes and table.global_indexes):
         if table.stream_view not in OLD_IMAGES:
             before = b""
         if table.stream_view not in NEW_IMAGES and versions is None:

@@ -43,7 +43,7 @@ OwnedRange = tuple[StoredFamily, bytes, bytes]
 
 @dataclass(frozen=True, slots=True)
 class FeedConsumer:
-    """The position of a feed consumer: an index, a timeline, a Region or EXPIRIES.
+    """The position of a feed consumer: an index, a timeline, a Region, a trigger or EXPIRIES.
 
     All changes with stamps up to `delivered` have reached it. `filled` is the stored key, in
     hexadecimal, up to which the items that were there before it have; None: all of them.

@@ -88,7 +88,7 @@ class TableSpecification:
     """A table as the planner needs it. `pinned`: it must lie in one partition.
 
     `has_shards`: of its stream, or of one that it had a while ago; then no partitions merge, since
-    a shard has one parent.
+    a shard has one parent. A table with a trigger counts as such.
     """
 
     name: str

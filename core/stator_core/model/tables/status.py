@@ -164,7 +164,7 @@ def table_deleted(table: Table) -> Table:
     Only partitions and their feeds know it; `DELETED` is no status that a client sees.
     """
     assert table.status == "DELETING"
-    return table.unarchived().changed(
+    return table.with_stream_only().changed(
         status=DELETED, global_indexes=(), stream=None, time_to_live=None, change_under_way=None
     )
 

@@ -30,6 +30,7 @@ HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
 INSIGHTS_TAG = "aws:insights"  # likewise
 POLICIES_TAG = "aws:policies"  # likewise
 KEY_TAG = "aws:key"  # likewise
+TRIGGERS_TAG = "aws:triggers"  # likewise
 ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
 
 
@@ -150,6 +151,28 @@ class ResourcePolicy:
     stream_label: str | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class TableTrigger:
+    """What partitions know of a trigger. Without a `stream_label` it follows the feed itself.
+
+    It begins after the stamp `start`, or where a partition hears of it if that is earlier. With
+    `has_items` it gets the items that exist too. Each of its `groups` has a cursor.
+    """
+
+    uuid: str
+    stream_label: str | None
+    start: int
+    groups: int = 1
+    has_items: bool = False
+
+    @property
+    def consumer_prefix(self) -> str:
+        return f"trigger {self.uuid} "
+
+    def consumer_name(self, group: int) -> str:
+        return f"{self.consumer_prefix}{group}/{self.groups}"
+
+
 @dataclass(frozen=True)
 class Table:
     """Everything known of a table but its items. Times are epoch seconds with a fraction of ms."""
@@ -196,6 +219,7 @@ class Table:
         tuple[str, float], ...
     ] = ()  # the changes that `strict/change_limits.py` still counts
     insights: tuple[Insight, ...] = ()  # may name an index that is gone
+    triggers: tuple[TableTrigger, ...] = ()
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
@@ -207,6 +231,8 @@ class Table:
     stream_view: str | None = field(init=False, compare=False, repr=False)  # None: no stream
     # The attribute whose times the service deletes by; None: it deletes nothing.
     expires_by: str | None = field(init=False, compare=False, repr=False)
+    # The feed has all changes with both images, whatever a stream shows.
+    records_all: bool = field(init=False, compare=False, repr=False)
     is_plain: bool = field(init=False, compare=False, repr=False)  # nothing follows from a write
     # Only a record in its feed follows from a write, and that needs none of the item's attributes.
     has_only_feed: bool = field(init=False, compare=False, repr=False)
@@ -230,7 +256,9 @@ class Table:
         in_force = ttl is not None and ttl.status in ("ENABLING", "ENABLED")
         set_derived(self, "expires_by", ttl.attribute_name if ttl and in_force else None)
         plain = not self.indexes and self.stream_view is None and self.expires_by is None
-        set_derived(self, "is_plain", plain and not (self.archive_line or self.replication))
+        has_own = any(each.stream_label is None for each in self.triggers)
+        set_derived(self, "records_all", has_own or self.archive_line is not None)
+        set_derived(self, "is_plain", plain and not (self.records_all or self.replication))
         is_closed = self.replication is not None and self.replication.is_closed
         set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
         set_derived(self, "strong", self.replication.strong if self.replication else None)
@@ -289,6 +317,11 @@ class Table:
         """A copy that feeds no line."""
         return replace(self, archive_line=None, recovery_days=0)
 
+    def with_stream_only(self) -> Table:
+        """A copy for a deleted table, whose feed stays for its stream and the triggers on that."""
+        triggers = tuple(each for each in self.triggers if each.stream_label is not None)
+        return replace(self.unarchived(), triggers=triggers)
+
 
 _STORED = tuple(each.name for each in fields(Table) if each.init)
 
@@ -315,6 +348,8 @@ def to_json(table: Table) -> dict[str, Any]:
         stored["tags"].append([INSIGHTS_TAG, orjson.dumps(insights).decode()])
     if policies := stored.pop("policies"):
         stored["tags"].append([POLICIES_TAG, orjson.dumps(policies).decode()])
+    if triggers := stored.pop("triggers"):
+        stored["tags"].append([TRIGGERS_TAG, orjson.dumps(triggers).decode()])
     line, days = stored.pop("archive_line"), stored.pop("recovery_days")
     if line is not None:
         stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
@@ -368,6 +403,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if policies := dict(tags).get(POLICIES_TAG):
         members["policies"] = tuple(ResourcePolicy(**each) for each in orjson.loads(policies))
         tags = [each for each in tags if each[0] != POLICIES_TAG]
+    if triggers := dict(tags).get(TRIGGERS_TAG):
+        members["triggers"] = tuple(TableTrigger(**each) for each in orjson.loads(triggers))
+        tags = [each for each in tags if each[0] != TRIGGERS_TAG]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

@@ -61,6 +61,7 @@ class OperationCode(IntEnum):
     USAGE = 56  # `usage/delivery.py`
     CLAIM_UNITS = 57  # these two: `throttling/sharing.py`
     SHARE_UNITS = 58
+    TRIGGERS = 59  # `triggers/node_requests.py`
     TASK = 61  # `jobs/task_requests.py`
     FIGURES = 62  # `metrics.py`
     TRACE = 63  # its body: `traced_call.py`

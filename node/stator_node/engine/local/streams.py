@@ -6,7 +6,7 @@
 Each table is a feed of its own; its identifier stands for the partition. In: descriptors that the
 catalog is about to store (`Catalog.feeds`): what follows from them for the shards goes into the
 same batch. Out: the `StreamSource` of `operations/streams.py`. `run` rolls open shards after four
-hours and deletes what is older than a day. A feed also keeps what the archive or a Region lacks.
+hours and deletes what is older than a day. A feed also keeps what a feed consumer lacks.
 
 Invariants: a shard is on disk before anybody is shown it; a record lies in exactly one shard of its
 stream, because the stamps at which shards begin and end come from the clock of the writes; a feed
@@ -27,7 +27,7 @@ import orjson
 
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions import feed_retention
-from stator_core.engine.partitions.changes import region_consumers
+from stator_core.engine.partitions.changes import region_consumers, trigger_consumers
 from stator_core.engine.partitions.state import FeedConsumer, consumer_of, place_key
 from stator_core.errors import InternalServerError
 from stator_core.limits import GET_RECORDS_BYTES_MAX
@@ -63,7 +63,7 @@ class Feed:
     shards: Shards = ()
     trimmed: int = 0
     archived: int = 0  # the cursor of the table's last line; 0: it had none
-    followers: tuple[FeedConsumer, ...] = ()  # the other Regions
+    followers: tuple[FeedConsumer, ...] = ()  # the other Regions, and triggers
 
 
 def read_feeds(store: ItemStore) -> Iterator[Feed]:
@@ -135,16 +135,16 @@ class LocalStreams:
             stamp,
         )
         if gone:
-            descriptor = descriptor.unarchived().changed(replication=None)
+            descriptor = descriptor.with_stream_only().changed(replication=None)
         line = descriptor.archive_line
-        is_fed = shards or line is not None or descriptor.strong
+        is_fed = shards or descriptor.records_all or descriptor.strong
         if not is_fed and descriptor.identifier not in self.feeds:
             return [], lambda: None
         archived = before.archived
         if line is not None:
             archived = self.archived(descriptor.identifier, line) or stamp
-        start = place_key(descriptor.identifier, 0).hex()
-        followers = region_consumers(descriptor, before.followers, stamp, start)
+        known = descriptor, before.followers, stamp, place_key(descriptor.identifier, 0).hex()
+        followers = region_consumers(*known) + trigger_consumers(*known)
         after = Feed(descriptor, shards, before.trimmed, archived, followers)
 
         def stored() -> None:
@@ -174,7 +174,7 @@ class LocalStreams:
         self._keep(feed)
 
     def note_consumer(self, identifier: int, follower: FeedConsumer) -> None:
-        """The same for a Region."""
+        """The same for a Region or a trigger."""
         feed = self.feeds[identifier]
         followers = (follower if each.name == follower.name else each for each in feed.followers)
         feed = replace(feed, followers=tuple(followers))
@@ -271,11 +271,13 @@ class LocalStreams:
     def _keep_one(self, feed: Feed, now: int) -> None:
         if stream_shards.is_due(feed.shards, stamp_at(now)):
             feed = self._roll(feed)
-        horizon, oldest = stream.horizon_at(now), partial(self._oldest_change, feed)
-        horizon = min([horizon, *(each.delivered + 1 for each in feed.followers)])
+        needed = [each.delivered + 1 for each in feed.followers]
         if feed.table.archive_line is not None:
-            horizon = min(horizon, feed.archived + 1) if feed.shards else feed.archived + 1
-        elif not feed.shards:  # Its line has ended.
+            needed.append(feed.archived + 1)
+        if feed.shards or not feed.table.records_all:
+            needed.append(stream.horizon_at(now))
+        horizon, oldest = min(needed), partial(self._oldest_change, feed)
+        if not (feed.shards or feed.table.records_all):  # Nothing feeds it any more.
             if not feed.table.strong:  # A cross-Region log runs by its feed.
                 self._trim(feed, horizon)
             return
@@ -300,7 +302,7 @@ class LocalStreams:
     def _trim(self, feed: Feed, horizon: int) -> None:
         """First the feed says that they are gone, then they go; of an empty feed nothing stays."""
         trimmed = replace(feed, trimmed=horizon, shards=stream_shards.trimmed(feed.shards, horizon))
-        is_over = not trimmed.shards and feed.table.archive_line is None
+        is_over = not trimmed.shards and not feed.table.records_all
         if is_over:
             trimmed = replace(trimmed, trimmed=self._next_stamp())
         self._store.write(self._stored(trimmed), sync=True)

@@ -29,6 +29,7 @@ def specified_tables(
         for node in view.nodes.values()
         for each in node.replicas.values()
         if each.shards
+        or (each.table.triggers and each.descriptor.table_identifier == each.table.identifier)
     }
     recorded: dict[int, list[PartitionDescriptor]] = {}
     for descriptor in record.recorded.values():

@@ -14,6 +14,7 @@ from stator_core.model.tables.table import (
     Insight,
     ResourcePolicy,
     Table,
+    TableTrigger,
     TimeToLive,
     from_json,
     to_json,
@@ -99,6 +100,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         key_name="",
         history=(("class", 1.5),),
         insights=(Insight(1, "THROTTLED_KEYS", 5),),
+        triggers=(TableTrigger("uuid", "label", 5),),
     )
     plain = active(create_body(AttributeDefinitions=attributes(pk="S")))
     same = {

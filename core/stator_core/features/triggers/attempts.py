@@ -1,0 +1,79 @@
+"""Decides what follows each call for one batch: go on, send again, halve it, or give it up.
+
+Invariants: records leave in their order; each is delivered or given up, and only one of these.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from stator_core.features.triggers.outcomes import Outcome
+from stator_core.features.triggers.records import NO_STAMP, Record
+from stator_core.features.triggers.trigger import ENDLESS, Settings
+
+PAUSE_SECONDS_MIN: Final = 0.1
+PAUSE_SECONDS_MAX: Final = 5.0
+RETRIES_USED: Final = "RetryAttemptsExhausted"
+TOO_OLD: Final = "RecordAgeExceeded"
+
+
+class GivenUp(NamedTuple):
+    """`condition` is Lambda's word for why. `calls` and `problem`: of the attempts."""
+
+    records: Sequence[Record]
+    condition: str
+    calls: int
+    problem: str | None
+
+
+class Attempts:
+    """A batch without records is the last call of a window. `pause` is due before the next call."""
+
+    def __init__(self, records: Sequence[Record], settings: Settings) -> None:
+        self.pause = 0.0
+        self._parts = deque([records])
+        self._settings = settings
+        self._failures = 0
+        self._problem: str | None = None
+
+    @property
+    def is_over(self) -> bool:
+        return not self._parts
+
+    @property
+    def records(self) -> Sequence[Record]:
+        """Of the next call."""
+        return self._parts[0]
+
+    def note(self, outcome: Outcome) -> GivenUp | None:
+        records, settings, self._problem = self.records, self._settings, outcome.problem
+        if outcome.problem is None or outcome.done:
+            self._pass(len(records) if outcome.problem is None else outcome.done)
+        elif settings.bisects and len(records) > 1 and not outcome.is_away:
+            half = len(records) // 2
+            self._parts[0] = records[half:]
+            self._parts.appendleft(records[:half])
+        else:
+            self._failures += not outcome.is_away
+            self.pause = min(max(2 * self.pause, PAUSE_SECONDS_MIN), PAUSE_SECONDS_MAX)
+            if settings.retries != ENDLESS and self._failures > settings.retries:
+                return self._give_up(len(records), RETRIES_USED)
+        return None
+
+    def older_than(self, stamp: int) -> GivenUp | None:
+        """Give up the next records, as far as they are changes before this stamp."""
+        count = sum(NO_STAMP < each.stamp < stamp for each in self.records)
+        return self._give_up(count, TOO_OLD) if count else None
+
+    def _give_up(self, count: int, condition: str) -> GivenUp:
+        given_up = GivenUp(self.records[:count], condition, self._failures, self._problem)
+        self._pass(count)
+        return given_up
+
+    def _pass(self, count: int) -> None:
+        """What is left begins its own count."""
+        if left := self._parts.popleft()[count:]:
+            self._parts.appendleft(left)
+        self._failures, self.pause = 0, 0.0

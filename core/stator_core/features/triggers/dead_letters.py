@@ -1,0 +1,101 @@
+"""The items of a table of dead letters, version 1: records that a trigger has given up.
+
+    trigger   its UUID
+    letter    SEQUENCE_NUMBER EVENT_ID PART, so that a Query gives each item's records in order
+    parts     over how many items the record lies
+    record    that part of its JSON
+
+The other attributes say why and when. Invariant: a record that is given up twice is there once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from itertools import groupby
+from typing import Final, NamedTuple
+
+from stator_core.features.triggers.attempts import GivenUp
+from stator_core.features.triggers.records import NO_STAMP, Record
+from stator_core.features.triggers.trigger import Json
+from stator_core.model.values.item import Item
+
+KEPT_SECONDS: Final = 14 * 86_400
+TABLE_BYTES_MAX: Final = 1 << 30
+PART_CHARACTERS: Final = 90_000  # of up to four bytes each
+SUFFIX: Final = ".dead-letters"
+EXPIRES: Final = "expires"
+KEYS: Final = "trigger", "letter"
+
+
+class Letter(NamedTuple):
+    """`first` is the item of its first part, and `keys` are those of all."""
+
+    record: Record
+    first: Item
+    keys: list[Item]
+
+    def shown(self) -> Json:
+        return {
+            "SequenceNumber": self.record.sequence_number,
+            "Condition": self.first["condition"]["S"],
+            "Calls": int(self.first["calls"]["N"]),
+            "Error": self.first["error"]["S"],
+            "GivenUpAt": int(self.first["givenUpAt"]["N"]),
+            "Record": self.record.json.decode(),
+        }
+
+
+def table_name(source: str) -> str:
+    return source[: 255 - len(SUFFIX)] + SUFFIX
+
+
+def definition(source: str) -> Json:
+    """Its CreateTable."""
+    return {
+        "TableName": table_name(source),
+        "BillingMode": "PAY_PER_REQUEST",
+        "AttributeDefinitions": [{"AttributeName": name, "AttributeType": "S"} for name in KEYS],
+        "KeySchema": [
+            {"AttributeName": name, "KeyType": role}
+            for name, role in zip(KEYS, ("HASH", "RANGE"), strict=True)
+        ],
+    }
+
+
+def items_of(uuid: str, given_up: GivenUp, now: float) -> Iterator[Item]:
+    for record in given_up.records:
+        text = record.json.decode()
+        starts = range(0, len(text), PART_CHARACTERS)
+        for part, start in enumerate(starts):
+            yield {
+                "trigger": {"S": uuid},
+                "letter": {"S": f"{record.sequence_number} {record.event_id} {part:03d}"},
+                "version": {"N": "1"},
+                "parts": {"N": str(len(starts))},
+                "record": {"S": text[start : start + PART_CHARACTERS]},
+                "condition": {"S": given_up.condition},
+                "calls": {"N": str(given_up.calls)},
+                "error": {"S": given_up.problem or ""},
+                "givenUpAt": {"N": str(int(now))},
+                EXPIRES: {"N": str(int(now) + KEPT_SECONDS)},
+            }
+
+
+def letters_in(items: Iterable[Item]) -> Iterator[Letter]:
+    """Of a Query's items. What lacks a part, or was written by somebody else, is passed over."""
+    for name, same in groupby(items, lambda each: each["letter"]["S"].rpartition(" ")[0]):
+        parts = list(same)
+        try:
+            number, event_id = name.split(" ")
+            json = "".join(each["record"]["S"] for each in parts).encode()
+            keys = [{key: each[key] for key in KEYS} for each in parts]
+            letter = Letter(Record(NO_STAMP, "", number, event_id, json), parts[0], keys)
+            is_whole = (parts[0]["version"], parts[0]["parts"]) == (
+                {"N": "1"},
+                {"N": str(len(parts))},
+            )
+            letter.shown()
+        except (KeyError, ValueError):
+            continue
+        if is_whole:
+            yield letter

@@ -1,0 +1,52 @@
+"""What each process says of a trigger, and the sum of that."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from typing import Final
+
+DELIVERED: Final = "Delivered"
+FILTERED: Final = "Filtered"
+ERRORS: Final = "Errors"  # calls; the others count records
+DEAD_LETTERS: Final = "DeadLetters"
+DROPPED: Final = "Dropped"  # given up while the table of dead letters was full
+MISSED: Final = "Missed"  # not delivered within the stream's 24 hours
+COUNTS: Final = DELIVERED, FILTERED, ERRORS, DEAD_LETTERS, DROPPED, MISSED
+
+
+@dataclass(slots=True)
+class Progress:
+    """`lag_seconds`: the age of the oldest change that it lacks. `problem`: what that waits for.
+
+    `called_at` and `failed_at` are the times of the last call and the last failure; 0: none.
+    `counts` are those since the last report.
+    """
+
+    lag_seconds: float = 0.0
+    problem: str | None = None
+    called_at: float = 0.0
+    failed_at: float = 0.0
+    last_error: str | None = None
+    sends_items: bool = False
+    needs_dead_letters: bool = False
+    counts: dict[str, int] = field(default_factory=dict)
+
+
+def together(reports: Iterable[Progress]) -> Progress:
+    its = sorted(reports, key=lambda each: -each.lag_seconds) or [Progress()]
+    failed = max(its, key=lambda each: each.failed_at)
+    counts = Counter[str]()
+    for each in its:
+        counts.update(each.counts)
+    return Progress(
+        its[0].lag_seconds,
+        next((each.problem for each in its if each.problem), None),
+        max(each.called_at for each in its),
+        failed.failed_at,
+        failed.last_error,
+        any(each.sends_items for each in its),
+        any(each.needs_dead_letters for each in its),
+        dict(counts),
+    )

@@ -1,0 +1,46 @@
+"""Where records for Lambda and Kinesis differ from those of GetRecords."""
+
+import orjson
+
+from stator_core.clock import stamp_at
+from stator_core.features.triggers.records import KinesisRecords, StreamRecords
+from stator_core.features.triggers.trigger import Settings
+from stator_core.model.feeds.stream_shards import Shard
+from stator_core.model.formats.change_format import Change, ChangeFlag
+from stator_core.model.keys import keys
+from support.scripted_links import music
+
+TABLE = music()
+KEY = {each.name: {each.type: "1"} for each in TABLE.key_attributes}
+ITEM = KEY | {"b": {"L": [{"B": "EgIIew=="}, {"BS": ["EgIIew=="]}]}}
+FLAGS = ChangeFlag.EXISTED | ChangeFlag.BY_SERVICE
+EXPIRY = Change(stamp_at(5_123) + 7, FLAGS, keys.item_key(TABLE, KEY), orjson.dumps(ITEM), b"")
+SERVICE = {"type": "Service", "principalId": "dynamodb.amazonaws.com"}
+
+
+def test_lambda_gets_an_expiry_with_small_initials_and_only_of_its_own_stream():
+    shards = Shard("a", "old", "OLD_IMAGE", None, 0, 5), Shard("b", "L", "OLD_IMAGE", None, 9)
+    records = StreamRecords(TABLE, "L", shards, Settings())
+    shown = orjson.loads(records.of_change(EXPIRY).json)
+
+    assert (shown["userIdentity"], shown["eventSourceARN"]) == (SERVICE, f"{TABLE.arn}/stream/L")
+    assert (shown["eventName"], shown["dynamodb"]["OldImage"]) == ("REMOVE", ITEM)
+    assert records.is_shown(EXPIRY) and not records.is_shown(EXPIRY._replace(stamp=3))
+    assert not records.is_shown(EXPIRY._replace(flags=ChangeFlag.SILENT))
+
+
+def test_kinesis_gets_finer_times_and_binary_values_in_base64_twice():
+    plain, fine = (
+        orjson.loads(KinesisRecords(TABLE, 1, Settings(has_microseconds=it)).of_change(EXPIRY).json)
+        for it in (False, True)
+    )
+
+    twice = {"L": [{"B": "RWdJSWV3PT0="}, {"BS": ["RWdJSWV3PT0="]}]}
+    assert plain["dynamodb"].pop("SizeBytes") and plain["userIdentity"] == SERVICE
+    assert plain["dynamodb"] == {
+        "ApproximateCreationDateTime": 5_123,
+        "Keys": KEY,
+        "OldImage": KEY | {"b": twice},
+    }
+    assert fine["dynamodb"]["ApproximateCreationDateTime"] == 5_123_007
+    assert fine["dynamodb"]["ApproximateCreationDateTimePrecision"] == "MICROSECOND"

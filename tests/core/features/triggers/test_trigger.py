@@ -1,0 +1,50 @@
+"""The stored form of a trigger, and what a table's description says of it."""
+
+import orjson
+
+from stator_core.features.triggers.trigger import (
+    Definition,
+    Settings,
+    Target,
+    Trigger,
+    definition_of,
+    trigger_of,
+)
+from stator_core.model.tables import table
+from stator_core.model.tables.table import TableTrigger
+from support.scripted_links import music
+
+FEED = TableTrigger("u", "2027-01-15T08:00:00.000", 2**60, 2, True)
+GOLDEN_FEED = (
+    '{"uuid":"u","stream_label":"2027-01-15T08:00:00.000","start":1152921504606846976,'
+    '"groups":2,"has_items":true}'
+)
+GOLDEN = (
+    f'{{"feed":{GOLDEN_FEED},"table_name":"Music","table_id":"i","function":"f","modified":1.5,'
+    '"settings":{"batch_size":100,"batching_window_seconds":0,"retries":-1,'
+    '"record_age_seconds":-1,"bisects":false,"tumbling_window_seconds":0,'
+    '"reports_failures":false,"patterns":["p"],"has_microseconds":false},'
+    '"is_enabled":true,"shown":{},"owner":"","ended":null}'
+)
+
+
+def test_version_1_is_read_and_written_as_it_was():
+    trigger = Trigger(FEED, "Music", "i", "f", 1.5, Settings(patterns=("p",)))
+
+    assert trigger_of(orjson.loads(GOLDEN)) == trigger
+    assert orjson.dumps(trigger).decode() == GOLDEN
+
+
+def test_a_description_has_it_in_a_tag_that_releases_hand_on():
+    described = music().changed(triggers=(FEED,))
+    stored = table.to_json(described)
+
+    assert stored["tags"] == [["aws:triggers", f"[{GOLDEN_FEED}]"]] and "triggers" not in stored
+    assert table.from_json(stored) == described
+
+
+def test_a_definition_travels_with_its_headers_and_never_prints_them():
+    definition = Definition("u", "f", Settings(), Target("http://f", headers={"a": "secret"}))
+
+    assert definition_of(orjson.loads(orjson.dumps(definition))) == definition
+    assert "secret" not in repr(definition)
