@@ -103,6 +103,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/features/operator_api/specs/replica_steps.py": (
         "tests/node/features/global_tables/membership"
     ),
+    "core/features/triggers/batches.py": "by what a function gets: test_deliverer",
+    "core/features/triggers/progress.py": "by a trigger's status: test_deliverer",
     "core/model/expressions/reserved_words.py": "data; test_substitutions and test_parser",
     "core/model/policies/": "one evaluation: test_documents, test_decisions and test_model",
     "core/model/replicas/settings.py": "tests/node/features/global_tables/membership",
@@ -133,6 +135,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/system/": "one protocol: test_replicated_store there, and simulation/test_control",
     "node/engine/routing/own_tables.py": "system/test_replicated_store",
     "node/features/access/accounts/replica_account.py": "simulation/test_election",
+    "node/engine/feeds/sources.py": "by its consumers: triggers and senders to other Regions",
+    "node/engine/local/feed_source.py": "likewise",
     "node/engine/local/table_work.py": "the work of test_table_life, which runs on it",
     "node/engine/object_store/atomic_files.py": "on a folder and on S3: test_store",
     "node/engine/object_store/bucket.py": "Protocols alone",
@@ -203,6 +207,12 @@ TESTED_ELSEWHERE: dict[str, str] = {
         "wiring; every test of its package asks it"
     ),
     "node/features/global_tables/node_requests.py": "the simulator's Regions",
+    "node/features/triggers/dead_letter": "from a failure to its letter: test_deliverer",
+    "node/features/triggers/delivery/": "by what a function gets: test_deliverer",
+    "node/features/triggers/functions.py": "test_deliverer",
+    "node/features/triggers/leaders.py": "test_deliverer and test_node_requests",
+    "node/features/triggers/service.py": "likewise",
+    "node/features/triggers/wiring.py": "likewise",
     "node/features/global_tables/replication/": (
         "likewise: test_sender, and the simulator's Regions"
     ),

@@ -111,6 +111,7 @@ class ClusterWorld:
         self.on_storage: Any = lambda _node, _product: None
         self.on_supervisor: Any = lambda *_: None
         self.archive: Any = None
+        self.call: Any = None  # of triggers
         names = [f"{x}n{number}" for number in range(1, shape.nodes + 1)]
         for number, name in enumerate(names):
             self.identities[name] = f"{name}.1"
@@ -192,7 +193,9 @@ class ClusterWorld:
             ttl_round_seconds=TTL_ROUND_SECONDS,
             thread=ExecutorSyncs,
         )
-        storage_role(Features(), product, self.archive and MemoryStore(archive=self.archive))
+        features = Features()
+        features.triggers.call = self.call
+        storage_role(features, product, self.archive and MemoryStore(archive=self.archive))
         product.host.on_changed = self.observer.changed
         self.on_storage(node, product)
         node.loop.create_task(self._serve(node, product))

@@ -27,6 +27,7 @@ from simulation import (
     region_run,
     strong_run,
     transaction_run,
+    trigger_run,
 )
 
 RUNS = {
@@ -36,6 +37,7 @@ RUNS = {
     "control": control_run.run,
     "regions": region_run.run,
     "strong": strong_run.run,
+    "triggers": trigger_run.run,
 }
 SAY_SECONDS = 10.0
 REASON_CHARACTERS = 400

@@ -72,6 +72,7 @@ class Pod:
     settings: Settings = FAST
     object_store: Store | None = None
     carrier: Any = None
+    call: Any = None  # of triggers
     enforces: bool = False
     keys: Any = None  # the steward, where `store` is sealed
 
@@ -87,7 +88,9 @@ class Pod:
             enforce_capacity=self.enforces,
             thread=ExecutorSyncs,
         )
-        self.role = storage_role(Features(), self.node, self.object_store)
+        features = Features()
+        features.triggers.call = self.call
+        self.role = storage_role(features, self.node, self.object_store)
         if self.keys is not None:
             self.node.host.keys, self.keys.on_changed = self.keys, self.node.host.keys_changed
         if self.carrier is not None:

@@ -9,6 +9,7 @@ from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.features.operator_api.feature import OperatorApi
+from stator_node.features.triggers.feature import Triggers
 from stator_node.roles.feature import Feature
 from stator_node.roles.settings import ServerSettings
 
@@ -23,6 +24,7 @@ class Features:
         """With `settings` they read their files. Raises CannotStart."""
         global_tables, backups, monitoring = GlobalTables(), Backups(), Monitoring()
         capacity, self.encryption, self.access = Capacity(monitoring), EncryptionAtRest(), Access()
+        self.triggers = Triggers()
         operator_api = OperatorApi(global_tables, backups, capacity, self.encryption, self.access)
         self.all: list[Feature] = [
             global_tables,
@@ -30,6 +32,7 @@ class Features:
             monitoring,
             capacity,
             self.encryption,
+            self.triggers,
             self.access,
             operator_api,
         ]

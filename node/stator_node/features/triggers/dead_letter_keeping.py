@@ -1,0 +1,67 @@
+"""Creates a table's table of dead letters when the first is due, and says how that is.
+
+    dead-letters/NAME   a record of the control store, version 1: {"table_id", "is_ready"}
+
+Invariant: records go only to a table that was made here, so nobody gets them by taking the name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from typing import Final, Literal
+
+from stator_core.errors import ResourceInUseException
+from stator_core.features.triggers import dead_letters
+from stator_core.features.triggers.trigger import Json
+from stator_core.model.tables.table import Table
+from stator_node.engine.storage.records import Records
+from stator_node.engine.tables.catalog import Catalog
+
+KIND: Final = "dead-letters"
+
+Ask = Callable[[str, Json], Awaitable[object]]  # one of the operations on tables
+
+
+class DeadLetterKeeping:
+    """`source` is always the name of the table that the trigger is on."""
+
+    def __init__(
+        self, records: Records, catalog: Catalog, ask: Ask, size_of: Callable[[Table], int]
+    ) -> None:
+        self._records = records
+        self._catalog = catalog
+        self._ask = ask
+        self._size_of = size_of
+
+    def state(self, source: str) -> Literal["absent", "ready", "full"]:
+        table = self._own(dead_letters.table_name(source))
+        if table is None or not table.is_served or not self._records[table.name]["is_ready"]:
+            return "absent"
+        return "full" if self._size_of(table) >= dead_letters.TABLE_BYTES_MAX else "ready"
+
+    async def make(self, source: str) -> None:
+        """One step towards `ready`. Raises DynamoDBError, StorageFailed."""
+        name = dead_letters.table_name(source)
+        table, record = self._catalog.tables.get(name), self._records.get(name)
+        if table is None:
+            self._records.save({name: {"table_id": None, "is_ready": False}})
+            of = self._catalog.tables.get(source)
+            key = {"SSESpecification": of.sse} if of and of.sse else {}
+            await self._ask("CreateTable", dead_letters.definition(source) | key)
+            table, record = self._catalog.tables.get(name), self._records[name]
+        if table is None:
+            return
+        if record is None or record["table_id"] not in (None, table.table_id):
+            raise ResourceInUseException(f"Somebody else has made a table {name}: delete it")
+        is_ready = table.status == "ACTIVE"
+        if is_ready and table.expires_by is None:
+            expiry = {"Enabled": True, "AttributeName": dead_letters.EXPIRES}
+            await self._ask(
+                "UpdateTimeToLive", {"TableName": name, "TimeToLiveSpecification": expiry}
+            )
+        if record != (made := {"table_id": table.table_id, "is_ready": is_ready}):
+            self._records.save({name: made})
+
+    def _own(self, name: str) -> Table | None:
+        table, record = self._catalog.tables.get(name), self._records.get(name)
+        return table if table and record and record["table_id"] == table.table_id else None

@@ -1,0 +1,91 @@
+"""Writes, reads and deletes dead letters by ordinary requests. Everything raises DynamoDBError.
+
+These begin behind the authorizer: no policy stops them, and they are not audited.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable
+from typing import Any
+
+import orjson
+
+from stator_core.errors import ResourceNotFoundException, ThrottlingException
+from stator_core.features.triggers import dead_letters
+from stator_core.features.triggers.attempts import GivenUp
+from stator_core.features.triggers.dead_letters import Letter
+from stator_core.features.triggers.trigger import Json
+from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
+from stator_core.model.values.item import Item
+from stator_node.interfaces import Clock
+from stator_node.pending import Pending, as_pending, wait
+
+READ_BYTES_MAX = 4 << 20
+TRIES_MAX = 20
+RETRY_SECONDS = 0.1
+
+Execute = Callable[[str, Json], bytes | Pending[bytes]]
+
+
+class DeadLetterTables:
+    """`source` is always the name of the table that the trigger is on."""
+
+    def __init__(self, execute: Execute, clock: Clock) -> None:
+        self._execute = execute
+        self._clock = clock
+
+    async def put(self, source: str, uuid: str, given_up: GivenUp) -> None:
+        items = dead_letters.items_of(uuid, given_up, self._clock.now())
+        await self._write(source, [{"PutRequest": {"Item": each}} for each in items])
+
+    async def delete(self, source: str, letters: Iterable[Letter]) -> None:
+        keys = (key for each in letters for key in each.keys)
+        await self._write(source, [{"DeleteRequest": {"Key": each}} for each in keys])
+
+    async def read(
+        self, source: str, uuid: str, after: str, limit: int
+    ) -> tuple[list[Letter], str]:
+        """The oldest after a marker, and the marker to go on from; empty at the end."""
+        items: list[Item] = []
+        letters: list[Letter] = []
+        last = after
+        while True:
+            try:
+                page = await self._ask("Query", _query(source, uuid, last, limit + 1))
+            except ResourceNotFoundException:
+                return [], ""
+            items += page["Items"]
+            letters = [*dead_letters.letters_in(items)]
+            size = sum(len(each.record.json) for each in letters)
+            if "LastEvaluatedKey" not in page and len(letters) <= limit:
+                return letters, ""
+            if len(letters) >= limit or size >= READ_BYTES_MAX:
+                return letters[:limit], letters[:limit][-1].keys[-1]["letter"]["S"]
+            last = page["LastEvaluatedKey"]["letter"]["S"]
+
+    async def _write(self, source: str, writes: list[Json]) -> None:
+        name, tries = dead_letters.table_name(source), 0
+        while writes:
+            now, writes = writes[:BATCH_WRITE_REQUESTS_MAX], writes[BATCH_WRITE_REQUESTS_MAX:]
+            answer = await self._ask("BatchWriteItem", {"RequestItems": {name: now}})
+            if left := answer.get("UnprocessedItems", {}).get(name):
+                if (tries := tries + 1) == TRIES_MAX:
+                    raise ThrottlingException(f"{name} is throttled")
+                writes += left
+                await asyncio.sleep(RETRY_SECONDS)
+
+    async def _ask(self, operation: str, body: Json) -> Any:
+        answer: bytes = await wait(as_pending(self._execute(operation, body)))
+        return orjson.loads(answer)
+
+
+def _query(source: str, uuid: str, after: str, limit: int) -> Json:
+    return {
+        "TableName": dead_letters.table_name(source),
+        "KeyConditionExpression": "#t = :t AND letter > :after",
+        "ExpressionAttributeNames": {"#t": "trigger"},
+        "ExpressionAttributeValues": {":t": {"S": uuid}, ":after": {"S": after or " "}},
+        "ConsistentRead": True,
+        "Limit": limit,
+    }

@@ -1,0 +1,42 @@
+"""What triggers add to each role: control keeps them, and partitions' leaders call functions."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from stator_node.roles.feature import Feature
+
+if TYPE_CHECKING:
+    from stator_node.features.triggers.delivery.context import Call
+    from stator_node.features.triggers.wiring import Control
+    from stator_node.roles.control import ControlRole
+    from stator_node.roles.role import Role
+    from stator_node.roles.storage import StorageRole
+
+
+class Triggers(Feature):
+    """Set `call` to reach functions in another way than by HTTP."""
+
+    kept: Control  # of the present control role
+
+    def __init__(self) -> None:
+        self.call: Call | None = None
+
+    def control(self, role: ControlRole) -> None:
+        from stator_node.features.triggers import wiring
+
+        self.kept = wiring.control(role, self._call(role))
+
+    def storage(self, role: StorageRole) -> None:
+        from stator_node.features.triggers.node_requests import TriggerRequests
+
+        role.add_metrics(TriggerRequests(role.node, self._call(role)).families)
+
+    def _call(self, role: Role) -> Call:
+        from stator_node.features.triggers.targets.calls import TargetCalls
+
+        if self.call is not None:
+            return self.call
+        calls = TargetCalls()
+        role.at_stop(calls.close)
+        return calls.call

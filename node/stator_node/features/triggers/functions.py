@@ -1,0 +1,75 @@
+"""The functions: names that are bound to targets, by flags or by `Trigger` objects.
+
+    function/NAME   a record of the control store, version 1: the target, its headers sealed
+
+No request of a client binds one, so nobody else chooses where requests go.
+"""
+
+from __future__ import annotations
+
+import base64
+import logging
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import asdict
+from typing import Final
+
+import orjson
+
+from stator_core.features.triggers.trigger import Target
+from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.storage.records import Record, Records
+
+logger = logging.getLogger(__name__)
+
+KIND: Final = "function"
+
+
+class Functions(Mapping[str, Target]):
+    """`of_flags` lasts as long as the process, and wins. `on_changed` is called after a change."""
+
+    def __init__(self, records: Records, pool_key: PoolKey) -> None:
+        self.of_flags: dict[str, Target] = {}
+        self.on_changed: Callable[[], None] = lambda: None
+        self._records = records
+        self._pool_key = pool_key
+        self._stored: dict[str, Target] = {}
+        for name, record in records.items():
+            if (target := self._opened(name, record)) is not None:
+                self._stored[name] = target
+
+    def __getitem__(self, name: str) -> Target:
+        return self.of_flags.get(name) or self._stored[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(sorted({*self.of_flags, *self._stored}))
+
+    def __len__(self) -> int:
+        return len({*self.of_flags, *self._stored})
+
+    def bind(self, name: str, target: Target | None) -> None:
+        """Durably; None unbinds it. Raises StorageFailed."""
+        if target is None:
+            self._records.save({name: None} if name in self._records else {})
+            self._stored.pop(name, None)
+        elif target != self._stored.get(name) or not self._is_newest(name):
+            sealed = self._pool_key.seal(_purpose(name), orjson.dumps(target.headers))
+            self._records.save(
+                {name: asdict(target) | {"headers": base64.b64encode(sealed).decode()}}
+            )
+            self._stored[name] = target
+        self.on_changed()
+
+    def _is_newest(self, name: str) -> bool:
+        return self._pool_key.is_newest(base64.b64decode(self._records[name]["headers"]))
+
+    def _opened(self, name: str, record: Record) -> Target | None:
+        try:
+            headers = self._pool_key.open(_purpose(name), base64.b64decode(record["headers"]))
+        except PoolKeyRefused as error:
+            logger.error("the function %s waits to be bound again: %s", name, error)
+            return None
+        return None if headers is None else Target(**record | {"headers": orjson.loads(headers)})
+
+
+def _purpose(name: str) -> bytes:
+    return f"{KIND}/{name}".encode()

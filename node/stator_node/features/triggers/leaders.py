@@ -1,0 +1,126 @@
+"""How the control role reaches the deliverers: in its own process, or on a cluster's nodes."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
+from typing import Any, NamedTuple, Protocol
+
+import orjson
+from xxhash import xxh3_128_hexdigest
+
+from stator_core.errors import ServiceUnavailable
+from stator_core.exposition import Family
+from stator_core.features.triggers.progress import Progress
+from stator_core.features.triggers.trigger import Definition
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.local.feed_source import LocalSource
+from stator_node.engine.local.streams import LocalStreams
+from stator_node.engine.transport.frame_format import Status
+from stator_node.features.triggers.dead_letter_table import DeadLetterTables
+from stator_node.features.triggers.delivery.context import Call, DeliveryContext
+from stator_node.features.triggers.delivery.deliverers import Deliverers
+from stator_node.features.triggers.node_requests import TRIGGERS
+from stator_node.interfaces import Clock
+from stator_node.pending import wait
+
+ANSWER_SECONDS = 1.0
+NOT_ALL_ABLE = "Some storage nodes are of a version without triggers: try again after the upgrade."
+
+
+class Reports(NamedTuple):
+    """Those of each process, by UUID. `is_whole`: every node that runs has the definitions."""
+
+    progress: list[dict[str, Progress]]
+    is_whole: bool
+
+
+class Leaders(Protocol):
+    def check_able(self) -> None:
+        """Raises ServiceUnavailable while a table's description must not name a trigger."""
+
+    def have(self, table: Table) -> bool:
+        """Whether the leaders of its partitions have its triggers."""
+
+    async def tell(self, definitions: Sequence[Definition]) -> Reports: ...
+
+
+class LocalLeaders:
+    """It watches the feeds only once there is a trigger."""
+
+    def __init__(
+        self,
+        streams: LocalStreams,
+        commit: GroupCommit,
+        call: Call,
+        dead_letters: DeadLetterTables,
+        clock: Clock,
+    ) -> None:
+        self._streams = streams
+        self._commit = commit
+        self._deliverers = Deliverers(DeliveryContext(call, dead_letters, lambda *_: 0, clock))
+        self._watching: ExitStack | None = None
+
+    def check_able(self) -> None:
+        """There is no other process."""
+
+    def have(self, table: Table) -> bool:
+        return True
+
+    async def tell(self, definitions: Sequence[Definition]) -> Reports:
+        self._deliverers.define(definitions)
+        if self._watching is None and any(it.table.triggers for it in self._streams.feeds.values()):
+            self._watching = ExitStack()
+            self._watching.enter_context(self._streams.watched(self._wake))
+        return Reports([self._deliverers.report()], True)
+
+    def families(self) -> Iterator[Family]:
+        return self._deliverers.families()
+
+    def stop(self) -> None:
+        """The next start sends nothing twice, but what is being sent now."""
+        if self._watching is not None:
+            self._watching.close()
+        self._deliverers.note_cursors()
+        self._deliverers.stop()
+
+    def _wake(self, identifier: int) -> None:
+        self._deliverers.wake(LocalSource(self._streams, self._commit, identifier))
+
+
+class ClusterLeaders:
+    def __init__(self, view: ClusterView) -> None:
+        self._view = view
+
+    def check_able(self) -> None:
+        self._view.check_informed()
+        if not self._view.all_know(TRIGGERS):
+            raise ServiceUnavailable(NOT_ALL_ABLE)
+
+    def have(self, table: Table) -> bool:
+        leaders = self._view.leaders_of(table.identifier)
+        return bool(leaders) and all(each.table.triggers == table.triggers for each in leaders)
+
+    async def tell(self, definitions: Sequence[Definition]) -> Reports:
+        version = xxh3_128_hexdigest(orjson.dumps(definitions))
+        reports: list[dict[str, Progress]] = []
+
+        async def ask(node_id: str, **members: Any) -> bool:
+            body = orjson.dumps({"version": version, **members})
+            code, links = OperationCode.TRIGGERS, self._view.links
+            answer = await wait(links.request(node_id, 0, code, 0, body, ANSWER_SECONDS))
+            if answer.status is not Status.RESULT:
+                return False
+            said = orjson.loads(answer.body)
+            if said["version"] != version:
+                return not members and await ask(node_id, definitions=definitions)
+            reports.append({uuid: Progress(**its) for uuid, its in said["progress"].items()})
+            return True
+
+        nodes = [node.node_id for node in self._view.fresh() if TRIGGERS in node.report]
+        is_whole = all(await asyncio.gather(*map(ask, nodes)))
+        return Reports(reports, is_whole and bool(nodes))

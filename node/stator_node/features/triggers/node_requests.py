@@ -1,0 +1,103 @@
+"""Runs a storage node's deliverers, and answers TRIGGERS: what `leaders.py` tells and asks.
+
+    request   {"version", "definitions"?}   all `Definition`s, where the node has another version
+    answer    {"version", "progress"}       with that version: a `Progress` by UUID
+
+The definitions are only in memory, since a target's headers may be secret.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final
+
+import orjson
+
+from stator_core.exposition import Family
+from stator_core.features.triggers.trigger import Json, definition_of
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.feeds.sources import HostedSource
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage_node.node import Node
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+from stator_node.features.triggers.dead_letter_table import DeadLetterTables
+from stator_node.features.triggers.delivery.context import Call, DeliveryContext
+from stator_node.features.triggers.delivery.deliverers import Deliverers
+from stator_node.interfaces import Caller
+
+if TYPE_CHECKING:
+    from stator_node.engine.routing.router import ClusterRouter
+
+TRIGGERS: Final = "triggers"  # in the report of every node that keeps their cursors
+
+
+class TriggerRequests:
+    """Make it before the node starts."""
+
+    def __init__(self, node: Node, call: Call) -> None:
+        self._host, self._calls = node.host, node.partition_calls
+        tables = DeadLetterTables(self._execute, self._host.clock)
+        context = DeliveryContext(call, tables, self._cursor_of, self._host.clock)
+        self._deliverers = Deliverers(context)
+        self._version = ""
+        self._wake_others, self._host.on_feed_changed = self._host.on_feed_changed, self._wake
+        node.requests.register({OperationCode.TRIGGERS: self._answer})
+        node.requests.reported[TRIGGERS] = lambda: 1
+        node.background.append(life := self._host.loop.create_task(_for_ever()))
+        life.add_done_callback(lambda _: self._deliverers.stop())
+
+    def families(self) -> Iterator[Family]:
+        return self._deliverers.families()
+
+    def _wake(self, hosted: HostedPartition) -> None:
+        self._wake_others(hosted)
+        if hosted.state is not None and hosted.state.table.triggers:
+            source = HostedSource(self._host, hosted, outlasts_table=True)
+            if source.is_led():
+                self._deliverers.wake(source)
+
+    def _answer(self, request: Request) -> None:
+        told = orjson.loads(request.body)
+        if "definitions" in told:
+            self._deliverers.define(map(definition_of, told["definitions"]))
+            self._version = told["version"]
+        is_current = told["version"] == self._version
+        answer = {"version": self._version, "progress": is_current and self._deliverers.report()}
+        request.answer(Status.RESULT, orjson.dumps(answer))
+
+    def _cursor_of(self, table: Table, partition_id: int, name: str) -> int:
+        """Any replica's is in the log. After a split one is here, until it moves."""
+        hosted = self._host.partitions.get(partition_id)
+        if hosted and hosted.state and not hosted.rebuilding and not hosted.stopped:
+            if (follower := hosted.state.follower(name)) is not None and hosted.raft.leader:
+                return follower.delivered
+        self._calls.look()
+        return max(
+            (
+                int(follower["delivered"])
+                for replica in self._calls.view.replicas_of(table.identifier)
+                if replica.descriptor.partition_id == partition_id
+                for follower in replica.said["followers"]
+                if follower["name"] == name
+            ),
+            default=0,
+        )
+
+    def _execute(self, operation: str, body: Json) -> Any:
+        self._calls.look()
+        return self._router.execute(operation, body, Caller("", "", ""))
+
+    @cached_property
+    def _router(self) -> ClusterRouter:
+        """A node loads a gateway's code only for its first dead letter."""
+        from stator_node.engine.routing.router import ClusterRouter
+
+        return ClusterRouter(self._calls.view, self._calls, {})
+
+
+async def _for_ever() -> None:
+    await asyncio.Event().wait()

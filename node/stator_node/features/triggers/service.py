@@ -1,0 +1,239 @@
+"""Keeps the triggers: has tables' descriptions name them, tells the leaders, and gathers progress.
+
+    trigger/UUID   a record of the control store, version 1: {"trigger", "counts"}
+
+The records are the truth, and each round brings descriptions and nodes to them. So the control role
+may die between any two steps. Without a trigger there are no rounds.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+import orjson
+
+from stator_core.errors import DynamoDBError, LimitExceededException
+from stator_core.features.triggers import progress
+from stator_core.features.triggers.progress import Progress
+from stator_core.features.triggers.trigger import (
+    TRIGGERS_OF_A_TABLE_MAX,
+    Definition,
+    Target,
+    Trigger,
+    trigger_of,
+)
+from stator_core.limits import STREAM_RETENTION_SECONDS
+from stator_core.model.tables.table import Table, TableTrigger
+from stator_node.engine.storage.records import Records
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.features.triggers.dead_letter_keeping import DeadLetterKeeping
+from stator_node.features.triggers.leaders import Leaders
+from stator_node.interfaces import Clock, StorageFailed
+from stator_node.pending import rest
+
+logger = logging.getLogger(__name__)
+
+KIND: Final = "trigger"
+ROUND_SECONDS: Final = 1.0
+SOON_SECONDS: Final = 0.05  # while a change is on its way
+SETTLE_SECONDS: Final = 4.0
+COUNTS_SECONDS: Final = 60.0  # so often counts are stored, and losses are logged
+ENDED_SECONDS: Final = STREAM_RETENTION_SECONDS + 3600
+LOSSES: Final = {
+    progress.MISSED: "have left the stream undelivered",
+    progress.DROPPED: "were dropped: its table of dead letters is full",
+}
+
+
+@dataclass(slots=True)
+class Status:
+    """`counts` are those since its creation. `is_settled`: all leaders go by its last change."""
+
+    progress: Progress = field(default_factory=Progress)
+    counts: Counter[str] = field(default_factory=Counter)
+    is_settled: bool = False
+
+
+class TriggerService:
+    """`triggers` and `statuses` are by UUID, and only for reading.
+
+    `save_table` is `TableLifecycle.save`. `target_of` gives None where nothing is bound.
+    """
+
+    def __init__(
+        self,
+        records: Records,
+        catalog: Catalog,
+        save_table: Callable[[Table], None],
+        leaders: Leaders,
+        dead_letters: DeadLetterKeeping,
+        target_of: Callable[[Trigger], Target | None],
+        clock: Clock,
+    ) -> None:
+        self.triggers = {uuid: trigger_of(each["trigger"]) for uuid, each in records.items()}
+        self.statuses = {uuid: Status(counts=Counter(it["counts"])) for uuid, it in records.items()}
+        self.news = asyncio.Event()  # A target has changed.
+        self._records = records
+        self._catalog = catalog
+        self._save_table = save_table
+        self._leaders = leaders
+        self._dead_letters = dead_letters
+        self._target_of = target_of
+        self._clock = clock
+        self._changes = self._told = 0  # how many there were, and how many all nodes know
+        self._making: dict[str, asyncio.Task[None]] = {}  # tables of dead letters, by source
+        self._not_made: dict[str, str] = {}  # why not
+
+    async def save(self, trigger: Trigger) -> None:
+        """A new or changed one. Returns when it is in force, or after `SETTLE_SECONDS`.
+
+        It is on record before anything is awaited. Raises DynamoDBError, StorageFailed.
+        """
+        uuid = trigger.uuid
+        if uuid not in self.triggers:
+            self._leaders.check_able()
+            others = sum(each.table_id == trigger.table_id for each in self.triggers.values())
+            if others >= TRIGGERS_OF_A_TABLE_MAX:
+                raise LimitExceededException(f"A table has at most {others} triggers")
+        self._store(trigger)
+        self.statuses[uuid].is_settled = False
+        await self._spread(lambda: uuid not in self.statuses or self.statuses[uuid].is_settled)
+
+    async def delete(self, uuid: str) -> None:
+        """The same. Its dead letters stay until they expire."""
+        self._records.save({uuid: None})
+        del self.triggers[uuid], self.statuses[uuid]
+        change = self._changes + 1
+        await self._spread(lambda: self._told >= change)
+
+    def definition(self, trigger: Trigger) -> Definition:
+        state, target = self._dead_letters.state(trigger.table_name), self._target_of(trigger)
+        return Definition(
+            trigger.uuid, trigger.function, trigger.settings, target, trigger.is_enabled, state
+        )
+
+    def table_of(self, trigger: Trigger) -> Table | None:
+        table = self._catalog.tables.get(trigger.table_name)
+        return table if table is not None and table.table_id == trigger.table_id else None
+
+    async def run(self) -> None:
+        loop = asyncio.get_running_loop()
+        counted_at, changed_at, changes = loop.time(), loop.time(), 0
+        try:
+            while True:
+                is_settled = False
+                if changes != self._changes:
+                    changes, changed_at = self._changes, loop.time()
+                try:
+                    is_settled = await self._round()
+                    if loop.time() - counted_at >= COUNTS_SECONDS:
+                        counted_at = loop.time()
+                        self.store_counts()
+                except (DynamoDBError, StorageFailed) as error:
+                    logger.debug("triggers wait: %s", error)
+                if is_settled and not self.triggers:
+                    await self.news.wait()
+                is_soon = not is_settled and loop.time() - changed_at < SETTLE_SECONDS
+                await rest(self.news, SOON_SECONDS if is_soon else ROUND_SECONDS)
+        finally:
+            for task in self._making.values():
+                task.cancel()
+
+    def store_counts(self) -> None:
+        """Raises StorageFailed."""
+        changed = {}
+        for uuid, status in self.statuses.items():
+            news = status.counts - Counter(self._records[uuid]["counts"])
+            for count in news.keys() & LOSSES:
+                logger.error("trigger %s: %d records %s", uuid, news[count], LOSSES[count])
+            if news:
+                changed[uuid] = self._records[uuid] | {"counts": dict(status.counts)}
+        self._records.save(changed)
+
+    def _store(self, trigger: Trigger) -> None:
+        counts = self._records.get(trigger.uuid, {}).get("counts", {})
+        stored = orjson.loads(orjson.dumps(trigger))
+        self._records.save({trigger.uuid: {"trigger": stored, "counts": counts}})
+        self.triggers[trigger.uuid] = trigger
+        self.statuses.setdefault(trigger.uuid, Status())
+
+    async def _spread(self, is_done: Callable[[], bool]) -> None:
+        self._changes += 1
+        self.news.set()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(SETTLE_SECONDS):
+                while not is_done():  # noqa: ASYNC110  # Nobody tells when the leaders have it.
+                    await asyncio.sleep(SOON_SECONDS / 5)
+
+    async def _round(self) -> bool:
+        """True: all leaders go by the records."""
+        self._note_ends()
+        self._describe()
+        changes, triggers = self._changes, list(self.triggers.values())
+        reports, is_whole = await self._leaders.tell([*map(self.definition, triggers)])
+        if is_whole:
+            self._told = changes
+        for trigger in triggers:
+            if (status := self.statuses.get(trigger.uuid)) is None:
+                continue
+            told = progress.together(it[trigger.uuid] for it in reports if trigger.uuid in it)
+            status.progress = self._with_dead_letters(trigger, _with_past(told, status.progress))
+            status.counts.update(told.counts)
+            if is_whole and changes == self._changes and not status.is_settled:
+                table = self.table_of(trigger)
+                status.is_settled = table is None or self._leaders.have(table)
+        return (
+            is_whole
+            and changes == self._changes
+            and all(it.is_settled for it in self.statuses.values())
+        )
+
+    def _note_ends(self) -> None:
+        for trigger in list(self.triggers.values()):
+            table, label = self.table_of(trigger), trigger.feed.stream_label
+            streams = table and table.stream_view and table.latest_stream_label
+            if trigger.ended is None and (table is None or label not in (None, streams)):
+                self._store(replace(trigger, ended=self._clock.now()))
+
+    def _describe(self) -> None:
+        """A table names its triggers until the last records of their streams are gone."""
+        wanted: dict[str, list[TableTrigger]] = defaultdict(list)
+        for uuid in sorted(self.triggers):
+            trigger = self.triggers[uuid]
+            if trigger.ended is None or self._clock.now() - trigger.ended < ENDED_SECONDS:
+                wanted[trigger.table_id].append(trigger.feed)
+        for table in list(self._catalog.tables.values()):
+            feeds = tuple(wanted.get(table.table_id, ()))
+            if feeds != table.triggers and table.status != "DELETING":
+                self._save_table(table.changed(triggers=feeds))
+
+    def _with_dead_letters(self, trigger: Trigger, told: Progress) -> Progress:
+        """Have their table made where leaders wait for it. Their report then says why it is not."""
+        source = trigger.table_name
+
+        async def make() -> None:
+            try:
+                await self._dead_letters.make(source)
+                self._not_made.pop(source, None)
+            except (DynamoDBError, StorageFailed) as error:
+                self._not_made[source] = f"The table for dead letters cannot be made: {error}"
+            finally:
+                del self._making[source]
+
+        if not told.needs_dead_letters:
+            return told
+        if source not in self._making:
+            self._making[source] = asyncio.create_task(make())
+        return replace(told, problem=self._not_made.get(source, told.problem))
+
+
+def _with_past(told: Progress, past: Progress) -> Progress:
+    """A node that has restarted knows no call from before."""
+    last = Progress(0.0, None, past.called_at, past.failed_at, past.last_error)
+    return progress.together([told, last])

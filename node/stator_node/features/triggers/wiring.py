@@ -1,0 +1,73 @@
+"""Puts the triggers of a control role together, over local items or over a cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from stator_core.features.triggers.trigger import Json, Target, Trigger
+from stator_node.engine.operations.items import ItemOperations
+from stator_node.engine.routing.router import ClusterRouter
+from stator_node.engine.storage.records import Records
+from stator_node.features.triggers import dead_letter_keeping, functions, service
+from stator_node.features.triggers.dead_letter_keeping import DeadLetterKeeping
+from stator_node.features.triggers.dead_letter_table import DeadLetterTables
+from stator_node.features.triggers.delivery.context import Call
+from stator_node.features.triggers.functions import Functions
+from stator_node.features.triggers.leaders import ClusterLeaders, Leaders, LocalLeaders
+from stator_node.features.triggers.service import TriggerService
+from stator_node.pending import as_pending, wait
+from stator_node.roles.control import ControlRole, LocalData
+
+
+@dataclass(frozen=True, slots=True)
+class Control:
+    """What the operations on triggers work with."""
+
+    service: TriggerService
+    functions: Functions
+    dead_letters: DeadLetterTables
+    call: Call
+
+
+def control(
+    role: ControlRole, call: Call, kinesis: Callable[[], Target | None] = lambda: None
+) -> Control:
+    """`kinesis` gives the target of all Kinesis destinations."""
+
+    def records(kind: str) -> Records:
+        return Records(role.store, kind, role.life.storage_failed)
+
+    async def ask(operation: str, body: Json) -> bytes:
+        return await wait(as_pending(role.operations[operation](body, role.caller)))
+
+    def target_of(trigger: Trigger) -> Target | None:
+        return kinesis() if trigger.feed.stream_label is None else bound.get(trigger.function)
+
+    leaders, tables = _by_data(role, call)
+    bound = Functions(records(functions.KIND), role.pool_key)
+    keeping = DeadLetterKeeping(
+        records(dead_letter_keeping.KIND),
+        role.catalog,
+        ask,
+        lambda it: role.life.shown(it).size_bytes,
+    )
+    parts = role.catalog, role.life.save, leaders, keeping, target_of, role.clock
+    made = TriggerService(records(service.KIND), *parts)
+    bound.on_changed = made.news.set
+    role.run(made.run)
+    return Control(made, bound, tables, call)
+
+
+def _by_data(role: ControlRole, call: Call) -> tuple[Leaders, DeadLetterTables]:
+    data = role.data
+    if not isinstance(data, LocalData):
+        router = ClusterRouter(data.view, data.partition_calls, {})
+        execute = lambda operation, body: router.execute(operation, body, role.caller)
+        return ClusterLeaders(data.view), DeadLetterTables(execute, role.clock)
+    items = ItemOperations(role.catalog.serving, data.replica).by_name()
+    tables = DeadLetterTables(lambda operation, body: items[operation](body), role.clock)
+    leaders = LocalLeaders(data.streams, data.commit, call, tables, role.clock)
+    role.at_stop(leaders.stop)
+    role.add_metrics(leaders.families)
+    return leaders, tables

@@ -1,0 +1,112 @@
+"""Triggers on three nodes, through splits, lost zones and another supervisor, in virtual time."""
+
+import asyncio
+
+import pytest
+
+from stator_core.errors import ServiceUnavailable
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.features.triggers.node_requests import TRIGGERS
+from support.triggering import AWAY, in_a_cluster, number_of, poisoned
+
+pytestmark = pytest.mark.long
+KEYS = [str(each) for each in range(8)]
+
+
+async def split(music, partition_id, at_hash, child_id):
+    cluster = music.process
+    leader = cluster.leader(partition_id)
+    epoch = leader.partitions[partition_id].state.descriptor.range_epoch
+    body = {"at_hash": f"{at_hash:017x}", "child_id": child_id, "range_epoch": epoch}
+    await cluster.ask(leader.node_id, partition_id, OperationCode.SPLIT, body)
+    await cluster.until(lambda: cluster.has_leader(child_id))
+
+
+async def write_all(music, number):
+    for pk in KEYS:
+        await music.put(number, pk=pk)
+
+
+def by_item(music):
+    found = {pk: [] for pk in KEYS}
+    for record in music.function.taken:
+        found[record["dynamodb"]["Keys"]["pk"]["S"]].append(number_of(record))
+    return [*found.values()]
+
+
+@in_a_cluster
+async def test_partitions_that_are_split_off_wait_for_their_parents(music):
+    music.function.handler = poisoned(1)
+    await music.add()
+    for number, at_hash in ((1, HASH_SPACE // 3), (2, 2 * HASH_SPACE // 3)):
+        await write_all(music, number)
+        await split(music, 1 if number == 1 else 101, at_hash, 100 + number)
+    await write_all(music, 3)
+    await asyncio.sleep(3)
+    assert not music.function.taken and music.status.progress.problem == "ValueError: poison"
+
+    music.function.handler = lambda _: None
+    await music.until(lambda: by_item(music) == [[1, 2, 3]] * len(KEYS))
+    await music.add(start=0)
+    await music.until(lambda: by_item(music) == [[1, 2, 3, 1, 2, 3]] * len(KEYS))
+
+
+@in_a_cluster
+async def test_it_goes_on_after_a_lost_zone_and_without_a_supervisor(music):
+    await music.add()
+    await music.put(1)
+    await music.has_taken(1)
+    await asyncio.sleep(3)
+    music.function.handler = lambda _: AWAY
+    await music.put(2)
+    await music.role.stop()
+    await music.process.leader().kill()
+    music.function.handler = lambda _: None
+    await music.has_taken(1, 2)
+
+    await music.restart()
+    await music.until(lambda: music.status.counts["Delivered"] >= 1)
+    await music.change(is_enabled=False)
+    await music.put(3)
+    await music.has_taken(1, 2)
+
+
+@in_a_cluster
+async def test_a_dead_letter_outlasts_the_zone_that_gave_it_up(music):
+    music.function.handler = poisoned(1)
+    await music.add(retries=1)
+    await music.put(1)
+    await music.until(lambda: music.status.counts["DeadLetters"])
+    await music.process.leader().kill()
+    await music.restart()
+
+    (letter,), _ = await music.letters()
+    assert letter.shown()["Calls"] == 2
+
+
+@in_a_cluster
+async def test_a_deleted_tables_last_records_arrive(music):
+    music.function.handler = lambda _: AWAY
+    await music.add()
+    await music.put(1)
+    await music.call("DeleteTable", TableName="Music")
+    await music.until(lambda: music.process.catalog.deleted)
+    music.function.handler = lambda _: None
+
+    await music.has_taken(1)
+
+
+@in_a_cluster
+async def test_none_is_made_while_a_node_is_of_a_release(music):
+    reported = music.process.pods[0].node.requests.reported
+    able = reported.pop(TRIGGERS)
+    await asyncio.sleep(2)
+    with pytest.raises(ServiceUnavailable, match="after the upgrade"):
+        await music.add()
+    assert not music.service.triggers and not music.table.triggers
+
+    reported[TRIGGERS] = able
+    await asyncio.sleep(2)
+    await music.add()
+    assert music.status.is_settled
