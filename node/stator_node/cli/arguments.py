@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from stator_core.features.capacity.strict.rules import EASY, STRICT
-from stator_node.cli import audit_flags, options, topics
+from stator_node.cli import audit_flags, function_flags, options, topics
 from stator_node.cli.global_tables import flags as region_flags
 from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
 from stator_node.cli.topics import group
@@ -41,6 +41,7 @@ NO_MEMBERS = (
     *("otlp_endpoint", "trace_sample_ratio"),
     *region_flags.FLAGS,
     *audit_flags.FLAGS,
+    *function_flags.FLAGS,
 )
 
 
@@ -51,7 +52,10 @@ def _members(parsed: argparse.Namespace) -> dict[str, Any]:
 
 def _server_members(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> dict[str, Any]:
     audit = {"audit": audit_flags.settings_of(parser, parsed)} if "audit" in parsed else {}
-    return _members(parsed) | {"telemetry": options.telemetry_of(parser, parsed)} | audit
+    members = _members(parsed) | {"telemetry": options.telemetry_of(parser, parsed)} | audit
+    if "function" in parsed:
+        members["functions"] = function_flags.settings_of(parser, parsed)
+    return members
 
 
 def add_local(parser: argparse.ArgumentParser) -> None:
@@ -106,6 +110,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     options.add_store(parser, "FOLDER/archive")
     usage.add_prices(parser)
     region_flags.add(parser, own=False)
+    function_flags.add(parser)
     audit_flags.add(parser)
 
 
@@ -261,6 +266,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)
+    function_flags.add(parser)
     region_flags.add(parser)
 
 

@@ -35,6 +35,16 @@ class AuditSettings:
 
 
 @dataclass(frozen=True, slots=True)
+class FunctionSettings:
+    """A function that a flag binds."""
+
+    name: str
+    timeout_seconds: float
+    concurrency: int
+    url: str = field(default="", repr=False)
+
+
+@dataclass(frozen=True, slots=True)
 class LocalSettings:
     """What `stator local` runs with."""
 
@@ -68,6 +78,7 @@ class LocalSettings:
     audit: AuditSettings | None = None
     pool_key: Path | None = None  # None: the account is not sealed
     split_operations: int | None = None  # a second; None: as many as in a pool
+    functions: tuple[FunctionSettings, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,6 +158,7 @@ class SupervisorSettings:
     kms_socket: Path | None = None
     old_kms_socket: Path | None = None
     pool_key: Path | None = None  # None: the account is not sealed
+    functions: tuple[FunctionSettings, ...] = ()
 
 
 ServerSettings = LocalSettings | NodeSettings | GatewaySettings | SupervisorSettings

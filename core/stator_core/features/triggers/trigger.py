@@ -13,6 +13,8 @@ from stator_core.model.tables.table import TableTrigger
 
 ENDLESS: Final = -1
 TRIGGERS_OF_A_TABLE_MAX: Final = 100
+TIMEOUT_SECONDS: Final = 30.0
+CONCURRENCY: Final = 64
 
 Json = dict[str, Any]
 
@@ -58,12 +60,16 @@ class Trigger:
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """Where the requests for a function go. `headers` may be secret."""
+    """Where the requests for a function go. `headers` may be secret.
+
+    `concurrency`: so many requests at once go to the URL from each process.
+    """
 
     url: str
     protocol: Literal["invoke", "cloudevents", "kinesis"] = "invoke"
-    timeout_seconds: float = 30.0
+    timeout_seconds: float = TIMEOUT_SECONDS
     headers: dict[str, str] = field(default_factory=dict, repr=False)
+    concurrency: int = CONCURRENCY
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from urllib.parse import urlsplit
 
 from stator_core.features.triggers.trigger import Json, Target, Trigger
 from stator_node.engine.operations.items import ItemOperations
@@ -16,8 +17,10 @@ from stator_node.features.triggers.delivery.context import Call
 from stator_node.features.triggers.functions import Functions
 from stator_node.features.triggers.leaders import ClusterLeaders, Leaders, LocalLeaders
 from stator_node.features.triggers.service import TriggerService
+from stator_node.features.triggers.targets import invoke
 from stator_node.pending import as_pending, wait
 from stator_node.roles.control import ControlRole, LocalData
+from stator_node.roles.settings import FunctionSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,9 +57,16 @@ def control(
     )
     parts = role.catalog, role.life.save, leaders, keeping, target_of, role.clock
     made = TriggerService(records(service.KIND), *parts)
+    bound.of_flags = {it.name: _at_url(it) for it in role.settings.functions if it.url}
     bound.on_changed = made.news.set
     role.run(made.run)
     return Control(made, bound, tables, call)
+
+
+def _at_url(function: FunctionSettings) -> Target:
+    url = urlsplit(function.url)
+    whole = url._replace(path=url.path or invoke.path_of(function.name)).geturl()
+    return Target(whole, "invoke", function.timeout_seconds, concurrency=function.concurrency)
 
 
 def _by_data(role: ControlRole, call: Call) -> tuple[Leaders, DeadLetterTables]:

@@ -13,7 +13,7 @@ from stator_core.model.tables.table import Table
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.interfaces import Clock
 
-# Calls a definition's target. It ends within the target's timeout, and raises nothing.
+# Calls a definition's target. It ends within a few times the target's timeout, and raises nothing.
 Call = Callable[[Definition, Event], Awaitable[Outcome]]
 # The cursor of a feed consumer in another partition of a table, as its log has it; 0: not known.
 CursorOf = Callable[[Table, int, str], int]

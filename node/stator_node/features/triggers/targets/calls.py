@@ -1,52 +1,65 @@
-"""Calls targets. aiohttp is loaded by the first call: who has no trigger pays nothing."""
+"""Calls a target by its protocol. The first call loads aiohttp: who has no trigger pays nothing."""
 
 from __future__ import annotations
 
 import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
-from stator_core.features.triggers.trigger import Definition
+from stator_core.features.triggers.trigger import Definition, Settings, Target
+from stator_node.features.triggers.targets import cloudevents, invoke
+from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
 
 if TYPE_CHECKING:
-    import aiohttp
+    from stator_node.features.triggers.targets.connections import Connections
 
-ANSWER_BYTES_MAX: Final = 6_291_556
+logger = logging.getLogger(__name__)
+
+# By `Target.protocol`. Each may raise NoAnswer while no record is delivered.
+PROTOCOLS: Final[dict[str, Callable[[Post, Target, Settings, Event], Awaitable[Outcome]]]] = {
+    "invoke": invoke.send,
+    "cloudevents": cloudevents.send,
+}
 
 
 class TargetCalls:
+    """`call` is a `Call`, and `post` a `Post`."""
+
     def __init__(self) -> None:
-        self._session: aiohttp.ClientSession | None = None
+        self._connections: Connections | None = None
+        self._is_closed = False
 
     async def call(self, definition: Definition, event: Event) -> Outcome:
-        import aiohttp
-
         target = definition.target
         assert target is not None
-        self._session = self._session or aiohttp.ClientSession()
         try:
-            async with (
-                asyncio.timeout(target.timeout_seconds),
-                self._session.post(
-                    target.url, data=event.json(), headers=target.headers, allow_redirects=False
-                ) as response,
-            ):
-                answer = bytearray()
-                async for chunk in response.content.iter_any():
-                    answer += chunk
-                    if len(answer) > ANSWER_BYTES_MAX:
-                        return outcomes.failed(f"The answer has over {ANSWER_BYTES_MAX} bytes")
-        except aiohttp.ClientConnectorError as error:
-            return outcomes.failed(f"The target cannot be reached: {error}", is_away=True)
-        except (aiohttp.ClientError, TimeoutError) as error:
-            return outcomes.failed(f"The call has failed: {error!r}")
-        if response.status != 200:
-            return outcomes.failed(f"The target answers {response.status}")
-        is_error = "X-Amz-Function-Error" in response.headers
-        return outcomes.of_answer(definition.settings, event, bytes(answer), is_error=is_error)
+            return await PROTOCOLS[target.protocol](self.post, target, definition.settings, event)
+        except NoAnswer as error:
+            return error.failure()
+        except Exception as error:  # It would end the deliverer.
+            logger.exception("the call of %s has failed unexpectedly", definition.function)
+            return outcomes.failed(f"The call has failed unexpectedly ({type(error).__name__})")
+
+    async def post(self, target: Target, body: bytes, headers: Mapping[str, str]) -> Answer:
+        if self._connections is None:
+            connections = await asyncio.to_thread(_load)  # Raft's heartbeats go on meanwhile.
+            if not self._is_closed:
+                self._connections = self._connections or connections()
+        if self._connections is None:
+            raise NoAnswer("The process is stopping", is_away=True)
+        return await self._connections.post(target, body, headers)
 
     async def close(self) -> None:
-        if self._session is not None:
-            await self._session.close()
+        connections, self._connections, self._is_closed = self._connections, None, True
+        if connections is not None:
+            await connections.close()
+
+
+def _load() -> type[Connections]:
+    from stator_node.features.triggers.targets.connections import Connections
+
+    return Connections

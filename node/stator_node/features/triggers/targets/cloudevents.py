@@ -1,0 +1,52 @@
+"""Sends each record as one CloudEvent in binary mode, in order, until one fails.
+
+Every status but 2xx is a failure. Knative would drop an event after most of 4xx; here it is
+retried, and at last becomes a dead letter.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import datetime as dt
+from typing import Final
+
+import orjson
+
+from stator_core.features.triggers import outcomes
+from stator_core.features.triggers.batches import Event
+from stator_core.features.triggers.outcomes import Outcome
+from stator_core.features.triggers.records import Record
+from stator_core.features.triggers.trigger import Settings, Target
+from stator_node.features.triggers.targets.posts import NoAnswer, Post
+
+TYPE: Final = "dynamodb.stream"  # and then insert, modify or remove
+TOO_SLOW: Final = "A batch has taken longer than the timeout, and goes on: choose a smaller one"
+
+
+async def send(post: Post, target: Target, _: Settings, event: Event) -> Outcome:
+    """No POST begins after the timeout: the caller must see again whether it still leads."""
+    now = asyncio.get_running_loop().time
+    due = now() + target.timeout_seconds
+    for done, record in enumerate(event.records):
+        if done and now() > due:
+            return outcomes.failed(TOO_SLOW, done, is_away=True)
+        try:
+            answer = await post(target, record.json, _headers(record))
+        except NoAnswer as error:
+            return error.failure(done)
+        if not 200 <= answer.status < 300:
+            return answer.failure(done)
+    return Outcome(len(event.records))
+
+
+def _headers(record: Record) -> dict[str, str]:
+    shown = orjson.loads(record.json)
+    time = dt.datetime.fromtimestamp(shown["dynamodb"]["ApproximateCreationDateTime"], dt.UTC)
+    return {
+        "Content-Type": "application/json",
+        "ce-specversion": "1.0",
+        "ce-id": record.event_id,
+        "ce-source": shown["eventSourceARN"],
+        "ce-type": f"{TYPE}.{shown['eventName'].lower()}",
+        "ce-time": time.strftime("%Y-%m-%dT%H:%M:%SZ"),
+    }

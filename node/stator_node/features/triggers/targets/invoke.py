@@ -1,0 +1,27 @@
+"""Calls a function as Lambda's Invoke does: one POST with the whole event."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_core.features.triggers import outcomes
+from stator_core.features.triggers.batches import Event
+from stator_core.features.triggers.outcomes import Outcome
+from stator_core.features.triggers.trigger import Settings, Target
+from stator_node.features.triggers.targets.posts import Post
+
+ERROR_HEADER: Final = "X-Amz-Function-Error"
+HEADERS: Final = {"Content-Type": "application/json", "X-Amz-Invocation-Type": "RequestResponse"}
+
+
+def path_of(function: str) -> str:
+    return f"/2015-03-31/functions/{function}/invocations"
+
+
+async def send(post: Post, target: Target, settings: Settings, event: Event) -> Outcome:
+    """Any 2xx counts as Invoke's 200, since a plain web server may answer 204."""
+    answer = await post(target, event.json(), HEADERS)
+    if not 200 <= answer.status < 300:
+        return answer.failure()
+    is_error = ERROR_HEADER in answer.headers
+    return outcomes.of_answer(settings, event, answer.body, is_error=is_error)

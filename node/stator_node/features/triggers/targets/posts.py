@@ -1,0 +1,57 @@
+"""The one request that every protocol makes: a POST that is bounded in time and size."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Final, NamedTuple
+
+import orjson
+
+from stator_core.features.triggers import outcomes
+from stator_core.features.triggers.outcomes import Outcome
+from stator_core.features.triggers.trigger import Target
+
+ANSWER_BYTES_MAX: Final = 6_291_556  # Lambda's
+AWAY_STATUSES: Final = (429, 503)
+DENIED_STATUSES: Final = (401, 403)
+
+
+class Answer(NamedTuple):
+    """Of any status. The names of `headers` are in either case."""
+
+    status: int
+    headers: Mapping[str, str]
+    body: bytes
+
+    def failure(self, done: int = 0) -> Outcome:
+        """For a status that is no success. A denial may quote the secret, so it is not shown."""
+        said = "" if self.status in DENIED_STATUSES else _message(self.body)
+        if 300 <= self.status < 400:
+            said = "no redirect is followed"
+        problem = f"The target answers {self.status}{': ' if said else ''}{said}"
+        return outcomes.failed(problem, done, is_away=self.status in AWAY_STATUSES)
+
+
+class NoAnswer(Exception):
+    """Its text shows no header, and of the URL only host and port."""
+
+    def __init__(self, problem: str, *, is_away: bool = False) -> None:
+        super().__init__(problem)
+        self.is_away = is_away
+
+    def failure(self, done: int = 0) -> Outcome:
+        return outcomes.failed(str(self), done, is_away=self.is_away)
+
+
+# Sends a body with these headers and the target's own. Raises NoAnswer.
+Post = Callable[[Target, bytes, Mapping[str, str]], Awaitable[Answer]]
+
+
+def _message(body: bytes) -> str:
+    """That of an error in the JSON of AWS."""
+    try:
+        found = orjson.loads(body)
+    except orjson.JSONDecodeError:
+        return ""
+    members = found if isinstance(found, dict) else {}
+    return str(members.get("errorMessage") or members.get("message", members.get("Message", "")))

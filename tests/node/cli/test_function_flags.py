@@ -1,0 +1,58 @@
+"""`--function` and its companions, as people type them."""
+
+from __future__ import annotations
+
+import pytest
+
+from stator_node.cli import commands
+from stator_node.roles.settings import FunctionSettings, LocalSettings, SupervisorSettings
+
+SUPERVISOR = ("supervisor", "--folder", "f", "--cluster-id", "c", "--seeds", "h:1")
+
+
+def functions(*words: str) -> tuple[FunctionSettings, ...]:
+    settings = commands.parse(list(words))
+    assert isinstance(settings, LocalSettings | SupervisorSettings)
+    return settings.functions
+
+
+@pytest.mark.parametrize("command", [("local",), SUPERVISOR])
+def test_urls_are_bound_with_their_limits(command: tuple[str, ...]) -> None:
+    flags = "--function", "a=http://h:1", "--function", " b-2 = HTTPS://[::1]/x?y=z\r"
+    limits = "--function-timeout", "1.5", "--function-concurrency", "1"
+
+    assert functions(*command) == ()
+    assert functions(*command, *flags[:2]) == (FunctionSettings("a", 30, 64, "http://h:1"),)
+    assert functions(*command, *flags, *limits)[1] == FunctionSettings(
+        "b-2", 1.5, 1, "HTTPS://[::1]/x?y=z"
+    )
+
+
+@pytest.mark.parametrize(
+    "words,said",
+    [
+        (["--function", "http://me:hush@h/?a=b"], "NAME=TARGET"),
+        (["--function", "a="], "NAME=TARGET"),
+        (["--function", "a b=http://h"], "NAME=TARGET"),
+        (["--function", "a=http://h", "--function", "a=http://i"], "names a twice"),
+        (["--function", "a=http://me:hush@h:port"], "http://HOST"),
+        (["--function", "a=http://"], "http://HOST"),
+        (["--function", "a=ftp://h"], "http://HOST"),
+        (["--function", "a=localhost:9000"], "http://HOST"),
+        (["--function", "a=http://h, b=http://i"], "http://HOST"),
+        (["--function-timeout", "3"], "need --function"),
+        (["--function-timeout", "3s"], "no number of seconds"),
+        (["--function-timeout", "nan"], "no number of seconds"),
+        (["--function-timeout", "901"], "up to 900"),
+        (["--function-concurrency", "0"], "from 1 to"),
+    ],
+)
+def test_a_wrong_value_is_refused_without_showing_a_password(
+    words: list[str], said: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        functions("local", *words)
+
+    complaint = capsys.readouterr().err.splitlines()[-1]
+    assert said in complaint
+    assert "hush" not in complaint
