@@ -14,6 +14,7 @@ SCALING: Final = "application-autoscaling"
 IAM: Final = "iam"
 STS: Final = "sts"
 KMS: Final = "kms"
+LAMBDA: Final = "lambda"
 
 
 def named(service: str, *operations: str) -> tuple[str, ...]:

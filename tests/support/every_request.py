@@ -15,6 +15,7 @@ import botocore.session
 
 from fuzz import seeds
 from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT, READERS
+from stator_core.features.triggers.members import mapping_arn
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.features.access.authorization.definitions import EXPLAIN_OPERATIONS
 from stator_node.processes.features import Features
@@ -36,6 +37,7 @@ _OWN = {
     "StatorCancelExport": ("ExportArn",),
     "StatorCancelImport": ("ImportArn",),
     "StatorDescribeArchive": (),
+    **{f"Stator{verb}DeadLetters": ("UUID",) for verb in ("List", "Redrive", "Delete")},
     "StatorExplainAccess": ("UserName", "Action"),
 }
 _MORE = {
@@ -83,6 +85,7 @@ def values_for(table, known):
         "TableCreationParameters": create_body(TableName=name),
         "ExportArn": f"{arn}/export/{ID}",
         "ImportArn": f"{arn}/import/{ID}",
+        "Resource": mapping_arn(arn, known.get("UUID", "some")),
         "ResourceId": f"table/{name}",
         "ServiceNamespace": "dynamodb",
         "ScalableDimension": "dynamodb:table:ReadCapacityUnits",
@@ -113,6 +116,11 @@ def request_for(operation, values):
     else:
         own = dict.fromkeys(("RequestItems", "TransactItems"), values.get(name))
         own |= {"Key": _KEY} if name.endswith("Item") else {}
+        if operation == "lambda:CreateEventSourceMapping":
+            stream = (
+                f"{values['TableArn']}/stream/{values.get('StreamArn', 'a').rpartition('/')[2]}"
+            )
+            return {"EventSourceArn": stream, "FunctionName": "f", "StartingPosition": "LATEST"}
         body = _filled(shape, values | own | {"ResourceARN": values.get(service)})
     return json.loads(json.dumps(body | _MORE.get(operation, {})))
 

@@ -71,7 +71,7 @@ class Client:
 
     def _of(self, service):
         if service not in self._made:
-            protocol = "query" if service in ("iam", "sts") else "json"
+            protocol = {"iam": "query", "sts": "query", "lambda": "rest-json"}.get(service, "json")
             key, secret = self._key
             made = client_of(
                 service, self._url, protocol, key=key, secret=secret, region=self._region

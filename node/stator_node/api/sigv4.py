@@ -16,6 +16,7 @@ from hashlib import sha256
 from hmac import compare_digest, digest
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final
+from urllib.parse import quote_from_bytes
 
 from stator_core.errors import (
     ExpiredTokenException,
@@ -333,7 +334,7 @@ def canonical_request(
     return b"\n".join(
         (
             method,
-            path,
+            quote_from_bytes(path).encode(),  # once more than it was sent
             canonical_query(pairs),
             *lines,
             b"",

@@ -34,6 +34,11 @@ class Letter(NamedTuple):
     first: Item
     keys: list[Item]
 
+    @property
+    def marker(self) -> str:
+        """Where reading goes on after it."""
+        return str(self.keys[-1]["letter"]["S"])
+
     def shown(self) -> Json:
         return {
             "SequenceNumber": self.record.sequence_number,

@@ -24,6 +24,7 @@ FULL_TABLE_SCAN: Final = "dynamodb:fulltablescan"
 SERVICE_NAMESPACE: Final = "application-autoscaling:service-namespace"
 SCALABLE_DIMENSION: Final = "application-autoscaling:scalable-dimension"
 ALARM_ACTIONS: Final = "cloudwatch:alarmactions"
+FUNCTION_ARN: Final = "lambda:functionarn"
 
 SOURCE_IP: Final = "aws:sourceip"
 USER_AGENT: Final = "aws:useragent"

@@ -14,7 +14,8 @@ from stator_core.model.policies import context as keys
 _OWN: Final = """
     StatorCancelExport StatorCancelImport StatorCancelRehearsal
     StatorCancelRestore StatorCreateBackup StatorDescribeArchive StatorDescribeReplication
-    StatorEstimateCost
+    StatorDeleteDeadLetters StatorEstimateCost StatorListDeadLetters StatorListTriggers
+    StatorRedriveDeadLetters
     StatorExplainAccess StatorListArchive StatorListConflicts StatorListHotKeys StatorRehearse
     StatorRestore StatorRestoreAll StatorUpdateReplication
 """

@@ -27,7 +27,7 @@ from stator_core.services import SCALING, ServiceError
 Find = Callable[[str], Table | None]
 
 # What these name is found by its whole ARN, and may outlive its table.
-_EXACT: Final = frozenset(("StreamArn", "BackupArn", "ExportArn", "ImportArn"))
+_EXACT: Final = frozenset(("StreamArn", "BackupArn", "ExportArn", "ImportArn", "EventSourceArn"))
 _RESTORES: Final = frozenset(
     ("RestoreTableFromBackup", "RestoreTableToPointInTime", "StatorRestore")
 )
@@ -161,6 +161,8 @@ def _not_found(operation: str, reference: Reference) -> DynamoDBError:
             return ResourceNotFoundException(stream.NO_STREAM)
         case "StreamArn":
             return stream.not_found(text)
+        case "EventSourceArn":
+            return ServiceError("InvalidParameterValueException", f"Stream not found: {text}")
         case "BackupArn":
             return errors.BackupNotFoundException(f"Backup not found: {text}")
         case "ExportArn":

@@ -32,7 +32,7 @@ from stator_node.pending import Pending
 Body = bytes | bytearray
 Verify = Callable[[bytes, bytes, Headers, Body], Caller]  # method, url, headers, body
 ExtraEndpoint = Callable[[bytes, Body], Answer]  # method, body
-Services = Callable[[bytes, Headers, Body, Peer], Pending[Answer] | None]  # url, headers, body
+Services = Callable[[bytes, bytes, Headers, Body, Peer], Pending[Answer] | None]  # as for Verify
 
 CONTENT_TYPES = frozenset({JSON_TYPE, PLAIN_JSON_TYPE})
 TARGET_PREFIX = "DynamoDB_20120810."
@@ -101,8 +101,8 @@ class RequestReader:
     ) -> tuple[str, dict[str, Any], Caller]:
         """Operation, JSON body and caller of a request."""
         operation = self._operation_of.get(headers.get(b"x-amz-target", b""))
-        if operation is None and method == b"POST":
-            if (answer := self._services(url, headers, body, peer)) is not None:
+        if operation is None and method not in (b"OPTIONS", b"HEAD"):
+            if (answer := self._services(method, url, headers, body, peer)) is not None:
                 raise ForAnotherService(answer)
         if method != b"POST" or (url != b"/" and split_target(url)[0] != b"/"):
             raise NotAnOperation(self._other(method, url, headers, body))

@@ -61,7 +61,7 @@ class DeadLetterTables:
             if "LastEvaluatedKey" not in page and len(letters) <= limit:
                 return letters, ""
             if len(letters) >= limit or size >= READ_BYTES_MAX:
-                return letters[:limit], letters[:limit][-1].keys[-1]["letter"]["S"]
+                return letters[:limit], letters[:limit][-1].marker
             last = page["LastEvaluatedKey"]["letter"]["S"]
 
     async def _write(self, source: str, writes: list[Json]) -> None:

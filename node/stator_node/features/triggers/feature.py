@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from stator_core.features.triggers.members import OPERATIONS
 from stator_node.roles.feature import Feature
 
 if TYPE_CHECKING:
@@ -17,15 +18,17 @@ if TYPE_CHECKING:
 class Triggers(Feature):
     """Set `call` to reach functions in another way than by HTTP."""
 
+    operations = tuple(OPERATIONS)
     kept: Control  # of the present control role
 
     def __init__(self) -> None:
         self.call: Call | None = None
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.features.triggers import wiring
+        from stator_node.features.triggers import api, wiring
 
         self.kept = wiring.control(role, self._call(role))
+        api.serve(role, self.kept)
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.triggers.node_requests import TriggerRequests

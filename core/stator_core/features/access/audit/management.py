@@ -1,7 +1,8 @@
 """The requestParameters and responseElements of a management event: the members that are shown.
 
 Left out on purpose: secret keys, session and web identity tokens, ExternalId, TokenCode, the
-tokens of pages, and all that is answered to a read.
+tokens of pages, a trigger's filters, which quote values of items,
+and all that is answered to a read.
 """
 
 from __future__ import annotations
@@ -55,7 +56,14 @@ MaxCapacity MinCapacity PolicyNames PolicyType ResourceId ResourceIds RoleARN Sc
 ScalableTargetAction Schedule ScheduledActionName ScheduledActionNames ServiceNamespace
 SuspendedState TargetTrackingScalingPolicyConfiguration Timezone
 """
+_OF_TRIGGERS: Final = """
+BatchSize BisectBatchOnFunctionError Continue DestinationConfig Enabled EventSourceArn FunctionName
+FunctionResponseTypes KMSKeyArn MaximumBatchingWindowInSeconds MaximumRecordAgeInSeconds
+MaximumRetryAttempts MetricsConfig ParallelizationFactor Resource StartingPosition
+StartingPositionTimestamp TumblingWindowInSeconds UUID
+"""
 _OF_ANSWERS: Final = """
+Deleted Delivered EventSourceArn EventSourceMappingArn FunctionArn State UUID
 Alarms AssumedRoleUser Audience BackupDescription BackupDetails ContinuousBackupsDescription
 ContributorInsightsStatus ExportDescription GlobalTableDescription GlobalTableName Group
 ImportTableDescription IndexName OpenIDConnectProviderArn Policy PolicyARN PolicyVersion Provider
@@ -64,7 +72,7 @@ TableAutoScalingDescription TableDescription TableName TimeToLiveSpecification U
 """
 ASKED: Final = frozenset(
     (_OF_TABLES + _OF_KMS + _OF_STATOR + _OF_ACCESS + _OF_MONITORING + _OF_SCALING).split()
-)
+).union(_OF_TRIGGERS.split())
 _ANSWERED: Final = frozenset(_OF_ANSWERS.split())
 _WITH_SECRETS: Final = ("AccessKey", "Credentials")
 _BESIDE_SECRETS: Final = frozenset(

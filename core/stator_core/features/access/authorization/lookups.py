@@ -15,7 +15,10 @@ from stator_core.errors import ServiceUnavailable
 from stator_core.features.access.authorization.required import (
     ALARM,
     EVERY,
+    OF_TRIGGERS,
     TABLE,
+    TRIGGER_ITEMS,
+    TRIGGER_STREAM,
     Lookup,
     Permission,
     Tags,
@@ -29,6 +32,11 @@ class Resource(NamedTuple):
     arn: str
     tags: Tags = ()
     policy: str | None = None
+    keys: Tags = ()  # of the request's context
+
+    def told(self) -> tuple[Any, ...]:
+        """For JSON. Earlier releases read three members, and ask for nothing that has `keys`."""
+        return tuple(self) if self.keys else self[:3]
 
 
 class Away(NamedTuple):
@@ -45,13 +53,19 @@ def found_of(told: Any) -> Found:
     """Of its JSON. Raises TypeError or ValueError."""
     if told is None or isinstance(told, str):
         return None if told is None else Away(told)
-    return [Resource(arn, tuple((k, v) for k, v in tags), policy) for arn, tags, policy in told]
+    return [
+        Resource(arn, _pairs(tags), policy, *map(_pairs, keys)) for arn, tags, policy, *keys in told
+    ]
+
+
+def _pairs(told: Any) -> Tags:
+    return tuple((key, value) for key, value in told)
 
 
 def completed(
-    needs: Iterable[Permission], found: Mapping[Lookup, Found], account: str
+    needs: Iterable[Permission], found: Mapping[Lookup, Found], account: str, region: str = ""
 ) -> Iterator[Permission]:
-    """The needs with what was looked up.
+    """The needs with what was looked up. `account` and `region` are the server's.
 
     Raises ServiceUnavailable for a Region that the request names and that is away. A replica that
     only follows the request is then not asked: units must be raised just when a Region is lost.
@@ -63,7 +77,8 @@ def completed(
         if need.lookup is None or not isinstance(resources, list):
             yield need
             continue
-        if not resources and need.lookup.name != EVERY:
+        may_lack = need.lookup.kind in (TRIGGER_STREAM, TRIGGER_ITEMS)
+        if not (resources or may_lack or need.lookup[1:] == (TABLE, EVERY)):
             yield replace(need, is_known=True)
         for each in resources:
             fields = each.arn.split(":", 5)
@@ -72,7 +87,10 @@ def completed(
                 arn = table_arn(need.lookup.region, account, each.arn.rpartition("/")[2])
             elif need.lookup.kind == ALARM:  # It is found by its name from any Region.
                 arn = need.resource
-            known = replace(need, tags=each.tags, is_known=True)
+            known = replace(need, keys=need.keys | dict(each.keys), tags=each.tags, is_known=True)
+            if need.lookup.kind in OF_TRIGGERS and need.lookup.region in ("", region):
+                yield replace(known, resource=each.arn, policy=each.policy)
+                continue
             yield replace(known, resource=arn)
             if each.policy is not None:
                 yield replace(known, resource=each.arn, policy=each.policy, is_implied=True)

@@ -16,6 +16,7 @@ from stator_core.features.access.authorization import (
     services,
     statements,
     tables,
+    triggers,
 )
 from stator_core.features.access.authorization.required import Body, Permission, Reader
 from stator_core.services import STS, named
@@ -31,6 +32,7 @@ READERS: Final[dict[str, Reader]] = {
     **replicas.READERS,
     **backups.READERS,
     **services.READERS,
+    **triggers.READERS,
     **dict.fromkeys(_OF_SESSIONS, lambda _body, _table_lookup: []),
 }
 OF_THE_ACCOUNT: Final = frozenset(actions.OPERATIONS)

@@ -27,6 +27,11 @@ Keys: TypeAlias = dict[str, Value]
 Tags: TypeAlias = tuple[tuple[str, str], ...]
 
 TABLE, TARGET, ALARM = "table", "target", "alarm"  # the kinds that can be looked up
+# Those by a trigger's UUID: itself, its table, its stream, and its table if it gets items.
+MAPPING, TRIGGER_TABLE = "mapping", "trigger's table"
+TRIGGER_STREAM, TRIGGER_ITEMS = "trigger's stream", "trigger's items"
+OF_TRIGGERS: Final = (MAPPING, TRIGGER_TABLE, TRIGGER_STREAM, TRIGGER_ITEMS)
+WITH_POLICIES: Final = (TABLE, TRIGGER_TABLE, TRIGGER_STREAM, TRIGGER_ITEMS)
 EVERY: Final = "*"  # as the name of a table
 # What amounts to reading and writing all items of a table.
 ON_ITEMS: Final = (

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from stator_core.errors import DynamoDBError
-from stator_core.services import IAM, KMS, MONITORING, SCALING, STS, ServiceError
+from stator_core.services import IAM, KMS, LAMBDA, MONITORING, SCALING, STS, ServiceError
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,6 +105,26 @@ STS_SHAPES: Final = Shapes(
     times=_words("Expiration"),
     integers=_words("DurationSeconds"),
     lists=_words("PolicyArns Tags TransitiveTagKeys ProvidedContexts"),
+)
+
+# It speaks only the protocol of `rest.py`.
+LAMBDA_SERVICE: Final = Service(
+    LAMBDA,
+    {
+        name: (shape, shape, status)
+        for name, shape, status in (
+            ("AccessDeniedException", "AccessDeniedException", 403),
+            ("ExpiredTokenException", "ExpiredTokenException", 403),
+            ("InternalServerError", "ServiceException", 500),
+            ("InvalidSignatureException", "InvalidSignatureException", 403),
+            ("LimitExceededException", "InvalidParameterValueException", 400),
+            ("MissingAuthenticationTokenException", "MissingAuthenticationTokenException", 403),
+            ("RequestEntityTooLargeException", "RequestTooLargeException", 413),
+            ("SerializationException", "InvalidRequestContentException", 400),
+            ("ThrottlingException", "TooManyRequestsException", 429),
+            ("UnrecognizedClientException", "UnrecognizedClientException", 403),
+        )
+    },
 )
 
 SERVICES: Final = (

@@ -29,6 +29,7 @@ from stator_node.api.http.services.cbor import CborDialect
 from stator_node.api.http.services.definitions import SERVICES
 from stator_node.api.http.services.dialect import Dialect, JsonDialect
 from stator_node.api.http.services.form import FormDialect
+from stator_node.api.http.services.rest import RestDialect
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4 import Body, SignatureVerifier
 from stator_node.api.sigv4_claim import Headers, split_target
@@ -64,21 +65,24 @@ class ServiceDispatcher:
         ]
         self._tasks = Tasks()
 
-    def take(self, url: bytes, headers: Headers, body: Body, peer: Peer) -> Pending[Answer] | None:
-        """The answer to a POST, which never fails. None: it is for no service here."""
+    def take(
+        self, method: bytes, url: bytes, headers: Headers, body: Body, peer: Peer
+    ) -> Pending[Answer] | None:
+        """The answer, which never fails. None: it is for no service here."""
         path, beginning = split_target(url)[0], bytes(body[: BODY_BYTES_MAX + 1])
-        for dialect in self._dialects:
+        for dialect in (RestDialect(method, url), *(self._dialects if method == b"POST" else ())):
             if dialect.is_spoken(path, headers, beginning):
-                return self._tasks.start(self._answer(dialect, url, headers, beginning, peer))
+                answer = self._answer(dialect, method, url, headers, beginning, peer)
+                return self._tasks.start(answer)
         return None
 
     async def _answer(
-        self, dialect: Dialect, url: bytes, headers: Headers, body: bytes, peer: Peer
+        self, dialect: Dialect, method: bytes, url: bytes, headers: Headers, body: bytes, peer: Peer
     ) -> Answer:
         service, request_id = dialect.service, self._request_id()
         peer.receipt.request_id = request_id
         try:
-            operation, result = await self._execute(dialect, url, headers, body, peer)
+            operation, result = await self._execute(dialect, method, url, headers, body, peer)
             answer = dialect.result(operation, result, request_id)
         except DynamoDBError as error:
             answer = dialect.failure(service.error(error), request_id)
@@ -89,15 +93,17 @@ class ServiceDispatcher:
         return replace(answer, request_id=request_id)
 
     async def _execute(
-        self, dialect: Dialect, url: bytes, headers: Headers, body: bytes, peer: Peer
+        self, dialect: Dialect, method: bytes, url: bytes, headers: Headers, body: bytes, peer: Peer
     ) -> tuple[str, bytes]:
         service = dialect.service.name
+        if isinstance(dialect, RestDialect):
+            dialect.route()  # Who sends a function's code is told why not, however large it is.
         if len(body) > BODY_BYTES_MAX:
             raise RequestEntityTooLargeException(f"A request has at most {BODY_BYTES_MAX} bytes")
         unsigned = dialect.service.unsigned
         is_unsigned = unsigned and f"&Action={unsigned}&".encode() in b"&%b&" % body
         verify = self._verifier_of(service).verify
-        caller = self._nobody if is_unsigned else verify(b"POST", url, headers, body)
+        caller = self._nobody if is_unsigned else verify(method, url, headers, body)
         caller = peer.calling(caller, headers.get(b"user-agent", b""))
         if is_unsigned:
             self._admit(caller, body)

@@ -24,7 +24,7 @@ from stator_core.features.access.authorization.operations import (
     permissions_in_account,
 )
 from stator_core.features.access.authorization.required import (
-    TABLE,
+    WITH_POLICIES,
     Body,
     Lookup,
     Permission,
@@ -117,9 +117,9 @@ class FullEvaluation:
                 needs = []
             else:
                 needs = self._permissions(operation, body, caller, table_lookup)
-        # Only a table has a policy that can bind an administrator.
+        # Only a table or a stream has a policy that can bind an administrator.
         asked = dict.fromkeys(it.lookup for it in needs)
-        if lookups := [it for it in asked if it and (caller.principal or it.kind == TABLE)]:
+        if lookups := [it for it in asked if it and (caller.principal or it.kind in WITH_POLICIES)]:
             return self._tasks.start(
                 self._after(lookups, operation, body, caller, table_lookup, needs)
             )
@@ -136,7 +136,7 @@ class FullEvaluation:
     ) -> bytes:
         with self._counting(operation, body):
             found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
-            needs = list(completed(needs, found, self._place.account))
+            needs = list(completed(needs, found, self._place.account, self._place.region))
         return await wait(
             as_pending(self._authorized(operation, body, caller, table_lookup, needs))
         )

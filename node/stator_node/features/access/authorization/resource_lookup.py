@@ -1,7 +1,7 @@
 """Looks up the ARNs, tags and policies that gateways need to authorize. Runs with the catalog.
 
     asked      {"Lookups": [[REGION, KIND, NAME]]}
-    answered   {"Found": [[[ARN, TAGS, POLICY]], or why the Region is away, or null]}
+    answered   {"Found": [[[ARN, TAGS, POLICY, perhaps KEYS]], or why the Region is away, or null]}
 
 Another Region is sent {"resources": [[KIND, NAME]]}. An earlier release ignores that member.
 """
@@ -89,7 +89,7 @@ class ResourceLookup:
 
     def _find(self, kind: str, name: str) -> list[tuple[Any, ...]] | None:
         find = self._finders.get(kind)
-        return None if find is None else [tuple(each) for each in find(name)]
+        return None if find is None else [each.told() for each in find(name)]
 
     def _tables_named(self, name: str) -> Iterable[Resource]:
         for each in self._tables if name == EVERY else {name} & self._tables.keys():

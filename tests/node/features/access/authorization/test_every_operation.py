@@ -24,6 +24,7 @@ ON_STAR = re.compile(
     r"DescribeLimits|List(GlobalTables|ContributorInsights)|Stator(DescribeArchive|ExplainAccess)"
     r"|application-autoscaling:Describe.*|monitoring:(GetMetric.*|ListMetrics)"
     r"|monitoring:Describe(AlarmsForMetric|InsightRules)|iam:SimulateCustomPolicy"
+    r"|lambda:List(EventSourceMappings|Functions)"
     r"|iam:List(Users|Groups|Roles|Policies|OpenIDConnectProviders|VirtualMFADevices)"
 )
 ON_A_RESOURCE = [each for each in JUDGED if not ON_STAR.fullmatch(each)]
@@ -35,6 +36,7 @@ BESIDE_TABLES = (
     "DescribeGlobalTable",
     "DescribeGlobalTableSettings",
     "StatorRestoreAll",
+    *(each for each in OPERATIONS if each.endswith("DeadLetters")),
 )
 OF_TABLES = [
     each

@@ -1,0 +1,133 @@
+"""The permissions of Lambda's operations, and of Stator's own on triggers.
+
+A function has no role. So who makes or changes a mapping, or reads its dead letters, must be
+allowed to read all that it gets. AWS: Service Authorization Reference, "AWS Lambda".
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from stator_core.features.access.authorization.items import READERS as OF_ITEMS
+from stator_core.features.access.authorization.required import (
+    EVERY,
+    MAPPING,
+    TRIGGER_ITEMS,
+    TRIGGER_STREAM,
+    TRIGGER_TABLE,
+    Body,
+    Keys,
+    Permission,
+    Reader,
+    TableLookup,
+    implied,
+    request_tags,
+)
+from stator_core.features.access.authorization.tables import on_named_or_each
+from stator_core.features.triggers import mappings, members
+from stator_core.model.policies.context import FUNCTION_ARN, TAG_KEYS
+from stator_core.model.tables.arn import stream_arn
+from stator_core.services import LAMBDA
+
+_READING: Final = ("DescribeStream", "GetShardIterator", "GetRecords")
+
+
+def _create(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    asked = members.checked(operation, body)
+    source, keys = mappings.source_of(asked), _tag_keys(asked)
+    table = table_lookup.arn(source.table_name)
+    keys[FUNCTION_ARN] = members.function_arn(table, members.function_of(asked["FunctionName"])[0])
+    needs = [Permission(operation, "*", keys)]
+    needs += (table_lookup.on_stream(action, source.text) for action in _READING)
+    if asked.get("StartingPosition") == members.EXISTING_ITEMS:
+        needs += _scan(source.table_name, table_lookup)
+    tagging = Permission(f"{LAMBDA}:TagResource", members.mapping_arn(table, "*"), keys)
+    return needs + implied(tagging) if asked.get("Tags") else needs
+
+
+def _on_mapping(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    asked = members.checked(operation, body)
+    uuid = asked["UUID"]
+    if operation != members.UPDATE:
+        return [_mapping(operation, uuid, {}, table_lookup)]
+    other = members.function_of(asked["FunctionName"])[0] if "FunctionName" in asked else ""
+    return [_mapping(operation, uuid, {}, table_lookup, other), *_reading(uuid, table_lookup)]
+
+
+def _on_tags(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    asked = members.checked(operation, body)
+    is_function, name = members.resource_of(asked["Resource"])
+    if is_function:
+        arn = members.function_arn(table_lookup.arn(EVERY), name)
+        return [Permission(operation, arn, _tag_keys(asked))]
+    return [_mapping(operation, name, _tag_keys(asked), table_lookup)]
+
+
+def _on_function(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    name, _ = members.function_of(members.checked(operation, body)["FunctionName"])
+    return [Permission(operation, members.function_arn(table_lookup.arn(EVERY), name))]
+
+
+def _on_all(operation: str, _body: Body, _table_lookup: TableLookup) -> list[Permission]:
+    return [Permission(operation, "*")]
+
+
+def _on_dead_letters(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    uuid = members.checked(operation, body)["UUID"]
+    need = Permission(f"dynamodb:{operation}", table_lookup.arn(EVERY))
+    reading = _reading(uuid, table_lookup) if operation == "StatorListDeadLetters" else []
+    return [table_lookup.looked_up(need, TRIGGER_TABLE, uuid), *reading]
+
+
+def _mapping(
+    action: str, uuid: str, keys: Keys, table_lookup: TableLookup, other_function: str = ""
+) -> Permission:
+    need = Permission(action, members.mapping_arn(table_lookup.arn(EVERY), uuid), keys)
+    return table_lookup.looked_up(need, MAPPING, f"{uuid}/{other_function}")
+
+
+def _reading(uuid: str, table_lookup: TableLookup) -> list[Permission]:
+    any_stream = stream_arn(table_lookup.arn(EVERY), "*")
+    of_stream = (Permission(f"dynamodb:{action}", any_stream) for action in _READING)
+    of_items = (
+        Permission(it.action, table_lookup.arn(EVERY), it.keys) for it in _scan("...", table_lookup)
+    )
+    return [
+        *(table_lookup.looked_up(each, TRIGGER_STREAM, uuid) for each in of_stream),
+        *(table_lookup.looked_up(each, TRIGGER_ITEMS, uuid) for each in of_items),
+    ]
+
+
+def _scan(name: str, table_lookup: TableLookup) -> list[Permission]:
+    """With the keys of a Scan of all attributes, for policies that allow only some."""
+    return OF_ITEMS["Scan"]({"TableName": name}, table_lookup)
+
+
+def _tag_keys(asked: Body) -> Keys:
+    if "TagKeys" in asked:
+        return {TAG_KEYS: tuple(asked["TagKeys"])}
+    return request_tags(tuple(asked.get("Tags", {}).items()))
+
+
+READERS: Final[dict[str, Reader]] = {
+    "StatorListTriggers": on_named_or_each("StatorListTriggers"),
+    **{
+        name: partial(_on_dead_letters, name)
+        for name in ("StatorListDeadLetters", "StatorRedriveDeadLetters", "StatorDeleteDeadLetters")
+    },
+    **{
+        f"{LAMBDA}:{name}": partial(reader, f"{LAMBDA}:{name}")
+        for reader, names in (
+            (_create, "CreateEventSourceMapping"),
+            (
+                _on_mapping,
+                "GetEventSourceMapping UpdateEventSourceMapping DeleteEventSourceMapping",
+            ),
+            (_on_tags, "ListTags TagResource UntagResource"),
+            (_on_function, "GetFunction GetFunctionConfiguration"),
+            (_on_all, "ListEventSourceMappings ListFunctions"),
+        )
+        for name in names.split()
+    },
+}

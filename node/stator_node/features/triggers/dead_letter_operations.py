@@ -1,0 +1,105 @@
+"""Stator's operations on a trigger's dead letters: list them, send them again, delete them.
+
+Each does one page, and its NextMarker says where to go on. A call may last longer than a gateway
+waits, so it runs by itself: while the answer says Calling, the client asks again with Continue.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Final
+
+from stator_core.errors import DynamoDBError, ResourceNotFoundException, ValidationException
+from stator_core.features.triggers.batches import Batch, Event
+from stator_core.features.triggers.dead_letters import Letter
+from stator_core.features.triggers.trigger import Json, Trigger
+from stator_node.features.triggers.operations import PAGE_MAX, Handler
+from stator_node.features.triggers.wiring import Control
+from stator_node.interfaces import Caller
+from stator_node.roles.control import ControlRole
+
+ANSWER_SECONDS: Final = 3.0
+
+
+class DeadLetterOperations:
+    def __init__(self, role: ControlRole, kept: Control) -> None:
+        self._kept = kept
+        self._leadership = role.leadership
+        self._calls: dict[str, asyncio.Task[Json]] = {}  # by UUID, until the result is told
+        role.at_stop(self._stop)
+
+    def handlers(self) -> dict[str, Handler]:
+        return {
+            "StatorListDeadLetters": self._list,
+            "StatorRedriveDeadLetters": self._redrive,
+            "StatorDeleteDeadLetters": self._delete,
+        }
+
+    async def _list(self, body: Json, _: Caller) -> Json:
+        limit = min(body.get("MaxItems", PAGE_MAX), PAGE_MAX)
+        letters, marker = await self._read(self._trigger(body), body, limit)
+        return {"DeadLetters": [each.shown() for each in letters]} | _next(marker)
+
+    async def _delete(self, body: Json, _: Caller) -> Json:
+        trigger = self._trigger(body)
+        letters, marker = await self._read(trigger, body, PAGE_MAX)
+        await self._kept.dead_letters.delete(trigger.table_name, letters)
+        return {"Deleted": len(letters)} | _next(marker)
+
+    async def _redrive(self, body: Json, _: Caller) -> Json:
+        """One call at a time for each trigger, so that two clients do not send a letter twice."""
+        trigger = self._trigger(body)
+        call = self._calls.get(trigger.uuid)
+        if call is None or (call.done() and not body.get("Continue")):
+            call = self._calls[trigger.uuid] = asyncio.create_task(self._send(trigger, body))
+        await asyncio.wait([call], timeout=ANSWER_SECONDS)
+        if not call.done() or call.cancelled():
+            return {"Delivered": 0, "Calling": True}
+        if self._calls.get(trigger.uuid) is call:
+            del self._calls[trigger.uuid]
+        return call.result()
+
+    async def _send(self, trigger: Trigger, body: Json) -> Json:
+        definition = self._kept.service.definition(trigger)
+        if definition.target is None:
+            raise ValidationException(f"No target is bound to {trigger.function}")
+        if trigger.settings.tumbling_window_seconds:
+            raise ValidationException("The tumbling windows of these records have ended")
+        letters, marker = await self._read(trigger, body, trigger.settings.batch_size)
+        if not letters:
+            return {"Delivered": 0}
+        batch = Batch(trigger.settings)
+        for each in letters:
+            if not batch.add(each.record):
+                marker = letters[len(batch.records) - 1].marker
+                break
+        await self._leadership.confirm()
+        outcome = await self._kept.call(definition, Event(batch.records))
+        answer = {"Delivered": outcome.done}
+        try:
+            await self._kept.dead_letters.delete(trigger.table_name, letters[: outcome.done])
+        except DynamoDBError as error:
+            return answer | {"Problem": f"Delivered dead letters were not deleted: {error}"}
+        return answer | (_next(marker) if outcome.problem is None else {"Problem": outcome.problem})
+
+    async def _read(self, trigger: Trigger, body: Json, limit: int) -> tuple[list[Letter], str]:
+        """Nothing is taken from a table of that name that somebody else has made."""
+        if self._kept.service.definition(trigger).dead_letters == "absent":
+            return [], ""
+        after = body.get("Marker", "")
+        return await self._kept.dead_letters.read(trigger.table_name, trigger.uuid, after, limit)
+
+    def _trigger(self, body: Json) -> Trigger:
+        trigger = self._kept.service.triggers.get(body["UUID"])
+        if trigger is None:
+            raise ResourceNotFoundException(f"There is no trigger {body['UUID']}")
+        return trigger
+
+    async def _stop(self) -> None:
+        for call in self._calls.values():
+            call.cancel()
+        await asyncio.gather(*self._calls.values(), return_exceptions=True)
+
+
+def _next(marker: str) -> Json:
+    return {"NextMarker": marker} if marker else {}

@@ -1,0 +1,64 @@
+"""Finds what policies judge of a trigger, which requests name only by its UUID."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+
+from stator_core.features.access.authorization import required
+from stator_core.features.access.authorization.lookups import Resource
+from stator_core.features.triggers import mappings, members
+from stator_core.features.triggers.trigger import Trigger
+from stator_core.model.policies.context import FUNCTION_ARN
+from stator_core.model.tables.arn import table_arn
+from stator_node.features.triggers.service import TriggerService
+from stator_node.interfaces import Caller
+
+
+class TriggerResources:
+    """`own` has the server's Region and account."""
+
+    def __init__(self, service: TriggerService, own: Caller) -> None:
+        self._service = service
+        self._own = own
+
+    def finders(self) -> dict[str, Callable[[str], Iterable[Resource]]]:
+        return {
+            required.MAPPING: self._mapping,
+            required.TRIGGER_TABLE: self._table,
+            required.TRIGGER_STREAM: self._stream,
+            required.TRIGGER_ITEMS: self._items,
+        }
+
+    def _mapping(self, name: str) -> Iterator[Resource]:
+        """Once with its function, and once with the one that may follow the UUID after a slash."""
+        uuid, _, other = name.partition("/")
+        for it in filter(mappings.is_mapping, self._named(uuid)):
+            arn, tags = mappings.arn_of(it), tuple(mappings.tags_in(it).items())
+            for function in dict.fromkeys((it.function, other or it.function)):
+                yield Resource(
+                    arn, tags, keys=((FUNCTION_ARN, members.function_arn(arn, function)),)
+                )
+
+    def _table(self, uuid: str) -> Iterator[Resource]:
+        for it in self._named(uuid):
+            if (table := self._service.table_of(it)) is not None:
+                yield Resource(table.arn, table.tags, table.policy_text(None))
+            elif mappings.is_mapping(it):
+                yield Resource(mappings.source_arn(it).partition("/stream/")[0])
+            else:
+                yield Resource(table_arn(self._own.region, self._own.account, it.table_name))
+
+    def _stream(self, uuid: str) -> Iterator[Resource]:
+        for it in filter(mappings.is_mapping, self._named(uuid)):
+            table = self._service.table_of(it)
+            policy = None if table is None else table.policy_text(it.feed.stream_label)
+            yield Resource(mappings.source_arn(it), (), policy)
+
+    def _items(self, uuid: str) -> Iterator[Resource]:
+        """Its table, if it gets more than a stream shows."""
+        for it in self._named(uuid):
+            if it.feed.has_items or not mappings.is_mapping(it):
+                yield from self._table(uuid)
+
+    def _named(self, uuid: str) -> list[Trigger]:
+        return [self._service.triggers[uuid]] if uuid in self._service.triggers else []
