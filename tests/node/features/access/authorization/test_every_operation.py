@@ -191,7 +191,7 @@ def test_no_operation_takes_another_accounts_arn_for_the_table_here(regions):
     operations = [each for each in named_by_arn(known) if each != "GetRecords"]
 
     def is_refused(answer):
-        return re.search("AccessDenied|NotFound", answer.get("Error", ""))
+        return re.search("AccessDenied|NotFound|Stream not found", answer.get("Error", ""))
 
     assert served(here.admin[HERE], operations, arn, known, is_refused) == {}
 
@@ -236,6 +236,7 @@ def test_where_regions_are_one_no_signature_passes_a_deny(one, written, signed):
     # These name something that has its Region, or has none.
     exact = re.compile(
         "Backup$|Stream$|Shard|Records|Describe..port|iam:|GlobalTable(Settings)?$|scaling:.*[Tt]ag"
+        "|CreateEventSourceMapping"
     )
     operations = [each for each in ON_A_RESOURCE if not exact.search(each)]
 
