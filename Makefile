@@ -12,6 +12,7 @@ SWITCHES += $(if $(ACCESS),--access "$(ACCESS)")
 SWITCHES += $(if $(ENCRYPTION_KEY),--encryption-key $(ENCRYPTION_KEY))
 SWITCHES += $(if $(AUDIT),--audit "$(AUDIT)")
 GRPC_PORT ?= 8001
+FUNCTIONS := $(foreach each,$(FUNCTION),'$(each)')
 # Peers that tests and benchmarks compare with are built once, outside the tree.
 export STATOR_CACHE ?= $(HOME)/.cache/stator
 
@@ -41,12 +42,15 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: .venv/installed ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE)
+run: .venv/installed $(if $(FUNCTION),.venv/installed-boto3) ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE FUNCTION="NAME=TARGET …")
 ifeq ($(REGIONS),1)
-	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES)
+	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES) $(addprefix --function=,$(FUNCTIONS))
 else ifneq ($(filter 2 3,$(REGIONS)),)
 	@region() { \
-		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) \
+		set -f; functions=; for each in $(FUNCTIONS); do \
+			case $$each in *=runtime:[1-9]*) each=$${each%:*}:$$(($${each##*:} + $$2));; esac; \
+			functions="$$functions --function=$$each"; done; \
+		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) $$functions \
 			$(if $(filter-out - table:%,$(AUDIT)),--audit "$(AUDIT)-$$1") \
 			--port $$(($(PORT) + $$2)) --grpc-port $$(($(GRPC_PORT) + $$2)) \
 			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12))$$more; }; \
@@ -217,9 +221,14 @@ clean: ## remove what was built here (not the data)
 	$(BIN)/pip install --quiet --disable-pip-version-check -e .
 	@touch $@
 
+# Handlers expect boto3, which Lambda has.
+.venv/installed-boto3: | .venv/installed
+	$(BIN)/pip install --quiet --disable-pip-version-check boto3
+	@touch $@
+
 .venv/installed-development: pyproject.toml | .venv/bin/pip
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile -e '.[development]'
-	@touch $@ .venv/installed
+	@touch $@ .venv/installed .venv/installed-boto3
 
 .venv/installed-fuzz: .venv/installed-development
 	-$(BIN)/pip install --quiet --disable-pip-version-check -e '.[fuzz]' && touch $@

@@ -213,6 +213,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/features/triggers/leaders.py": "test_deliverer and test_node_requests",
     "node/features/triggers/service.py": "likewise",
     "node/features/triggers/targets/": "against servers that answer badly: test_calls",
+    "node/features/triggers/local_functions/": "by calls: test_handlers, test_runtime_api",
     "node/features/triggers/wiring.py": "likewise",
     "node/features/global_tables/replication/": (
         "likewise: test_sender, and the simulator's Regions"

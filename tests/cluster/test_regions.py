@@ -256,10 +256,11 @@ def test_the_client_of_the_page_leaves_a_frozen_region_and_a_killed_one(pair, mo
 
 
 def test_make_run_starts_two_linked_regions_and_ctrl_c_ends_both(tmp_path):
-    rows = ([free_port() for _ in range(13)] for _ in itertools.count())
-    port, log = next(row[0] for row in rows if row[-1] == row[0] + 12), tmp_path / "log"
+    rows = ([free_port() for _ in range(14)] for _ in itertools.count())
+    port, log = next(row[0] for row in rows if row[-1] == row[0] + 13), tmp_path / "log"
     words = f"make -o .venv/installed run REGIONS=2 PORT={port} GRPC_PORT={port + 1}".split()
     words += f"BIN={STATOR.parent}", f"FOLDER={tmp_path}/data", "STRICT=1"
+    words += "-o", ".venv/installed-boto3", f"FUNCTION=a=json.loads b=runtime:{port + 3}"
     with log.open("wb") as out:
         make = subprocess.Popen(
             words,

@@ -110,7 +110,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     options.add_store(parser, "FOLDER/archive")
     usage.add_prices(parser)
     region_flags.add(parser, own=False)
-    function_flags.add(parser)
+    function_flags.add(parser, is_local=True)
     audit_flags.add(parser)
 
 
@@ -266,7 +266,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)
-    function_flags.add(parser)
+    function_flags.add(parser, is_local=False)
     region_flags.add(parser)
 
 

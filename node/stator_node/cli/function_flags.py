@@ -16,16 +16,23 @@ from stator_node.roles.settings import FunctionSettings
 FLAGS: Final = ("function", "function_timeout", "function_concurrency")
 TIMEOUT_SECONDS_MAX: Final = 900  # Lambda's
 CONCURRENCY_MAX: Final = 1000
+PROCESSES: Final = 4
+_URL: Final = "http[s]://HOST[:PORT][/PATH]"
+_HANDLER: Final = re.compile(r"(?:[\w-]+\.)+[^\W\d]\w*")
 _NAME: Final = re.compile(r"[\w-]{1,64}", re.ASCII)
 
 
-def add(parser: argparse.ArgumentParser) -> None:
+def add(parser: argparse.ArgumentParser, *, is_local: bool) -> None:
+    """Only `stator local` runs handlers."""
+    local = ", a Python MODULE.HANDLER, or runtime:PORT for Lambda's Runtime API" * is_local
+    processes = f"; processes of a handler ({PROCESSES})" * is_local
     flags = group(parser, topics.TRIGGERS)
     flags.add_argument(
         "--function",
         action="append",
         metavar="NAME=TARGET",
-        help="a function that triggers may call: a URL that answers Lambda's Invoke. Repeatable",
+        help=f"a function that triggers may call: a URL that answers Lambda's Invoke{local}. "
+        "Repeatable",
     )
     flags.add_argument(
         "--function-timeout",
@@ -37,7 +44,7 @@ def add(parser: argparse.ArgumentParser) -> None:
         "--function-concurrency",
         type=_concurrency,
         metavar="COUNT",
-        help=f"calls at once that a URL gets from each storage process ({CONCURRENCY})",
+        help=f"calls at once that a URL gets from each storage process ({CONCURRENCY}){processes}",
     )
 
 
@@ -65,9 +72,23 @@ def settings_of(
 def _function(name: str, target: str, parsed: argparse.Namespace) -> FunctionSettings:
     """Raises ValueError, whose text does not show the target: it may have a password."""
     timeout, concurrency = parsed.function_timeout or TIMEOUT_SECONDS, parsed.function_concurrency
-    if not _is_url(target):
-        raise ValueError("a URL is http://HOST[:PORT][/PATH], or the same with https")
-    return FunctionSettings(name, timeout, concurrency or CONCURRENCY, url=target)
+    if _is_url(target):
+        return FunctionSettings(name, timeout, concurrency or CONCURRENCY, url=target)
+    if "://" in target:
+        raise ValueError(f"a URL is {_URL}")
+    if parsed.command != "local":
+        raise ValueError(f"give {_URL}: only `stator local` runs handlers and runtimes")
+    if found := re.fullmatch(r"runtime:([0-9]{1,5})", target):
+        if not 0 < int(found[1]) <= 65535:
+            raise ValueError("a port is from 1 to 65535")
+        port = int(found[1])
+        return FunctionSettings(name, timeout, concurrency or CONCURRENCY, runtime_port=port)
+    handler = target.removeprefix("./").replace("/", ".")
+    if not _HANDLER.fullmatch(handler):
+        raise ValueError(f"give MODULE.HANDLER below the current folder, runtime:PORT or {_URL}")
+    if re.search(r"\.py(?:\.\w+)?$", target):
+        raise ValueError("give MODULE.HANDLER without .py, such as app.handler for app.py")
+    return FunctionSettings(name, timeout, concurrency or PROCESSES, handler=handler)
 
 
 def _is_url(text: str) -> bool:

@@ -117,11 +117,20 @@ class ClientServers:
         accepts_any = access_keys.accepts_any
         return cls(settings, http, grpc, grpc_port, accepts_any, tracing, certificate, renewal)
 
+    @property
+    def own_url(self) -> str:
+        """Where a program on this machine reaches HTTP."""
+        host = self.settings.host
+        return self._url("127.0.0.1" if host in ("", "0.0.0.0", "::") else host)
+
+    def _url(self, host: str) -> str:
+        scheme = "http" if self.settings.https is None else "https"
+        return f"{scheme}://{host_and_port(host, self.http.port)}"
+
     def say_ready(self, where: str) -> None:
         """Print the line that people read and scripts wait for. `where` the data is, in words."""
-        host, port = self.settings.host, self.http.port
-        scheme = "http" if self.settings.https is None else "https"
-        url = f"{scheme}://{host_and_port(host, port)}"
+        host = self.settings.host
+        url = self._url(host)
         keys = "any access key is taken" if self.accepts_any else "signatures are verified"
         announce(
             f"Stator is ready: {url} (gRPC {host_and_port(host, self.grpc_port)}), "

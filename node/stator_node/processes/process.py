@@ -34,6 +34,8 @@ COLLECTOR_THRESHOLDS: Final = (50_000, 20, 100)
 def run(serve: Coroutine[Any, Any, int]) -> int:
     """Serve until it returns. Returns the exit code."""
     open_files.raise_limit()
+    # Every fork here goes on to exec. gRPC would pause its threads for each, or log that it cannot.
+    os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
     sys.setswitchinterval(SWITCH_INTERVAL_SECONDS)
     gc.set_threshold(*COLLECTOR_THRESHOLDS)
     try:

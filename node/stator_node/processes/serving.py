@@ -92,6 +92,9 @@ async def serve_locally(
         stack.callback(health.ends)
         async with serving(gateway, features, router, extra_endpoints(control.clock)) as servers:
             process.stop_on_signals(stopped)
+            if (functions := features.triggers.local) is not None:
+                loading = functions.load(servers.own_url, takes_any_key=servers.accepts_any)
+                await process.unless(stopped, loading)
             process.settle()
             servers.say_ready(f"data in {settings.folder}")
             await stopped.wait()

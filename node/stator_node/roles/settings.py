@@ -36,12 +36,14 @@ class AuditSettings:
 
 @dataclass(frozen=True, slots=True)
 class FunctionSettings:
-    """A function that a flag binds."""
+    """A function that a flag binds: to a URL, a handler, or a port of Lambda's Runtime API."""
 
     name: str
     timeout_seconds: float
     concurrency: int
     url: str = field(default="", repr=False)
+    handler: str = ""  # MODULE.FUNCTION
+    runtime_port: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -28,6 +28,22 @@ def test_urls_are_bound_with_their_limits(command: tuple[str, ...]) -> None:
     )
 
 
+@pytest.mark.parametrize("typed", ["src.my-app.run", "src/my-app.run", "./src/my-app.run"])
+def test_a_handler_is_named_as_at_lambda(typed: str) -> None:
+    assert functions("local", "--function", f"a={typed}", "--function", "b=runtime:9001") == (
+        FunctionSettings("a", 30, 4, handler="src.my-app.run"),
+        FunctionSettings("b", 30, 64, runtime_port=9001),
+    )
+
+
+@pytest.mark.parametrize("target", ["app.run", "runtime:9001"])
+def test_a_supervisor_runs_no_code(target: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        functions(*SUPERVISOR, "--function", f"a={target}")
+
+    assert "only `stator local`" in capsys.readouterr().err
+
+
 @pytest.mark.parametrize(
     "words,said",
     [
@@ -35,11 +51,17 @@ def test_urls_are_bound_with_their_limits(command: tuple[str, ...]) -> None:
         (["--function", "a="], "NAME=TARGET"),
         (["--function", "a b=http://h"], "NAME=TARGET"),
         (["--function", "a=http://h", "--function", "a=http://i"], "names a twice"),
-        (["--function", "a=http://me:hush@h:port"], "http://HOST"),
-        (["--function", "a=http://"], "http://HOST"),
-        (["--function", "a=ftp://h"], "http://HOST"),
-        (["--function", "a=localhost:9000"], "http://HOST"),
-        (["--function", "a=http://h, b=http://i"], "http://HOST"),
+        (["--function", "a=http://me:hush@h:port"], "://HOST"),
+        (["--function", "a=http://"], "://HOST"),
+        (["--function", "a=ftp://h"], "://HOST"),
+        (["--function", "a=localhost:9000"], "://HOST"),
+        (["--function", "a=http://h, b=http://i"], "://HOST"),
+        (["--function", "a=app"], "MODULE.HANDLER"),
+        (["--function", "a=app:run"], "MODULE.HANDLER"),
+        (["--function", "a=../app.run"], "below the current folder"),
+        (["--function", "a=app.py"], "without .py"),
+        (["--function", "a=app.py.run"], "without .py"),
+        (["--function", "a=runtime:0"], "from 1 to 65535"),
         (["--function-timeout", "3"], "need --function"),
         (["--function-timeout", "3s"], "no number of seconds"),
         (["--function-timeout", "nan"], "no number of seconds"),

@@ -9,6 +9,7 @@ from stator_node.roles.feature import Feature
 
 if TYPE_CHECKING:
     from stator_node.features.triggers.delivery.context import Call
+    from stator_node.features.triggers.local_functions.serving import LocalFunctions
     from stator_node.features.triggers.wiring import Control
     from stator_node.roles.control import ControlRole
     from stator_node.roles.role import Role
@@ -23,12 +24,17 @@ class Triggers(Feature):
 
     def __init__(self) -> None:
         self.call: Call | None = None
+        self.local: LocalFunctions | None = None  # where flags ask for some
 
     def control(self, role: ControlRole) -> None:
         from stator_node.features.triggers import api, wiring
 
         self.kept = wiring.control(role, self._call(role))
         api.serve(role, self.kept)
+        if not all(each.url for each in role.settings.functions):
+            from stator_node.features.triggers.local_functions.serving import LocalFunctions
+
+            self.local = LocalFunctions(role, self.kept.functions)
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.triggers.node_requests import TriggerRequests
