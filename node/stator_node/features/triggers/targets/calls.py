@@ -37,7 +37,8 @@ class TargetCalls:
         target = definition.target
         assert target is not None
         try:
-            return await PROTOCOLS[target.protocol](self.post, target, definition.settings, event)
+            sent = PROTOCOLS[target.protocol](self.post, target, definition.settings, event)
+            return _without_secrets(await sent, target)
         except NoAnswer as error:
             return error.failure()
         except Exception as error:  # It would end the deliverer.
@@ -57,6 +58,15 @@ class TargetCalls:
         connections, self._connections, self._is_closed = self._connections, None, True
         if connections is not None:
             await connections.close()
+
+
+def _without_secrets(outcome: Outcome, target: Target) -> Outcome:
+    """A function's error may quote a header, and goes into logs, statuses and dead letters."""
+    if (problem := outcome.problem) is None:
+        return outcome
+    for value in filter(str.strip, target.headers.values()):
+        problem = problem.replace(value.split()[-1], "(left out)")  # as after "Bearer"
+    return outcome._replace(problem=problem)
 
 
 def _load() -> type[Connections]:

@@ -158,6 +158,14 @@ def test_a_call_ends_at_its_timeout(reply: Reply) -> None:
     assert found == [Outcome(0, "The call has not ended within 0.05 seconds")]
 
 
+def test_an_error_that_quotes_the_secret_is_shown_without_it() -> None:
+    error = answer(200, b'{"errorType": "Denied", "errorMessage": "hush is old"}')
+
+    (outcome,), _ = outcomes(error, headers={"X-Key": "Bearer hush"})
+
+    assert outcome.problem == "Denied: (left out) is old"
+
+
 def test_a_kept_connection_that_closes_uses_no_retry_but_a_new_one_does() -> None:
     found, _ = outcomes(answer(200), close, count=3)
 
