@@ -92,7 +92,7 @@ class ChangeHandler:
                         await self._patch(body, patch)
                         continue
                     case MakeObject(bodies):
-                        await self._check_pool(asker)
+                        bodies = await self._placed(asker, ask, bodies)
                         await self._accept(asker, ask, await self._make(bodies), owner)
                     case PatchObject(body, patch):
                         changed = await self._patch(body, {"spec": patch}) if patch else body
@@ -103,12 +103,18 @@ class ChangeHandler:
         message = f"Table {ask.table_name} changes too fast at this moment"
         await self._refuse(asker, ask, RefuseChange("ServiceUnavailable", message))
 
-    async def _check_pool(self, asker: RequestingPool) -> None:
-        """A table's own pool takes no other. Raises SupervisorRefused, as for what it refuses."""
+    async def _placed(
+        self, asker: RequestingPool, ask: ChangeRequest, bodies: tuple[Object, ...]
+    ) -> tuple[Object, ...]:
+        """In a table's own pool they go with that table. Raises SupervisorRefused for others."""
         pool = await self.api.get("StoragePool", asker.namespace, asker.pool)
-        if pool is not None and owning_table(pool) is not None:
+        if pool is None or owning_table(pool) is None:
+            return bodies
+        if not await self.observer.takes(pool, ask.table_name):
             message = f"Pool {asker.pool} is a table's own and takes no other table"
             raise SupervisorRefused(409, "PoolIsOwn", message)
+        owners = {"ownerReferences": pool["metadata"]["ownerReferences"]}
+        return tuple(each | {"metadata": each["metadata"] | owners} for each in bodies)
 
     async def _make(self, bodies: tuple[Object, ...]) -> Object:
         """The first whose name is free. Raises Conflict where none is."""

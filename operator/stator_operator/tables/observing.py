@@ -10,6 +10,7 @@ import asyncio
 import logging
 from dataclasses import dataclass, field
 
+from stator_core.features.triggers import dead_letters
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Unavailable
 from stator_operator.kubernetes.kinds import Object
@@ -85,15 +86,30 @@ class TableObserver:
             entry = await self.entry(supervisor, table.table_name)
             if table.is_ending and table.storage is not None:
                 lodgers = await self._others(supervisor, table.table_name)
+        is_shared = pool is None or await self.takes(pool, table.table_name)
         observed = ObservedTable(
             table,
             tuple(namesakes),
             None if pool is None else pool["metadata"]["uid"],
-            "" if pool is None else owning_table(pool) or "",
+            "" if pool is None or is_shared else owning_table(pool) or "",
             entry,
             lodgers,
         )
         return TableObservation(body, pool, supervisor, observed)
+
+    async def takes(self, pool: Object, table_name: str) -> bool:
+        """Whether a table may lie in a pool that is not its own. Raises ApiError.
+
+        A table's own pool takes only that table's dead letters.
+        """
+        if owning_table(pool) is None:
+            return True
+        if not table_name.endswith(dead_letters.SUFFIX):
+            return False
+        owner = await self.api.get("Table", pool["metadata"]["namespace"], pool["metadata"]["name"])
+        if owner is None or owner["spec"]["tableName"] == table_name:
+            return False
+        return table_name == dead_letters.table_name(owner["spec"]["tableName"])
 
     async def _pool(self, table: TableObject) -> _Pool:
         """The pool of a table. One of its own is looked at anew each time: it may be changed."""
@@ -115,13 +131,14 @@ class TableObserver:
         return await self.api.items("Table", namespace, fields=f"spec.tableName={table_name}")
 
     async def _others(self, supervisor: SupervisorAddress, table_name: str) -> tuple[str, ...]:
-        """The other tables of a pool. Raises ApiError where nobody says."""
+        """The tables of a pool but for this one and its dead letters. Raises ApiError."""
         try:
             said = await self.supervisors.ask(supervisor, "GET", "/v1/tables")
         except (SupervisorAway, SupervisorRefused) as error:
             raise Unavailable(0, "SupervisorAway", str(error)) from error
         names = [each["name"] for each in said["tables"] if each["description"] is not None]
-        return tuple(name for name in names if name != table_name)
+        own = table_name, dead_letters.table_name(table_name)
+        return tuple(name for name in names if name not in own)
 
     async def entry(self, supervisor: SupervisorAddress, table_name: str) -> SupervisorEntry | None:
         """What the supervisor says of a table; None: it does not answer."""
