@@ -843,6 +843,33 @@ spec:
                         - none
                         - keys
                         - all
+                  functions:
+                    type: array
+                    description: Functions that mappings of Lambda's API and alarms' actions may call.
+                      Trigger objects need none. A change starts the supervisors anew.
+                    items:
+                      type: object
+                      description: A function.
+                      properties:
+                        name:
+                          type: string
+                          description: Its FunctionName.
+                          minLength: 1
+                          maxLength: 64
+                          pattern: ^[-\w]+$
+                        url:
+                          type: string
+                          description: What answers Lambda's Invoke. Without a path, Lambda's for this
+                            name.
+                          maxLength: 512
+                          pattern: ^https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?(/[-\w./~%]*)?$
+                      required:
+                      - name
+                      - url
+                    maxItems: 100
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - name
                   pricesConfigMapName:
                     type: string
                     description: A ConfigMap whose entry prices.toml has the prices for the figures of

@@ -228,6 +228,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
         "insights/test_rules, conformance/test_cloudwatch"
     ),
     "node/features/operator_api/backups.py": "tests/operator/backups/test_reconcile.py",
+    "node/features/operator_api/triggers.py": "tests/operator/triggers/test_reconcile.py",
     "node/features/operator_api/creations.py": "test_operator_tables, operator/tables",
     "node/interfaces.py": "Protocols alone; each implementation has its tests",
     "node/processes/": "processes/test_control, and every black-box test",

@@ -105,6 +105,9 @@ pool:
     # telemetry:
     #   otlpEndpoint: http://collector.monitoring:4318
     #   traceSampleRatio: 0.001
+    # What mappings of Lambda's API and alarms' actions may call. Trigger objects need none.
+    # functions:
+    #   - {name: mail, url: "http://mail.shop.svc:8080"}
     # Who did what is put on record in this table; with `audit: {}`, in the gateways' logs.
     # audit:
     #   table: audit

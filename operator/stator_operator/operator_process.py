@@ -50,6 +50,7 @@ from stator_operator.tables.change_listener import ChangeListener
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.reconcile import TableReconcile
 from stator_operator.tables.writing import TableWriter
+from stator_operator.triggers.reconcile import TriggerReconcile
 
 logger = logging.getLogger(__name__)
 
@@ -68,6 +69,7 @@ def _watches(access: AccountSync) -> tuple[Watch, ...]:
         Watch("StoragePool", itself("StoragePool")),
         Watch("Table", itself("Table")),
         Watch("GlobalTable", itself("GlobalTable")),
+        Watch("Trigger", itself("Trigger")),
         *(Watch(kind, concerned) for kind in BACKUP_KINDS),
         *(Watch(kind, access.concerned) for kind in ACCESS_KINDS),
         *(Watch(kind, its_pool, OWN_OBJECTS) for kind in CHILD_KINDS),
@@ -92,6 +94,7 @@ class _Parts:
         poster = EventPoster(self.api, settings.identity, _wall)
         status_writer = StatusWriter(self.api, poster, self.metrics)
         access = AccountSync(self.observer, status_writer, _wall)
+        self.triggers = TriggerReconcile(self.table_observer, status_writer, _wall)
         self.watches = _watches(access)
         kinds = [each.kind for each in self.watches]
         self.freshness = WatchFreshness(kinds, time.monotonic, self.metrics)
@@ -107,7 +110,12 @@ class _Parts:
         adoption = TableAdoption(self.api, self.supervisors, self.table_observer, self.metrics)
         spreader = AccessKeyPropagator(self.api, self.metrics)
         doings = (ChangeListener(taker).once, adoption.once, publisher.once, spreader.once)
-        further = (access.once, self.supervisors.follow, self._sample_load)
+        further = (
+            access.once,
+            self.supervisors.follow,
+            self._sample_load,
+            self.triggers.remove_orphans,
+        )
         self.each_pool = EachPool(self.api, settings.namespaces, (*doings, *further))
         self.resync = Resync(
             self.api,
@@ -140,6 +148,7 @@ class _Parts:
                 self.table_observer, TableWriter(writer, self.supervisors), status_writer, _wall
             ),
             "GlobalTable": GlobalTableReconcile(self.table_observer, status_writer, _wall),
+            "Trigger": self.triggers,
             **dict.fromkeys(
                 BACKUP_KINDS, BackupReconcile(self.table_observer, status_writer, _wall)
             ),
@@ -254,7 +263,7 @@ async def _do_without_what_is_not_installed(parts: _Parts) -> None:
 
     The resync finds such objects once it can. Raises ApiError.
     """
-    for kind in (*BACKUP_KINDS, "GlobalTable", *ACCESS_KINDS):
+    for kind in (*BACKUP_KINDS, "GlobalTable", "Trigger", *ACCESS_KINDS):
         try:
             for namespace in parts.settings.namespaces or (None,):
                 await parts.api.items(kind, namespace, OWN_OBJECTS)

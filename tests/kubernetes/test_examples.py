@@ -10,8 +10,12 @@ import json
 import pytest
 import yaml
 
-from real_supervisor import NAMESPACE, play
+from real_supervisor import NAMESPACE, NOON, play
+from sample_trigger import DEFAULTS as TRIGGER_DEFAULTS
 from scaling_world import DEFAULTS
+from stator_operator.backups.outcome import status_of
+from stator_operator.triggers import plan
+from stator_operator.triggers.target import target_of
 from support.blackbox import ROOT
 from testbed.chart import CHART, RELEASE, Helm, of_kind, the_one
 
@@ -120,6 +124,39 @@ def test_the_backup_objects_succeed_and_the_server_takes_their_statuses(
     listed = kubectl("get", "bak,sbak,rst,reh", own)
     kubectl("delete", own, f"--filename={EXAMPLES / 'backups'}")
     assert (listed.count("Completed"), listed.count("Passed")) == (3, 1)
+
+
+def test_the_server_takes_the_trigger_with_its_handler_and_a_status(kubectl, namespace, manifests):
+    own = f"--namespace={namespace}"
+    objects = admitted(kubectl, own, f"--filename={EXAMPLES / 'triggers'}")
+    trigger = the_one(objects, "Trigger")
+    secret = {"data": {"authorization": "YQ=="}}
+    assert TRIGGER_DEFAULTS.keys() < trigger["spec"].keys()
+    assert trigger["spec"]["tableName"] in [each["spec"].get("tableName") for each in manifests]
+    assert target_of(trigger, the_one(objects, "Service"), secret)["headers"] == {
+        "Authorization": "a"
+    }
+
+    said = {"uuid": "u" * 36, "lag_seconds": 20.5, "failed_at": 1.5, "sends_items": False}
+    said |= {"problem": "x" * 2_000, "last_error": "x" * 2_000, "counts": {"DeadLetters": 3}}
+    trigger["metadata"]["generation"] = 1
+    status = status_of(
+        trigger, plan.outcome(trigger, "default", said, None, NOON), NOON, ends=False
+    )
+    given = json.dumps(trigger | {"metadata": {"name": "new-orders"}, "status": status})
+    kubectl("apply", own, f"--filename={EXAMPLES / 'triggers' / 'trigger.yaml'}")
+    kubectl("apply", "--server-side", "--subresource=status", "--filename=-", own, given=given)
+    stored, listed = kubectl.get("trg", "new-orders", own), kubectl("get", "trg", own)
+    kubectl("delete", own, "trg", "new-orders")
+    assert stored["status"] == status
+    assert listed.splitlines()[1].split()[1:7] == [
+        "Orders",
+        "order-handler",
+        "False",
+        "Stalled",
+        "15",
+        "3",
+    ]
 
 
 @pytest.mark.parametrize("file", ["global-table.yaml", "strong-table.yaml"])

@@ -27,6 +27,7 @@ from stator_node.features.operator_api.http_messages import OperatorRequest, Ref
 from stator_node.features.operator_api.requests import OperatorRequests
 from stator_node.features.operator_api.table_specs import TableSpecs
 from stator_node.features.operator_api.tables import OperatorTables
+from stator_node.features.operator_api.triggers import OperatorTriggers
 from stator_node.pending import Pending, wait
 from stator_operator import naming
 from stator_operator.backups.outcome import succeeded
@@ -51,6 +52,7 @@ from stator_operator.tables.change_listener import ChangeListener
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.reconcile import TableReconcile
 from stator_operator.tables.writing import TableWriter
+from stator_operator.triggers.reconcile import TriggerReconcile
 from support import virtual_hosts
 from support.scaling import Scaling
 from support.small_cluster import CALLER, CLUSTER, SmallCluster
@@ -64,7 +66,9 @@ PATIENCE_SECONDS = 20.0
 class RealSupervisor:
     """The supervisor of a small cluster, asked without a port. `is_away`: it does not answer."""
 
-    def __init__(self, cluster: SmallCluster, archive: bool, want_replicas=None) -> None:
+    def __init__(
+        self, cluster: SmallCluster, archive: bool, want_replicas=None, triggers=None
+    ) -> None:
         clock = cluster.clock
         self.asks = ChangeRequests(cluster.tables, cluster.store)
         backups, archive_manager = cluster.backups.operations(), cluster.archive_manager
@@ -103,6 +107,7 @@ class RealSupervisor:
             tables,
             backups=OperatorBackups(backups, archive_manager, CALLER),
             want_replicas=want_replicas,
+            triggers=triggers and OperatorTriggers(triggers, cluster.catalog, clock),
         )
         self.is_away = False
         parts = cluster.store, cluster.catalog, cluster.tables, clock
@@ -137,11 +142,11 @@ class Kept:
     """Everything. `begin` makes a new operator, which knows nothing."""
 
     def __init__(
-        self, server: FakeApi, cluster: SmallCluster, archive: bool = False, want_replicas=None
+        self, server: FakeApi, cluster: SmallCluster, archive: bool = False, **features
     ) -> None:
         self.server = server
         self.cluster = cluster
-        self.supervisor = RealSupervisor(cluster, archive, want_replicas)
+        self.supervisor = RealSupervisor(cluster, archive, **features)
         self.woken: list[Key] = []
         self.now = NOON
         self.begin()
@@ -161,6 +166,7 @@ class Kept:
         self.reconcile = TableReconcile(observer, writer, status_writer, lambda: NOON)
         self.backups = BackupReconcile(observer, status_writer, lambda: self.now)
         self.global_tables = GlobalTableReconcile(observer, status_writer, lambda: self.now)
+        self.triggers = TriggerReconcile(observer, status_writer, lambda: self.now)
         self.taker = ChangeHandler(self.api, self.supervisor, observer, metrics, self.woken.append)
         self.listener = ChangeListener(self.taker)
 
@@ -238,8 +244,10 @@ class Kept:
         await self.until(rests, name)
 
     async def look(self, kind: str, name: str = "one") -> Object | None:
-        """Reconcile a GlobalTable, a Backup or one of its kin. The object afterwards."""
-        reconcile = self.global_tables if kind == "GlobalTable" else self.backups
+        """Reconcile a GlobalTable, a Trigger, a Backup or one of its kin. The object afterwards."""
+        reconcile = {"GlobalTable": self.global_tables, "Trigger": self.triggers}.get(
+            kind, self.backups
+        )
         await reconcile(Key(kind, NAMESPACE, name))
         return self.server.objects.get((f"{kind.lower()}s", NAMESPACE, name))
 

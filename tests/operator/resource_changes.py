@@ -14,6 +14,7 @@ from typing import Any
 import table_specs
 from sample_backups import ARCHIVE, SPECS
 from sample_regions import AP, EU, REGION, global_table_spec, strong_spec
+from sample_trigger import trigger_spec
 from table_specs import Spec, index, key
 
 Object = dict[str, Any]
@@ -76,6 +77,7 @@ def full_pool() -> Object:
             "region": REGION,
             "audit": {"table": "audit", "data": ["reads"], "dataTables": ["abc"], "values": "keys"},
             "telemetry": {"otlpEndpoint": "https://otel.example:65535/in", "traceSampleRatio": 0.5},
+            "functions": [{"name": "mail", "url": "https://mail.example:8443/send"}],
             "pricesConfigMapName": "prices",
             "serviceAccountName": "backups",
             "podLabels": {"azure.workload.identity/use": "true"},
@@ -97,6 +99,19 @@ def global_table() -> Object:
 
 def strong() -> Object:
     return an_object("GlobalTable", strong_spec(AP))
+
+
+def trigger() -> Object:
+    return an_object("Trigger", trigger_spec())
+
+
+def timed_trigger() -> Object:
+    start = {"startingPosition": "AtTimestamp", "startingPositionTimestamp": "2026-11-20T09:00:00Z"}
+    return an_object("Trigger", trigger_spec(**start))
+
+
+def windowed_trigger() -> Object:
+    return an_object("Trigger", trigger_spec(tumblingWindowInSeconds=5))
 
 
 def _first_region(**members: Any) -> Callable[[Object], None]:
@@ -208,6 +223,17 @@ def _whole_pool() -> Object:
 # Of a new object. What is refused of a Table's spec is in table_specs.REFUSED.
 NEW = (
     Case("a plain table", table, lambda made: None),
+    Case("a trigger of two members", trigger, _set("service", {"name": "handler"})),
+    Case("a host for a Service", trigger, _set("service.name", "a.example"), "should match"),
+    Case("a host in a path", trigger, _set("service.path", "@a.example/"), "should match"),
+    Case("a young record", trigger, _set("maximumRecordAgeInSeconds", 59), "is -1, or at least 60"),
+    Case("no time to start", timed_trigger, _drop("startingPositionTimestamp"), "only with it"),
+    Case(
+        "items in windows",
+        windowed_trigger,
+        _set("startingPosition", "ExistingItems"),
+        "existing items have no times",
+    ),
     Case("a policy as text", _with_settings, _set("resourcePolicy", "{}")),
     Case("policy, key, class and caps", _with_settings, lambda made: None),
     Case(
@@ -455,6 +481,11 @@ CHANGES = (
     Case("the witness remains", strong, _set("keepOnly", AP), "keepOnly names a Region"),
     Case("a stranger remains", strong, _set("keepOnly", "a-1"), "keepOnly names a Region"),
     Case("nobody remains", strong, _first_region(givenUp=True), "remains in keepOnly"),
+    Case("a suspended trigger", timed_trigger, _set("suspend", True)),
+    Case("another start", trigger, _set("startingPosition", "TrimHorizon"),
+         "startingPosition cannot be changed"),
+    Case("another time", timed_trigger, _set("startingPositionTimestamp", "2026-11-20T10:00:00Z"),
+         "startingPositionTimestamp cannot be changed"),
     Case("one zone more", pool, _set("zones", ["a", "b", "c", "d"])),
     Case("another zone", pool, _set("zones", ["a", "b", "d"]), "a zone cannot be taken away"),
     Case("another zone of a table", own_storage, _set("storage.zones", ["a", "b", "d"]),

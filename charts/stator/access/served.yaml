@@ -110,6 +110,20 @@
 - apiGroups:
   - stator.dev
   resources:
+  - triggers
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - stator.dev
+  resources:
+  - triggers/status
+  verbs:
+  - patch
+- apiGroups:
+  - stator.dev
+  resources:
   - accesspolicies
   - accessusers
   - accessgroups

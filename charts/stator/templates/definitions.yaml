@@ -40,6 +40,7 @@ rules:
       - restores.stator.dev
       - rehearsals.stator.dev
       - globaltables.stator.dev
+      - triggers.stator.dev
       - accesspolicies.stator.dev
       - accessusers.stator.dev
       - accessgroups.stator.dev

@@ -111,6 +111,7 @@ spec:
           - restores.stator.dev
           - rehearsals.stator.dev
           - globaltables.stator.dev
+          - triggers.stator.dev
           - accesspolicies.stator.dev
           - accessusers.stator.dev
           - accessgroups.stator.dev

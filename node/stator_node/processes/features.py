@@ -25,7 +25,9 @@ class Features:
         global_tables, backups, monitoring = GlobalTables(), Backups(), Monitoring()
         capacity, self.encryption, self.access = Capacity(monitoring), EncryptionAtRest(), Access()
         self.triggers = Triggers()
-        operator_api = OperatorApi(global_tables, backups, capacity, self.encryption, self.access)
+        operator_api = OperatorApi(
+            global_tables, backups, capacity, self.encryption, self.access, self.triggers
+        )
         self.all: list[Feature] = [
             global_tables,
             backups,

@@ -11,13 +11,12 @@ from dataclasses import replace
 from typing import Final
 
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, condition_of
-from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.conditions import Condition, lag_step
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.custom_resource import GROUP
 
 FINALIZER: Final = f"{GROUP}/global-table"
 AT_REST_SECONDS = 10.0
-LAG_STEPS: Final = (0, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400)
 LAGGING_SECONDS = 60
 MESSAGE_CHARACTERS_MAX = 500  # of one Region, which may have written it
 _PASSING: Final = {
@@ -113,8 +112,7 @@ def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
         found.append(_link_state(link, listed))
         regions.append({"name": link["Name"], "state": found[-1].reason})
         if "LagSeconds" in link:
-            passed = (step for step in LAG_STEPS if step <= link["LagSeconds"])
-            regions[-1]["lagSeconds"] = max(passed, default=0)
+            regions[-1]["lagSeconds"] = lag_step(link["LagSeconds"])
     summary = ", ".join(
         f"{each['name']} {each['state']}"
         + (f" {each['lagSeconds']}s" if "lagSeconds" in each else "")

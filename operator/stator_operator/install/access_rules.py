@@ -59,6 +59,8 @@ SERVED: Final = (
     AccessRule(GROUP, tuple(f"{each.plural}/status" for each in BACKUP_RESOURCES), ("patch",)),
     AccessRule(GROUP, ("globaltables",), (*READ, "patch")),  # for their finalizer
     AccessRule(GROUP, ("globaltables/status",), ("patch",)),
+    AccessRule(GROUP, ("triggers",), READ),
+    AccessRule(GROUP, ("triggers/status",), ("patch",)),
     AccessRule(GROUP, tuple(each.plural for each in ACCESS_RESOURCES), READ),
     AccessRule(GROUP, tuple(f"{each.plural}/status" for each in ACCESS_RESOURCES), ("patch",)),
     AccessRule("apps", ("deployments",), APPLY),

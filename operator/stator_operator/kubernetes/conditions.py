@@ -10,7 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, Final
+
+LAG_STEPS: Final = (0, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400)
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +46,11 @@ def merged(
             }
         )
     return result
+
+
+def lag_step(seconds: float) -> int:
+    """A lag as a status has it: rounded down, so that one that only wavers causes no write."""
+    return max((step for step in LAG_STEPS if step <= seconds), default=0)
 
 
 def time_text(time: datetime | float) -> str:

@@ -148,6 +148,11 @@ EVENTS: Final[dict[str, EventType]] = {
     "Alone": "Normal",
     "Paused": "Normal",
     "PausedThere": "Normal",
+    # Triggers.
+    "NoStream": "Warning",
+    "ServiceUnknown": "Warning",
+    "ServiceUnusable": "Warning",
+    "PoolTooOld": "Warning",
     # Access.
     "InvalidPolicy": "Warning",
     "InvalidSpec": "Warning",

@@ -61,6 +61,7 @@ KINDS: Final = {
         Kind("Restore", API_VERSION, "restores"),
         Kind("Rehearsal", API_VERSION, "rehearsals"),
         Kind("GlobalTable", API_VERSION, "globaltables"),
+        Kind("Trigger", API_VERSION, "triggers"),
         Kind("AccessPolicy", API_VERSION, "accesspolicies"),
         Kind("AccessUser", API_VERSION, "accessusers"),
         Kind("AccessGroup", API_VERSION, "accessgroups"),

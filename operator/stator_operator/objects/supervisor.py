@@ -112,6 +112,7 @@ def _pod(pool: Pool) -> Object:
     ]
     if pool.region is not None:
         arguments.append(f"--region={pool.region.name}")
+    arguments += [f"--function={name}={url}" for name, url in sorted(pool.functions.items())]
     ports = {"frames": FRAMES_PORT, "operator": OPERATOR_PORT}
     supervisor = container(pool, "supervisor", arguments, ports)
     supervisor["resources"] = RESOURCES

@@ -8,5 +8,14 @@ from stator_operator.resources.global_table_resource import GLOBAL_TABLE
 from stator_operator.resources.partition_resource import PARTITION
 from stator_operator.resources.storage_pool_resource import STORAGE_POOL
 from stator_operator.resources.table_resource import TABLE
+from stator_operator.resources.trigger_resource import TRIGGER
 
-RESOURCES = (TABLE, STORAGE_POOL, PARTITION, *BACKUP_RESOURCES, GLOBAL_TABLE, *ACCESS_RESOURCES)
+RESOURCES = (
+    TABLE,
+    STORAGE_POOL,
+    PARTITION,
+    *BACKUP_RESOURCES,
+    GLOBAL_TABLE,
+    TRIGGER,
+    *ACCESS_RESOURCES,
+)

@@ -174,6 +174,7 @@ class Pool:
     region: Region | None = None
     telemetry: Telemetry | None = None
     audit: Audit | None = None
+    functions: dict[str, str] = field(default_factory=dict)  # URLs by name
     prices_config_map: str | None = None
     service_account: str | None = None
     pod_labels: dict[str, str] = field(default_factory=dict)
@@ -249,6 +250,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         telemetry=_telemetry(spec["telemetry"]) if "telemetry" in spec else None,
         audit=_audit(spec["audit"]) if "audit" in spec else None,
         region=_region(spec["region"]) if "region" in spec else None,
+        functions={each["name"]: each["url"] for each in spec.get("functions", ())},
         prices_config_map=spec.get("pricesConfigMapName"),
         service_account=spec.get("serviceAccountName"),
         pod_labels=spec.get("podLabels", {}),

@@ -301,13 +301,14 @@ REGION = Structure(
 PORT_PATTERN = (
     "[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]"
 )
+URL_PATTERN = rf"^https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:({PORT_PATTERN}))?(/[-\w./~%]*)?$"
 TELEMETRY = Structure(
     "Where the pods push metrics and traces. A change starts the pods anew, one by one.",
     {
         "otlpEndpoint": Text(
             "The collector that takes OTLP over HTTP, such as http://collector.monitoring:4318.",
             512,
-            pattern=rf"^https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:({PORT_PATTERN}))?(/[-\w./~%]*)?$",
+            pattern=URL_PATTERN,
         ),
         "traceSampleRatio": Number(
             "The share of requests that are traced. Without it, 0.001.", 0, 1
@@ -335,6 +336,24 @@ AUDIT = Structure(
             values=("none", "keys", "all"),
         ),
     },
+)
+FUNCTIONS = ListOf(
+    "Functions that mappings of Lambda's API and alarms' actions may call. Trigger objects need"
+    " none. A change starts the supervisors anew.",
+    Structure(
+        "A function.",
+        {
+            "name": Text("Its FunctionName.", 64, 1, "^[-\\w]+$"),
+            "url": Text(
+                "What answers Lambda's Invoke. Without a path, Lambda's for this name.",
+                512,
+                pattern=URL_PATTERN,
+            ),
+        },
+        required=("name", "url"),
+    ),
+    items_max=100,
+    keys=("name",),
 )
 
 SPEC = Structure(
@@ -382,6 +401,7 @@ SPEC = Structure(
         "region": REGION,
         "telemetry": TELEMETRY,
         "audit": AUDIT,
+        "functions": FUNCTIONS,
         "pricesConfigMapName": object_name(
             "A ConfigMap whose entry prices.toml has the prices for the figures of cost. Without"
             " it, AWS's list prices in us-east-1."

@@ -342,6 +342,15 @@ def test_prices_reach_the_supervisor_alone_which_starts_without_them_too() -> No
     assert volume == {"name": mount["name"], "configMap": {"name": "own", "optional": True}}
 
 
+def test_functions_reach_the_supervisor_alone() -> None:
+    pool = a_pool(functions=[{"name": "mail", "url": "http://mail.shop.svc:8080/a"}])
+    (changed,) = [it for it in children(pool) if it not in children(a_pool())]
+    (container,) = changed["spec"]["template"]["spec"]["containers"]
+
+    (function,) = parse(container["args"]).functions
+    assert (function.name, function.url) == ("mail", "http://mail.shop.svc:8080/a")
+
+
 def test_enforcing_capacity_is_one_argument_of_every_pod_and_off_unless_it_is_said() -> None:
     switched_on = children(a_pool(enforceCapacity=True))
     with_pods = [each for each in switched_on if each["kind"] in ("Deployment", "StatefulSet")]

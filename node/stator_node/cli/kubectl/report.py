@@ -29,6 +29,7 @@ KINDS = {
     "backups": "backups.stator.dev,scheduledbackups.stator.dev",
     "restores": "restores.stator.dev,rehearsals.stator.dev",
     "global-tables": "globaltables.stator.dev",
+    "triggers": "triggers.stator.dev",
     "workloads": "statefulsets,deployments",
     "pods": "pods",
     "volume-claims": "persistentvolumeclaims",

@@ -9,6 +9,7 @@ from stator_node.features.backups.feature import Backups
 from stator_node.features.capacity.feature import Capacity
 from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
+from stator_node.features.triggers.feature import Triggers
 from stator_node.printing import host_and_port
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
@@ -30,12 +31,14 @@ class OperatorApi(Feature):
         capacity: Capacity,
         encryption: EncryptionAtRest,
         access: Access,
+        triggers: Triggers,
     ) -> None:
         self._global_tables = global_tables
         self._backups = backups
         self._capacity = capacity
         self._encryption = encryption
         self._access = access
+        self._triggers = triggers
 
     def control(self, role: ControlRole) -> None:
         settings, data = role.settings, role.data
@@ -46,6 +49,7 @@ class OperatorApi(Feature):
         from stator_node.features.operator_api.backups import OperatorBackups
         from stator_node.features.operator_api.requests import OperatorRequests
         from stator_node.features.operator_api.server import OperatorServer
+        from stator_node.features.operator_api.triggers import OperatorTriggers
         from stator_node.roles.control import ClusterData
 
         assert isinstance(data, ClusterData)
@@ -56,6 +60,7 @@ class OperatorApi(Feature):
         requests = OperatorRequests(
             *(settings.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
             *(backups, regions.want if regions else None, self._access.account),
+            OperatorTriggers(self._triggers.kept, role.catalog, role.clock),
         )
         requests.more_facts = self._encryption.pool_facts
         server = OperatorServer(requests.answer, tls=for_listening(settings.tls))

@@ -16,6 +16,9 @@
     DELETE  /v1/backups/TABLE   {"table_id"}: the backups of that table are to go
     PUT     /v1/replicas        StatorWantReplicas of `membership/stator_operations.py`
     PUT     /v1/access          {"declared"}: the users, roles, keys and policies of its objects
+    GET     /v1/triggers        the NAMESPACE/NAME of each Trigger object with a mapping or function
+    PUT     /v1/triggers/NS/NAME  {"uid", "table", "mapping", "target"}; no target: records wait
+    DELETE  /v1/triggers/NS/NAME  its mapping and its function go
 
 In: requests that `server.py` has read. Out: JSON, or `Refused` with a reason for machines
 and a message for people. Invariant: what is asked for goes the way of what the planner decides: on
@@ -42,6 +45,7 @@ from stator_node.features.operator_api.backups import OperatorBackups
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused, check_members
 from stator_node.features.operator_api.pool_facts import is_lacking, pool_facts
 from stator_node.features.operator_api.tables import OperatorTables
+from stator_node.features.operator_api.triggers import OperatorTriggers
 from stator_node.interfaces import Clock
 
 logger = logging.getLogger(__name__)
@@ -64,6 +68,7 @@ class OperatorRequests:
         backups: OperatorBackups | None = None,
         want_replicas: Callable[[Members], Members] | None = None,
         accounts: AccountStore | None = None,
+        triggers: OperatorTriggers | None = None,
     ) -> None:
         """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
         self.more_facts: Callable[[], Members] = dict  # of GET /v1/pool
@@ -83,6 +88,10 @@ class OperatorRequests:
         }
         if accounts is not None:
             self._handlers["PUT", "access", 1] = partial(put_access, accounts)
+        if triggers is not None:
+            self._handlers["GET", "triggers", 1] = triggers.owners
+            self._handlers["PUT", "triggers", 3] = triggers.put
+            self._handlers["DELETE", "triggers", 3] = triggers.delete
         if backups is not None:
             self._handlers["POST", "operations", 2] = backups.run
             self._handlers["DELETE", "backups", 2] = backups.delete_of

@@ -63,6 +63,7 @@ _OTHER_KINDS: Final = [
     "Restore",
     "Rehearsal",
     "GlobalTable",
+    "Trigger",
 ]
 _OBJECT_MEMBERS: Final = ("apiVersion", "kind", "metadata", "spec", "status")
 _FILE_NAME: Final = re.compile(r"file://(.+)|([^{\n]+\.(?:json|ya?ml))", re.IGNORECASE)

@@ -1,0 +1,135 @@
+"""The operator API's handlers for `Trigger` objects: see `requests.py`.
+
+An object's `NAMESPACE/NAME` is the owner of its mapping and the name of its function. No flag and
+no request of a client can name a function with a slash. The mapping's UUID follows from the object
+and the stream. Invariant: an object has at most one mapping, so its calls stay in order.
+"""
+
+from __future__ import annotations
+
+import uuid
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Final
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.triggers import mappings
+from stator_core.features.triggers.trigger import Target, Trigger
+from stator_core.model.tables.arn import stream_arn
+from stator_core.model.tables.table import Table
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.features.operator_api.http_messages import (
+    Members,
+    OperatorRequest,
+    Refused,
+    check_members,
+    malformed,
+)
+from stator_node.features.triggers.wiring import Control
+from stator_node.interfaces import Clock, StorageFailed
+
+REPORTED_SECONDS: Final = 5.0  # after a stream's end, all leaders have told of its last records
+_PUT: Final = {"uid": str, "table": str, "mapping": dict, "target": dict}
+_TARGET: Final = {"url": str, "protocol": str, "timeout_seconds": int, "headers": dict}
+
+
+class OperatorTriggers:
+    def __init__(self, kept: Control, catalog: Catalog, clock: Clock) -> None:
+        self._service, self._functions = kept.service, kept.functions
+        self._catalog = catalog
+        self._clock = clock
+
+    async def owners(self, _: OperatorRequest) -> Members:
+        owners = {each.owner for each in self._service.triggers.values() if each.owner}
+        return {"owners": sorted(owners | {name for name in self._functions if "/" in name})}
+
+    async def put(self, request: OperatorRequest) -> Members:
+        """How its mapping fares. Raises Refused."""
+        members = check_members(request.members, _PUT, frozenset(_PUT) - {"target"})
+        target = _target_of(members["target"]) if "target" in members else None
+        try:
+            trigger = await self._put(_owner_of(request), members, target)
+        except StorageFailed as error:
+            raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "Failed", str(error)) from None
+        except DynamoDBError as error:
+            status = HTTPStatus(error.http_status)
+            text = " ".join(str(each) for each in (error.message, error.__cause__) if each)
+            raise Refused(status, "InvalidSpec" if status < 500 else error.name(), text) from None
+        if (known := self._service.statuses.get(trigger.uuid)) is None:
+            raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "Deleted", "it was deleted meanwhile")
+        shown = ("lag_seconds", "problem", "last_error", "failed_at", "sends_items")
+        progress = {name: getattr(known.progress, name) for name in shown}
+        return {"uuid": trigger.uuid, "counts": dict(known.counts), **progress}
+
+    async def delete(self, request: OperatorRequest) -> Members:
+        """Its mapping and function, where there are any. Raises Refused."""
+        owner = _owner_of(request)
+        try:
+            self._functions.bind(owner, None)
+            if (trigger := self._mapping_of(owner)) is not None:
+                await self._service.delete(trigger.uuid)
+        except StorageFailed as error:
+            raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "Failed", str(error)) from None
+        return {}
+
+    async def _put(self, owner: str, members: Members, target: Target | None) -> Trigger:
+        # First, or the records of an earlier object of this name could reach this one's target.
+        while (old := self._mapping_of(owner)) and self._is_over(old, members["uid"]):
+            await self._service.delete(old.uuid)
+        self._functions.bind(owner, target)
+        if old is None:
+            new = self._created(owner, members)
+        else:
+            new = mappings.updated(old, members["mapping"], self._clock.now())
+        if old is None or replace(new, modified=old.modified) != old:
+            await self._service.save(new)
+        self._streamed(members["table"])  # Without a stream, the last records are still sent.
+        return new
+
+    def _created(self, owner: str, members: Members) -> Trigger:
+        table = self._streamed(members["table"])
+        label = table.latest_stream_label or ""
+        named = {"EventSourceArn": stream_arn(table.arn, label), "FunctionName": "function"}
+        its_uuid, now = _uuid_of(members["uid"], table.table_id, label), self._clock.now()
+        new = mappings.created(members["mapping"] | named, {table.name: table}, its_uuid, now)
+        return replace(new, function=owner, owner=owner)
+
+    def _streamed(self, name: str) -> Table:
+        table = self._catalog.visible(name)
+        if table is None or table.status == "DELETING":
+            text = f"its pool has no table {name}: see `kubectl get tables`"
+            raise Refused(HTTPStatus.CONFLICT, "TableUnknown", text)
+        if table.stream_view is None:
+            text = f"table {name} has no stream: set the Table's spec.streamSpecification"
+            raise Refused(HTTPStatus.CONFLICT, "NoStream", text)
+        return table
+
+    def _mapping_of(self, owner: str) -> Trigger | None:
+        return next((it for it in self._service.triggers.values() if it.owner == owner), None)
+
+    def _is_over(self, trigger: Trigger, uid: str) -> bool:
+        """That of a stream that has a successor stays until it has sent the last record."""
+        table, label = self._service.table_of(trigger), trigger.feed.stream_label or ""
+        if table is None or trigger.uuid != _uuid_of(uid, trigger.table_id, label):
+            return True
+        if table.latest_stream_label == label or trigger.ended is None:
+            return False
+        status = self._service.statuses[trigger.uuid]
+        is_known = status.is_settled and self._clock.now() - trigger.ended >= REPORTED_SECONDS
+        return is_known and not status.progress.lag_seconds and not status.progress.sends_items
+
+
+def _owner_of(request: OperatorRequest) -> str:
+    return "/".join(request.path[1:])
+
+
+def _uuid_of(uid: str, table_id: str, stream_label: str) -> str:
+    return str(uuid.uuid5(uuid.NAMESPACE_URL, f"{uid}/{table_id}/{stream_label}"))
+
+
+def _target_of(members: Members) -> Target:
+    """The operator has checked where it leads, and the headers."""
+    check_members(members, _TARGET, frozenset(_TARGET))
+    if members["protocol"] not in ("invoke", "cloudevents"):
+        raise malformed("protocol is invoke or cloudevents")
+    return Target(**members)

@@ -1,0 +1,128 @@
+"""Plans a Trigger: the request to the supervisor, and the status from its answer. Pure.
+
+Both are those of the node's `operator_api/triggers.py`. Invariant: while the object stays as it is,
+figures that change cause one write in `FIGURES_SECONDS`, and one for each first loss.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+from stator_core.features.triggers import progress
+from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, condition_of
+from stator_operator.kubernetes.conditions import Condition, lag_step, time_text
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.resources.trigger_resource import ERROR_CHARACTERS_MAX
+
+AT_REST_SECONDS: Final = 5.0
+FIGURES_SECONDS: Final = 30.0
+STALLED_SECONDS: Final = 15
+LAGGING_SECONDS: Final = 60
+NOT_ACCEPTED: Final = "NotAccepted"
+_COUNTS: Final = {
+    "deadLetters": progress.DEAD_LETTERS,
+    "droppedRecords": progress.DROPPED,
+    "missedRecords": progress.MISSED,
+}
+_SETTINGS: Final = (
+    "batchSize",
+    "maximumBatchingWindowInSeconds",
+    "parallelizationFactor",
+    "maximumRetryAttempts",
+    "maximumRecordAgeInSeconds",
+    "bisectBatchOnFunctionError",
+    "tumblingWindowInSeconds",
+)
+_REASONS: Final = frozenset({"TableUnknown", "NoStream", "InvalidSpec"})  # of the supervisor
+
+
+def request(body: Object, target: Object | None) -> Object:
+    """Without a target nothing is called, and the records wait."""
+    spec = body["spec"]
+    mapping = {
+        **{name[0].upper() + name[1:]: spec[name] for name in _SETTINGS},
+        "Enabled": not spec["suspend"],
+        "FunctionResponseTypes": ["ReportBatchItemFailures"] * spec["reportBatchItemFailures"],
+        "FilterCriteria": {
+            "Filters": [{"Pattern": it["pattern"]} for it in spec.get("filters", ())]
+        },
+        **_start(body),
+    }
+    asked = {"uid": body["metadata"]["uid"], "table": spec["tableName"], "mapping": mapping}
+    return asked if target is None else asked | {"target": target}
+
+
+def _start(body: Object) -> Object:
+    """Latest is a time too, so nothing is lost while the mapping is not there yet, or not again."""
+    spec = body["spec"]
+    if spec["startingPosition"] == "TrimHorizon":
+        return {"StartingPosition": "TRIM_HORIZON"}
+    if spec["startingPosition"] == "ExistingItems":
+        return {"StartingPosition": "EXISTING_ITEMS"}
+    time = spec.get("startingPositionTimestamp", body["metadata"]["creationTimestamp"])
+    seconds = datetime.fromisoformat(time.upper()).timestamp()
+    return {"StartingPosition": "AT_TIMESTAMP", "StartingPositionTimestamp": seconds}
+
+
+def refusal(pool: str, held: Blocked) -> Blocked:
+    """What it means that the supervisor has not taken the request."""
+    if held.error == "NotFound":
+        text = f"StoragePool {pool} runs a release without triggers: upgrade its image"
+        return Blocked("PoolTooOld", text)
+    if held.error in _REASONS:
+        return Blocked(held.error, held.message.removeprefix(f"{held.error}: "))
+    return held
+
+
+def blocked(held: Blocked, outcome: Outcome | None = None) -> Outcome:
+    """An earlier mapping may go on meanwhile, so the figures stay."""
+    ready = replace(held.condition("Ready"), reason=NOT_ACCEPTED)
+    fields = (outcome.fields if outcome else {}) | {"state": held.reason}
+    return Outcome((held.condition("Accepted"), ready), fields, HELD_SECONDS)
+
+
+def outcome(body: Object, pool: str, said: Object, flaw: Blocked | None, now: datetime) -> Outcome:
+    """`said`: the supervisor's answer. `flaw`: why the request had no target."""
+    before, ready = body.get("status", {}), _ready(body["spec"], said)
+    counts = {field: said["counts"].get(count, 0) for field, count in _COUNTS.items()}
+    fields = {"pool": pool, "uuid": said["uuid"], "lagSeconds": lag_step(said["lag_seconds"])}
+    fields |= counts
+    if said["last_error"] is not None:
+        fields["lastError"] = said["last_error"][:ERROR_CHARACTERS_MAX]
+        fields["lastErrorTime"] = time_text(said["failed_at"])
+    made = Outcome((ready,), fields | {"state": ready.reason}, AT_REST_SECONDS)
+    if flaw is not None:
+        made = blocked(flaw, made)
+    old = condition_of(body, "Ready")
+    if made.fields.items() <= before.items() and old.get("message") == made.conditions[-1].message:
+        return made
+    is_news = (
+        before.get("observedGeneration") != body["metadata"]["generation"]
+        or before.get("uuid") != said["uuid"]
+        or (flaw is not None or old["reason"] == NOT_ACCEPTED)
+        or any(count and not before.get(field) for field, count in counts.items())
+    )
+    if is_news or _seconds_since(before.get("updateTime"), now) >= FIGURES_SECONDS:
+        return replace(made, fields=made.fields | {"updateTime": time_text(now)})
+    return Outcome(again=AT_REST_SECONDS)
+
+
+def _ready(spec: Object, said: Object) -> Condition:
+    lag = said["lag_seconds"] - spec["maximumBatchingWindowInSeconds"]
+    if spec["suspend"]:
+        return Condition("Ready", False, "Suspended", "records wait for 24 hours")
+    if said["problem"] is not None and lag >= STALLED_SECONDS:
+        return Condition("Ready", False, "Stalled", said["problem"][:ERROR_CHARACTERS_MAX])
+    if lag - spec["tumblingWindowInSeconds"] >= LAGGING_SECONDS and not said["sends_items"]:
+        text = "it is over a minute behind: raise batchSize or parallelizationFactor"
+        return Condition("Ready", False, "Lagging", text)
+    return Condition("Ready", True, "Active", "it sends the items" if said["sends_items"] else "")
+
+
+def _seconds_since(time: str | None, now: datetime) -> float:
+    """A clock that was set back counts as one that went on."""
+    if time is None:
+        return FIGURES_SECONDS
+    return abs((now - datetime.fromisoformat(time)).total_seconds())

@@ -1,0 +1,88 @@
+"""Reconciles a Trigger: tells its table's supervisor of it, and writes its status.
+
+Its Service and Secret are not watched, but read at each look. It has no finalizer, which would hold
+up a namespace whose operator or role goes first: `remove_orphans` finds what is left of it.
+"""
+
+from __future__ import annotations
+
+import logging
+from contextlib import suppress
+from typing import Final
+
+from stator_operator.backups.context import ReconcileContext
+from stator_operator.backups.object_reconcile import ObjectReconcile
+from stator_operator.backups.outcome import Blocked, Outcome
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.work_queue import Key
+from stator_operator.triggers import plan
+from stator_operator.triggers.target import target_of
+
+logger = logging.getLogger(__name__)
+
+ORPHANS_SECONDS: Final = 30.0
+
+
+class TriggerReconcile(ObjectReconcile):
+    ends = False
+
+    async def __call__(self, key: Key) -> float | None:
+        again = await super().__call__(key)
+        if again is None:  # It has gone.
+            for pool in await self.observer.api.items("StoragePool", key.namespace):
+                await self.remove_orphans(key.namespace, pool["metadata"]["name"])
+        return again
+
+    async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
+        if "deletionTimestamp" in body["metadata"]:
+            return None
+        pool = await _pool_of(context, body)
+        await context.any_pool(pool)
+        target, flaw = None, None
+        try:
+            target = await _target(context, body)
+        except Blocked as held:
+            flaw = held
+        path = f"/v1/triggers/{context.namespace}/{body['metadata']['name']}"
+        try:
+            said = await context.ask(pool, "PUT", path, plan.request(body, target))
+        except Blocked as held:
+            return plan.blocked(plan.refusal(pool, held), Outcome(fields={"pool": pool}))
+        return plan.outcome(body, pool, said, flaw, self.wall())
+
+    def blocked(self, held: Blocked) -> Outcome:
+        return plan.blocked(held)
+
+    async def remove_orphans(self, namespace: str, pool: str) -> float:
+        """The mappings and functions whose objects are gone, or another pool's. Raises ApiError."""
+        context = ReconcileContext(self.observer, self.status_writer.metrics, namespace)
+        with suppress(Blocked):  # The supervisor is away, or of a release without triggers.
+            for owner in (await context.ask(pool, "GET", "/v1/triggers", None))["owners"]:
+                its_namespace, _, name = owner.partition("/")
+                body = await context.get("Trigger", name) if its_namespace == namespace else None
+                if body is None or not _belongs(body, pool):
+                    await context.ask(pool, "DELETE", f"/v1/triggers/{owner}", None)
+                    logger.info("pool %s/%s has given up Trigger %s", namespace, pool, owner)
+        return ORPHANS_SECONDS
+
+
+def _belongs(body: Object, pool: str) -> bool:
+    is_ending = "deletionTimestamp" in body["metadata"]
+    return not is_ending and body.get("status", {}).get("pool", pool) == pool
+
+
+async def _pool_of(context: ReconcileContext, body: Object) -> str:
+    """A retained table outlives its object, and its changes are still sent."""
+    try:
+        return await context.pool_of(body["spec"]["tableName"])
+    except Blocked:
+        if "pool" not in body.get("status", {}):
+            raise
+        return str(body["status"]["pool"])
+
+
+async def _target(context: ReconcileContext, body: Object) -> Object:
+    spec, secret = body["spec"], None
+    if "header" in spec:
+        secret = await context.get("Secret", spec["header"]["secretKeyRef"]["name"])
+    return target_of(body, await context.get("Service", spec["service"]["name"]), secret)

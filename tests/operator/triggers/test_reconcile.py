@@ -1,0 +1,311 @@
+"""Triggers, from object to function: a real supervisor and storage pods, in virtual time."""
+
+import asyncio
+import base64
+from datetime import UTC, datetime
+
+import pytest
+
+from fake_api import FakeApi
+from real_supervisor import NAMESPACE, POOL, Kept
+from resource_changes import an_object, pool_spec
+from sample_trigger import HEADER, SERVICE, trigger_spec
+from stator_operator.backups.outcome import condition_of
+from stator_operator.kubernetes.conditions import time_text
+from support import virtual_hosts
+from support.small_cluster import SmallCluster
+from support.triggering import AWAY, Function, Triggering, poisoned
+
+OWNER = f"{NAMESPACE}/one"
+STREAM = {"streamEnabled": True, "streamViewType": "NEW_AND_OLD_IMAGES"}
+
+
+class Shop:
+    """`headers` are those of each call."""
+
+    def __init__(self):
+        self.function, self.headers = Function(), []
+        self.music = Triggering(SmallCluster(), self.function)
+        self.cluster = self.music.process
+        for pod in self.cluster.pods:
+            pod.call = self._call
+
+    async def _call(self, definition, event):
+        self.headers.append(definition.target.headers)
+        return await self.function(definition, event)
+
+    async def start(self, server):
+        await self.music.start()
+        self.server, self.kept = server, Kept(server, self.cluster, triggers=self.music.kept)
+        self.music.role.operations |= self.kept.supervisor.operations
+        self.kept.put_pool()
+        self.put("Service", spec=SERVICE)
+
+    def put(self, kind, **members):
+        metadata = {"name": "handler", "namespace": NAMESPACE}
+        self.server.put({"apiVersion": "v1", "kind": kind, "metadata": metadata, **members})
+
+    def put_secret(self, value):
+        self.put("Secret", data={"token": base64.b64encode(value).decode()})
+
+    async def put_table(self, **spec):
+        self.kept.put_table(**{"streamSpecification": STREAM, "deletionPolicy": "Delete"} | spec)
+        await self.kept.until_rest()
+
+    def apply(self, **spec):
+        new, created = an_object("Trigger", {}), time_text(self.cluster.clock.now())
+        new["metadata"] |= {"namespace": NAMESPACE, "creationTimestamp": created}
+        found = self.server.objects.get(("triggers", NAMESPACE, "one"), new)
+        self.server.put(found | {"spec": trigger_spec(**spec)})
+
+    async def write(self, *numbers):
+        for number in numbers:
+            item = {"Artist": {"S": "a"}, "n": {"N": str(number)}}
+            await self.cluster.execute("PutItem", TableName="Music", Item=item)
+
+    async def look(self):
+        self.kept.now = datetime.fromtimestamp(self.cluster.clock.now(), UTC)
+        return await self.kept.look("Trigger")
+
+    async def until(self, is_so):
+        """The status then."""
+        for _ in range(60):
+            if is_so(status := (await self.look())["status"]):
+                return status
+            await asyncio.sleep(1)
+        raise AssertionError(status)
+
+    async def says(self, state):
+        return await self.until(lambda status: status["state"] == state)
+
+    def events(self):
+        return {it["reason"]: it["note"] for it in self.server.of("Event")}
+
+    @property
+    def left(self):
+        return [*self.music.service.triggers.values(), *self.music.kept.functions.keys() - {"f"}]
+
+
+def in_a_shop(story):
+    async def main():
+        shop = Shop()
+        async with shop.cluster, FakeApi() as server:
+            await shop.start(server)
+            stepping = asyncio.create_task(shop.kept.supervisor.wanted.run())
+            await story(shop)
+            stepping.cancel()
+            await shop.music.role.stop()
+            await shop.kept.close()
+
+    def test():
+        virtual_hosts.run(main())
+
+    return test
+
+
+@in_a_shop
+async def test_what_is_missing_is_told_and_nothing_is_lost_meanwhile(shop):
+    shop.server.remove("services", NAMESPACE, "handler")
+    shop.apply(header=HEADER)
+    await shop.says("TableUnknown")
+    await shop.put_table(streamSpecification=None)
+    await shop.says("NoStream")
+    await shop.put_table()
+    await shop.write(1)
+    await shop.says("ServiceUnknown")
+    shop.put("Service", spec=SERVICE)
+    await shop.says("SecretUnusable")
+    assert shop.function.events == []
+    shop.put_secret(b"s3cret")
+    status = await shop.says("Active")
+    await shop.music.has_taken(1)
+    assert [(it.uuid, it.owner) for it in shop.music.service.triggers.values()] == [
+        (status["uuid"], OWNER)
+    ]
+
+    shop.put_secret(b"s3cret too")
+    await shop.look()
+    await asyncio.sleep(1)
+    await shop.write(2)
+    await shop.music.has_taken(1, 2)
+    assert [it["Authorization"] for it in shop.headers] == ["s3cret", "s3cret too"]
+
+    shop.put("Service", spec=SERVICE | {"type": "ExternalName"})
+    await shop.says("ServiceUnusable")
+    await asyncio.sleep(1)
+    await shop.write(3)
+    await shop.music.has_taken(1, 2)
+    assert "spec.streamSpecification" in shop.events()["NoStream"]
+    assert {"TableUnknown", "ServiceUnknown", "SecretUnusable", "Active"} < shop.events().keys()
+    assert "s3cret" not in str(shop.server.of("Event") + shop.server.of("Trigger"))
+
+
+@in_a_shop
+async def test_settings_reach_the_mapping_and_a_wrong_one_changes_nothing(shop):
+    await shop.put_table()
+    await shop.write(1)
+    shop.apply(startingPosition="ExistingItems", suspend=True)
+    uuid = (await shop.says("Suspended"))["uuid"]
+    odd = [{"pattern": '{"dynamodb": {"NewImage": {"n": {"N": ["1", "3"]}}}}'}]
+    more = {"batchSize": 7, "parallelizationFactor": 2, "reportBatchItemFailures": True}
+    shop.apply(startingPosition="ExistingItems", suspend=True, filters=odd, **more)
+    await shop.look()
+    await shop.music.has_taken()
+    shop.apply(startingPosition="ExistingItems", filters=odd, **more)
+    await shop.says("Active")
+    await shop.music.has_taken(1)
+    kept = shop.music.service.triggers[uuid]
+    assert (kept.settings.batch_size, kept.feed.groups, kept.settings.reports_failures) == (
+        *more.values(),
+    )
+
+    shop.apply(startingPosition="ExistingItems", filters=[{"pattern": "{"}])
+    await shop.says("InvalidSpec")
+    assert "it is no JSON" in shop.events()["InvalidSpec"]
+    await shop.write(2, 3)
+    await shop.music.has_taken(1, 3)
+    assert shop.music.service.triggers[uuid] is kept
+
+
+@pytest.mark.long
+@in_a_shop
+async def test_nothing_is_written_at_rest_or_while_all_goes_well_and_little_while_it_fails(shop):
+    async def writes_in(looks):
+        shop.server.asked.clear()
+        for _ in range(looks):
+            await shop.write(next(numbers))
+            await asyncio.sleep(2)
+            await shop.look()
+        return sum(it.plural == "triggers" for it in shop.server.writes)
+
+    def fail(_):
+        raise ValueError(f"call {next(numbers)}")
+
+    numbers = iter(range(1_000))
+    await shop.put_table()
+    shop.apply()
+    status = await shop.says("Active")
+    kept = shop.music.service.triggers[status["uuid"]]
+    await shop.kept.close()
+    shop.kept.begin()
+    assert await writes_in(17) == 0
+    assert shop.music.service.triggers[status["uuid"]] is kept
+
+    shop.function.handler = fail
+    assert await writes_in(18) == 2
+    status = await shop.says("Stalled")
+    assert (status["lagSeconds"], status["lastError"][:16]) == (15, "ValueError: call")
+    assert "ValueError" in shop.events()["Stalled"]
+
+
+@pytest.mark.long
+@in_a_shop
+async def test_a_new_stream_or_table_gets_a_new_mapping_and_so_does_a_pool_that_lost_it(shop):
+    await shop.put_table()
+    shop.apply()
+    uuids = [(await shop.says("Active"))["uuid"]]
+
+    async def gets_another():
+        uuids.append((await shop.until(lambda status: status["uuid"] not in uuids))["uuid"])
+        assert [*shop.music.service.triggers] == uuids[-1:]
+
+    shop.apply(suspend=True)
+    await shop.says("Suspended")
+    await shop.write(1)
+    await shop.put_table(streamSpecification={"streamEnabled": False})
+    await shop.says("NoStream")
+    await shop.put_table()
+    await shop.write(2)
+    await asyncio.sleep(6)
+    assert (await shop.says("Suspended"))["uuid"] == uuids[0]
+    shop.function.handler = lambda _: AWAY
+    shop.apply()
+    for _ in range(2):
+        assert (await shop.look())["status"]["uuid"] == uuids[0]
+    shop.function.handler = lambda _: None
+    await gets_another()
+    await shop.music.has_taken(1, 2)
+
+    await shop.kept.api.delete("Table", NAMESPACE, "music", shop.kept.object()["metadata"]["uid"])
+    await shop.kept.until(lambda: not shop.server.of("Table"))
+    await shop.says("TableUnknown")
+    await shop.put_table()
+    await shop.write(3)
+    await gets_another()
+    await shop.music.has_taken(1, 2, 3)
+
+    await shop.music.service.delete(uuids[-1])
+    shop.music.kept.functions.bind(OWNER, None)
+    await shop.write(4)
+    await shop.look()
+    await shop.music.until(lambda: shop.function.numbers[-1] == 4)
+
+
+@in_a_shop
+async def test_a_deleted_object_leaves_nothing_whoever_was_away(shop):
+    await shop.put_table()
+    shop.apply()
+    first = await shop.says("Active")
+    assert "finalizers" not in (await shop.look())["metadata"]
+    shop.server.remove("triggers", NAMESPACE, "one")
+    shop.apply()
+    await shop.kept.triggers.remove_orphans(NAMESPACE, POOL)
+    assert [*shop.music.service.triggers] == [first["uuid"]]
+    second = await shop.says("Active")
+    assert [*shop.music.service.triggers] == [second["uuid"]] != [first["uuid"]]
+
+    shop.server.remove("triggers", NAMESPACE, "one")
+    await shop.look()
+    assert shop.left == []
+
+    shop.apply()
+    await shop.says("Active")
+    shop.kept.supervisor.is_away = True
+    assert condition_of(await shop.look(), "Ready")["status"] == "Unknown"
+    shop.server.remove("triggers", NAMESPACE, "one")
+    await shop.look()
+    shop.kept.supervisor.is_away = False
+    assert len(shop.left) == 2
+    await shop.kept.triggers.remove_orphans(NAMESPACE, POOL)
+    assert shop.left == []
+    await shop.write(1)
+    await shop.music.has_taken()
+
+
+@in_a_shop
+async def test_dead_letters_get_an_object_even_in_a_tables_own_pool_and_go_with_it(shop):
+    async def take_changes():
+        while True:
+            seconds = await shop.kept.listener.once(NAMESPACE, "music")
+            await asyncio.sleep(seconds)
+
+    shop.kept.put_supervisor("music")
+    await shop.put_table(pool=None, storage=pool_spec() | {"podsPerZone": 1})
+    taking = asyncio.create_task(take_changes())
+    shop.function.handler = poisoned(1)
+    shop.apply(maximumRetryAttempts=0, batchSize=1)
+    await shop.says("Active")
+    await shop.write(1, 2)
+    status = await shop.until(lambda status: status["deadLetters"])
+    await shop.music.has_taken(2)
+    assert (status["deadLetters"], status["lastError"]) == (1, "ValueError: poison")
+
+    (made,) = [it for it in shop.server.of("Table") if it["spec"]["tableName"] != "Music"]
+    own, spec = made["metadata"], made["spec"]
+    assert (own["namespace"], spec["pool"]) == (NAMESPACE, "music")
+    assert (spec["tableName"], spec["timeToLive"]["enabled"]) == ("Music.dead-letters", True)
+    assert [it["name"] for it in own["ownerReferences"]] == ["music"]
+    await shop.kept.until_rest(own["name"])
+    await shop.kept.api.delete("Table", NAMESPACE, "music", shop.kept.object()["metadata"]["uid"])
+    await shop.kept.until(lambda: len(shop.server.of("StoragePool")) == 1)
+    taking.cancel()
+
+
+@in_a_shop
+async def test_a_pool_of_an_earlier_release_is_told(shop):
+    await shop.put_table()
+    shop.kept = Kept(shop.server, shop.cluster)
+    shop.apply()
+    await shop.says("PoolTooOld")
+    assert "upgrade its image" in shop.events()["PoolTooOld"]
+    assert await shop.kept.triggers.remove_orphans(NAMESPACE, POOL)
