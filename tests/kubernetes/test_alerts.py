@@ -42,6 +42,15 @@ def journal_series(name, *pods):
     return {f'stator_journal_{name}{{{table},pod="{n}"}}': each for n, each in enumerate(pods)}
 
 
+def trigger_series(name, values):
+    return {f'stator_trigger_{name}{{namespace="a",function="a/b",trigger="1",pod="0"}}': values}
+
+
+def lost(missed, dropped):
+    missing = trigger_series("missed_records_total", missed)
+    return missing | trigger_series("dropped_records_total", dropped)
+
+
 def of_table(name, values, pool="one", **labels):
     labels = {"namespace": "a", "stator_dev_pool": pool, "table": "Music", **labels}
     return {f"stator_{name}{{{','.join(f'{k}={v!r}' for k, v in labels.items())}}}": values}
@@ -182,6 +191,20 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
         journal_series("kept_entries", "0+5000x60"),
         journal_series("kept_entries", "0x55 900000x5"),
     ),
+    "StatorTriggerLags": (
+        trigger_series("lag_seconds", "0+60x60"),
+        trigger_series("lag_seconds", "300x55 900x5"),
+    ),
+    "StatorTriggerFails": (
+        trigger_series("errors_total", "0+1x60"),
+        trigger_series("errors_total", "0x55 9x5"),
+    ),
+    "StatorTriggerHasDeadLetters": (
+        trigger_series("dead_letters_total", "0x30 1x30"),
+        trigger_series("dead_letters_total", "7x60"),
+    ),
+    "StatorTriggerLosesRecords": (lost("0x60", "0x30 1x30"), lost("7x60", "7x60")),
+    "StatorTriggerNotAccepted": condition_cases("Trigger", "Accepted"),
     "StatorTableNearItsUnits": (
         units(48, 100, index="by-a") | units(1, 1_000),
         units(40, 100) | units(40, 100, index="by-a") | units(40, 100, pool="two"),

@@ -74,6 +74,13 @@ def use(server):
         ComparisonOperator="GreaterThanThreshold",
     )
     watch.set_alarm_state(AlarmName="errors", StateValue="ALARM", StateReason="a test")
+    stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+    table = server.create("Streamed", REGION, StreamSpecification=stream)
+    server.client(REGION, "lambda").create_event_source_mapping(
+        EventSourceArn=table["LatestStreamArn"],
+        FunctionName="idle",
+        StartingPosition="LATEST",
+    )
 
 
 def scrape(server, port):
@@ -95,7 +102,8 @@ def scraped(tmp_path_factory):
         servers = {}
         for pod, flags in (("hard", ["--enforce-capacity"]), ("easy", [])):
             port = free_port()
-            server = running.enter_context(serving(folder / pod, f"--metrics-port={port}", *flags))
+            flags += [f"--metrics-port={port}", f"--function=idle=http://127.0.0.1:{port}"]
+            server = running.enter_context(serving(folder / pod, *flags))
             servers[pod] = server, port
             use(server)
         pages = {"hard": wait_for(lambda: scrape(*servers["hard"]), "all figures", 90)}

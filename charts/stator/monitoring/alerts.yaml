@@ -232,6 +232,48 @@ groups:
         annotations:
           summary: Strong table {{ $labels.namespace }}/{{ $labels.table }} keeps over 100,000 log entries that a Region lacks.
           description: They take room on the volumes until all three Regions have them.
+      - alert: StatorTriggerLags
+        expr: max by (namespace, function, trigger) (stator_trigger_lag_seconds) > 600
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A trigger of function {{ $labels.function }} in namespace {{ $labels.namespace }} is over ten minutes behind.
+          description: Writes go on. What it has not delivered after 24 hours is missed.
+      - alert: StatorTriggerFails
+        expr: sum by (namespace, function, trigger) (rate(stator_trigger_errors_total[5m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Calls of function {{ $labels.function }} in namespace {{ $labels.namespace }} keep failing.
+          description: The trigger's last error says why.
+      - alert: StatorTriggerHasDeadLetters
+        expr: sum by (namespace, function, trigger) (increase(stator_trigger_dead_letters_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A trigger of function {{ $labels.function }} in namespace {{ $labels.namespace }} has given records up.
+          description: They are kept for 14 days, and can be sent again.
+      - alert: StatorTriggerLosesRecords
+        expr: >-
+          sum by (namespace, function, trigger)
+          (increase(stator_trigger_missed_records_total[1h]) + increase(stator_trigger_dropped_records_total[1h])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Function {{ $labels.function }} in namespace {{ $labels.namespace }} will never get some changes.
+          description: They have left the stream undelivered, or the table of dead letters was full.
+      - alert: StatorTriggerNotAccepted
+        expr: >-
+          max by (namespace, name)
+          (stator_operator_condition{kind="Trigger", type="Accepted"}) == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Trigger {{ $labels.namespace }}/{{ $labels.name }} does not work as its spec says.
+          description: Its condition Accepted says what to change.
       # Two pools of a namespace may have tables of one name. The PodMonitor adds stator_dev_pool.
       - alert: StatorTableNearItsUnits
         expr: >-
