@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from urllib.parse import urlsplit
 
 from stator_core.features.triggers.trigger import Json, Target, Trigger
 from stator_node.engine.operations.items import ItemOperations
@@ -64,9 +63,8 @@ def control(
 
 
 def _at_url(function: FunctionSettings) -> Target:
-    url = urlsplit(function.url)
-    whole = url._replace(path=url.path or invoke.path_of(function.name)).geturl()
-    return Target(whole, "invoke", function.timeout_seconds, concurrency=function.concurrency)
+    url = invoke.url_of(function.url, function.name)
+    return Target(url, "invoke", function.timeout_seconds, concurrency=function.concurrency)
 
 
 def _by_data(role: ControlRole, call: Call) -> tuple[Leaders, DeadLetterTables]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import Final
+from urllib.parse import urlsplit
 
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.batches import Event
@@ -16,6 +17,12 @@ HEADERS: Final = {"Content-Type": "application/json", "X-Amz-Invocation-Type": "
 
 def path_of(function: str) -> str:
     return f"/2015-03-31/functions/{function}/invocations"
+
+
+def url_of(url: str, function: str) -> str:
+    """One without a path gets Invoke's."""
+    parts = urlsplit(url)
+    return parts._replace(path=parts.path or path_of(function)).geturl()
 
 
 async def send(post: Post, target: Target, settings: Settings, event: Event) -> Outcome:

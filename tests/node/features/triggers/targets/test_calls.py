@@ -20,7 +20,9 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.trigger import Definition, Settings, Target
+from stator_node.features.triggers.targets import cloudevents, invoke
 from stator_node.features.triggers.targets.calls import TargetCalls
+from stator_node.features.triggers.targets.posts import Answer
 
 Reply = bytes | Callable[[asyncio.StreamWriter], Awaitable[object]]
 STREAM = "arn:aws:dynamodb:us-east-1:111122223333:table/T/stream/2026-01-01T00:00:00.000"
@@ -244,6 +246,21 @@ def test_cloudevents_stop_at_the_first_failure(reply: Reply, is_away: bool) -> N
 
     assert found.problem is not None
     assert (found.done, found.is_away, len(server.requests)) == (1, is_away, 2)
+
+
+def test_no_cloudevent_is_begun_after_the_timeout() -> None:
+    async def slow(*_: object) -> Answer:
+        await asyncio.sleep(0.02)
+        return Answer(200, {}, b"")
+
+    sending = cloudevents.send(slow, Target("", timeout_seconds=0.01), Settings(), EVENT)
+
+    assert uvloop.run(sending) == Outcome(1, cloudevents.TOO_SLOW, is_away=True)
+
+
+def test_only_a_url_without_a_path_gets_that_of_invoke() -> None:
+    assert invoke.url_of("http://h:1?a", "f") == "http://h:1/2015-03-31/functions/f/invocations?a"
+    assert invoke.url_of("http://h:1/", "f") == "http://h:1/"
 
 
 def test_aiohttp_is_not_loaded_before_the_first_call() -> None:
