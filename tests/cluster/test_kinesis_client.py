@@ -12,6 +12,7 @@ from cluster import kinesis_client
 from cluster.kinesis_client import Follower, Record
 from cluster.zones import Zones
 from support.blackbox import boto3_client, wait_for, wait_until_active
+from support.java import NoJava
 from support.stream_load import CREATE_TABLE, TABLE, CountingLoad
 
 WRITERS = 4
@@ -25,7 +26,7 @@ def start(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Start]:
     version = request.param
     try:
         kinesis_client.program(version)
-    except kinesis_client.NoJava as absent:
+    except NoJava as absent:
         pytest.skip(str(absent))
     started: list[Follower] = []
 

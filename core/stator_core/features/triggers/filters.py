@@ -1,28 +1,34 @@
-"""Lambda's filter patterns: whether a record matches one of them.
+"""Lambda's filter patterns: whether a record matches one of them, as AWS's event-ruler decides.
 
 A pattern mirrors the record. All its fields must match, and a leaf is a list of alternatives. Of a
-list in the record one element must match, and all fields below it in the same element.
+list in the record one element must match, and all fields below it in the same element. A dot in a
+name, of the pattern or of the record, is the same as a level.
 """
 
 from __future__ import annotations
 
+import ipaddress
 import json
 import operator
+import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, NoReturn
 
+CHARACTERS_MAX: Final = 4096
 DEPTH_MAX: Final = 100
-_ABSENT: Final = object()
-_COMPARISONS: Final = {
+NAMES_MAX: Final = 10_000  # in the paths of all fields, once each `$or` is multiplied out
+_SIGNS: Final = {
     "<": operator.lt,
     "<=": operator.le,
     "=": operator.eq,
     ">=": operator.ge,
     ">": operator.gt,
 }
+_IGNORING_CASE: Final = "equals-ignore-case"
 
 Test = Callable[[Any], bool]
+Path = tuple[str, ...]
 
 
 class InvalidPattern(ValueError):
@@ -35,94 +41,239 @@ class _Members(NamedTuple):
     pairs: list[tuple[str, Any]]
 
 
+class _Field(NamedTuple):
+    path: Path
+    tests: list[Test]
+    may_lack: bool
+
+
+_Rule = dict[Path, _Field]  # one way through all `$or`
+
+
 @lru_cache(maxsize=1024)
 def matcher(patterns: tuple[str, ...]) -> Test:
     """Without patterns everything matches. Raises InvalidPattern."""
-    tests = [_compiled(each) for each in patterns]
-    return (lambda record: any(test(record) for test in tests)) if tests else lambda _: True
+    rules = [
+        sorted(rule.values(), key=lambda field: ".".join(field.path))
+        for pattern in patterns
+        for rule in _with_object([{}], (), _parsed(pattern), 0)
+    ]
+    return lambda record: not rules or any(_hold(fields, 0, [record]) for fields in rules)
 
 
-def _compiled(pattern: str) -> Test:
+# Matching. `found` is what the record has at the first `depth` names of the fields' paths.
+
+
+def _hold(fields: Sequence[_Field], depth: int, found: list[Any]) -> bool:
+    if any(type(each) is list for each in found):
+        return _hold_in_an_element(fields, depth, found)
+    below: dict[str, list[_Field]] = {}
+    for field in fields:
+        if len(field.path) > depth:
+            below.setdefault(field.path[depth], []).append(field)
+        elif values := [each for each in found if type(each) is not dict]:
+            if not any(test(value) for value in values for test in field.tests):
+                return False
+        elif not field.may_lack:
+            return False
+    return all(_hold(its, depth + 1, [*_members(found, name)]) for name, its in below.items())
+
+
+def _hold_in_an_element(fields: Sequence[_Field], depth: int, found: list[Any]) -> bool:
+    """Until a field has chosen the element by a value, one is absent only if all lack it."""
+    others = [each for each in found if type(each) is not list]
+    elements = [it for each in found if type(each) is list for it in each]
+    for at, field in enumerate(fields):
+        if not field.may_lack or _has_value(found, field.path[depth:]):
+            rest = [field._replace(may_lack=False), *fields[at + 1 :]]
+            choices = ([*others, each] for each in elements) if elements else [others]
+            return any(_hold(rest, depth, each) for each in choices)
+    return True
+
+
+def _has_value(found: list[Any], path: Path) -> bool:
+    for name in path:
+        found = [*_members([*_flat(found)], name)]
+    return any(type(each) is not dict for each in _flat(found))
+
+
+def _flat(found: list[Any]) -> Iterator[Any]:
+    for each in found:
+        yield from _flat(each) if type(each) is list else (each,)
+
+
+def _members(found: list[Any], name: str) -> Iterator[Any]:
+    dotted = f"{name}."
+    for each in found:
+        for key in each if type(each) is dict else ():
+            if key == name:
+                yield each[key]
+            elif key.startswith(dotted):
+                yield {key.removeprefix(dotted): each[key]}
+
+
+# Compiling.
+
+
+def _refuse(why: str) -> NoReturn:
+    raise InvalidPattern(why)
+
+
+def _parsed(pattern: str) -> Any:
+    if len(pattern) > CHARACTERS_MAX:
+        _refuse(f"it has over {CHARACTERS_MAX} characters")
     try:
-        parsed = json.loads(pattern, object_pairs_hook=_Members)
+        return json.loads(pattern, object_pairs_hook=_Members, parse_constant=_refuse)
     except (ValueError, RecursionError) as error:
         raise InvalidPattern(f"it is no JSON: {error}") from None
-    return _object([parsed], 0)
 
 
-def _object(given: Sequence[Any], depth: int) -> Test:
-    """Of all objects that stand under one name."""
-    if depth > DEPTH_MAX or not all(isinstance(it, _Members) and it.pairs for it in given):
-        raise InvalidPattern(f"an object with members is needed, at most {DEPTH_MAX} deep")
-    leaves: dict[str, Test] = {}
-    below: dict[str, list[_Members]] = {}
-    choices: list[list[Test]] = []
-    for name, value in (pair for each in given for pair in each.pairs):
-        first, dot, rest = name.partition(".")
-        if dot:
-            below.setdefault(first, []).append(_Members([(rest, value)]))
-        elif isinstance(value, _Members):
-            below.setdefault(name, []).append(value)
+def _with_object(rules: list[_Rule], above: Path, given: Any, depth: int) -> list[_Rule]:
+    """The rules with its fields. Of a field that comes twice the last counts."""
+    if not isinstance(given, _Members) or not given.pairs:
+        _refuse("an object with members is needed")
+    for name, value in given.pairs:
+        path = (*above, *name.split("."))
+        if max(depth, len(path)) > DEPTH_MAX:
+            _refuse(f"it is over {DEPTH_MAX} levels deep")
+        if isinstance(value, _Members):
+            rules = _with_object(rules, path, value, depth + 1)
         elif not isinstance(value, list) or not value:
-            raise InvalidPattern(f"{name} needs an object, or a list of alternatives")
+            _refuse(f"{name} needs an object, or a list of alternatives")
         elif name == "$or":
-            choices.append([_object([each], depth + 1) for each in value])
+            rules = _with_choice(rules, above, value, depth + 1)
         else:
-            leaves[name] = _leaf(value)
-    fields = [*leaves.items(), *((name, _object(its, depth + 1)) for name, its in below.items())]
+            tests = [*map(_alternative, value)]
+            field = _Field(path, [it for it in tests if it is not None], None in tests)
+            rules = _bounded([rule | {path: field} for rule in rules])
+    return rules
 
-    def matches(found: Any) -> bool:
-        if isinstance(found, list) and found:
-            return any(map(matches, found))
-        members = found if isinstance(found, dict) else {}
-        return all(test(members.get(name, _ABSENT)) for name, test in fields) and all(
-            any(test(members) for test in each) for each in choices
-        )
+
+def _with_choice(rules: list[_Rule], above: Path, choices: list[Any], depth: int) -> list[_Rule]:
+    if len(choices) < 2:
+        _refuse("$or needs two patterns or more")
+    made: list[_Rule] = []
+    for each in choices:
+        made = _bounded(made + _with_object(rules, above, each, depth))
+    return made
+
+
+def _bounded(rules: list[_Rule]) -> list[_Rule]:
+    if sum(sum(map(len, rule)) for rule in rules) > NAMES_MAX:
+        _refuse("it has too many combinations of $or")
+    return rules
+
+
+def _alternative(given: Any) -> Test | None:
+    """None: the field is to be absent."""
+    if isinstance(given, list):
+        _refuse("an alternative is no list")
+    if not isinstance(given, _Members):
+        return _equals(given)
+    match given.pairs:
+        case [("exists", bool(exists))]:
+            return (lambda _: True) if exists else None
+        case [("anything-but", others)]:
+            tests = _excluded(others)
+            return lambda value: not any(test(value) for test in tests)
+        case [("numeric", list(bounds))]:
+            return _numeric(bounds)
+        case [("prefix" | "suffix" as kind, _Members([("equals-ignore-case", str(text))]))]:
+            test = _of_text(kind, text.lower())
+            return lambda value: isinstance(value, str) and test(value.lower())
+        case [(kind, str(text))]:
+            return _of_text(kind, text)
+    _refuse("an alternative is a value, or one of the known comparisons")
+
+
+def _equals(given: Any) -> Test:
+    return lambda value: value == given and isinstance(value, bool) == isinstance(given, bool)
+
+
+def _excluded(given: Any) -> list[Test]:
+    kind = None
+    if isinstance(given, _Members) and len(given.pairs) == 1:
+        [(kind, given)] = given.pairs
+    listed = given if isinstance(given, list) else [given]
+    types = {*map(type, listed)}
+    if kind is None and types and (types == {str} or types <= {int, float}):
+        return [*map(_equals, listed)]
+    if types == {str} and (
+        kind == _IGNORING_CASE or (kind in ("prefix", "suffix", "wildcard") and all(listed))
+    ):
+        return [_of_text(str(kind), each) for each in listed]
+    _refuse("anything-but takes texts, numbers, or a comparison of texts")
+
+
+def _of_text(kind: str, text: str) -> Test:
+    test: Callable[[str], bool]
+    match kind:
+        case "exactly":
+            test = text.__eq__
+        case "prefix":
+            test = operator.methodcaller("startswith", text)
+        case "suffix":
+            test = operator.methodcaller("endswith", text)
+        case "equals-ignore-case":
+            test = lambda value: value.lower() == text.lower()
+        case "wildcard":
+            test = _wildcard(text)
+        case "cidr":
+            test = _cidr(text)
+        case _:
+            _refuse(f"{kind} is no comparison of texts")
+    return lambda value: isinstance(value, str) and test(value)
+
+
+def _wildcard(text: str) -> Callable[[str], bool]:
+    """No regular expression: that could take very long over many stars."""
+    parts = [""]
+    for token in re.findall(r"\\.?|\*+|[^\\*]+", text, re.DOTALL):
+        if token == "*":
+            parts.append("")
+        elif token[0] not in "\\*" or token in ("\\*", "\\\\"):
+            parts[-1] += token.removeprefix("\\")
+        else:
+            _refuse("a wildcard has no two stars in a row, and escapes only * and \\")
+
+    def matches(value: str) -> bool:
+        at, end = len(parts[0]), len(value) - len(parts[-1])
+        for part in parts[1:-1]:
+            if (at := value.find(part, at)) < 0:
+                return False
+            at += len(part)
+        return at <= end and value.startswith(parts[0]) and value.endswith(parts[-1])
+
+    return matches if len(parts) > 1 else parts[0].__eq__
+
+
+def _cidr(text: str) -> Callable[[str], bool]:
+    try:
+        network = ipaddress.ip_network(text if "/" in text else "", strict=False)
+    except ValueError:
+        _refuse("cidr takes a network such as 10.0.0.0/8")
+
+    def matches(value: str) -> bool:
+        try:
+            return ipaddress.ip_address(value) in network
+        except ValueError:
+            return False
 
     return matches
 
 
-def _leaf(alternatives: list[Any]) -> Test:
-    tests = [*map(_alternative, alternatives)]
-    return lambda found: any(
-        test(value) for value in [*_values(found)] or [_ABSENT] for test in tests
-    )
+def _numeric(bounds: list[Any]) -> Test:
+    match bounds:
+        case ["<" | "<=" | "=" | ">=" | ">", number] if _is_number(number):
+            pass
+        case [">" | ">=", low, "<" | "<=", high] if _is_number(low) and _is_number(high):
+            if low >= high:
+                _refuse("the lower bound of numeric must be under the upper")
+        case _:
+            _refuse('numeric takes ["=", 1], or a range such as [">", 1, "<=", 9]')
+    pairs = [*zip(map(_SIGNS.__getitem__, bounds[::2]), bounds[1::2], strict=True)]
+    return lambda value: _is_number(value) and all(sign(value, to) for sign, to in pairs)
 
 
-def _values(found: Any) -> Iterator[Any]:
-    if isinstance(found, list):
-        for each in found:
-            yield from _values(each)
-    elif found is not _ABSENT and not isinstance(found, dict):
-        yield found
-
-
-def _alternative(given: Any) -> Test:
-    if isinstance(given, list):
-        raise InvalidPattern("an alternative is no list")
-    if not isinstance(given, _Members):
-        return lambda value: value == given and isinstance(value, bool) == isinstance(given, bool)
-    match given.pairs:
-        case [("exists", bool(exists))]:
-            return lambda value: (value is not _ABSENT) == exists
-        case [("prefix", str(text))]:
-            return lambda value: isinstance(value, str) and value.startswith(text)
-        case [("suffix", str(text))]:
-            return lambda value: isinstance(value, str) and value.endswith(text)
-        case [("equals-ignore-case", str(text))]:
-            return lambda value: isinstance(value, str) and value.lower() == text.lower()
-        case [("anything-but", others)] if others != []:
-            tests = [*map(_alternative, others if isinstance(others, list) else [others])]
-            return lambda value: value is not _ABSENT and not any(test(value) for test in tests)
-        case [("numeric", list(bounds))] if len(bounds) in (2, 4):
-            return _numeric(bounds[::2], bounds[1::2])
-    raise InvalidPattern("an alternative is a value, or one of the known comparisons")
-
-
-def _numeric(signs: list[Any], numbers: list[Any]) -> Test:
-    if not all(isinstance(it, str) and it in _COMPARISONS for it in signs):
-        raise InvalidPattern("numeric compares by <, <=, =, >= or >")
-    if not all(type(each) in (int, float) for each in numbers):
-        raise InvalidPattern("numeric compares with numbers")
-    bounds = [*zip(map(_COMPARISONS.__getitem__, signs), numbers, strict=True)]
-    return lambda value: type(value) in (int, float) and all(it(value, to) for it, to in bounds)
+def _is_number(value: Any) -> bool:
+    return type(value) in (int, float)

@@ -1,0 +1,15 @@
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <!-- What Judge.java needs; support/java.py has Maven fetch it once. -->
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>stator.tests</groupId>
+  <artifactId>judge</artifactId>
+  <version>1</version>
+  <packaging>pom</packaging>
+  <dependencies>
+    <dependency>
+      <groupId>software.amazon.event.ruler</groupId>
+      <artifactId>event-ruler</artifactId>
+      <version>1.8.1</version>
+    </dependency>
+  </dependencies>
+</project>
