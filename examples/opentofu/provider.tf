@@ -24,6 +24,7 @@ provider "aws" {
     dynamodb       = var.endpoint
     iam            = var.endpoint
     kms            = var.endpoint
+    lambda         = var.endpoint
     sts            = var.endpoint
   }
 }

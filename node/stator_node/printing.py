@@ -34,6 +34,11 @@ def announce(text: str) -> None:
             os.dup2(nowhere.fileno(), sys.stdout.fileno())
 
 
+def printable(line: str) -> str:
+    """With an escape for each character that a terminal would not just show."""
+    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in line)
+
+
 def host_and_port(host: str, port: int) -> str:
     """As a URL has them: an IPv6 address stands in brackets."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

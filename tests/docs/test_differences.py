@@ -6,6 +6,7 @@ the row goes.
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 import re
 import time
@@ -31,6 +32,7 @@ from support.service_clients import client_of
 from support.session_gateway import Gateway, key_of
 from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
+from support.triggering import in_one_process, poisoned
 from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
 from support.virtual_regions import in_regions, linked, refusal, strongly_linked, together
 
@@ -279,6 +281,28 @@ def test_every_region_has_the_same_tables(connection: Connection, create_table: 
     answer = connection.call("DescribeTable", {"TableName": table}, Authorization=elsewhere)
 
     assert answer.status == 200
+
+
+@in_one_process
+async def test_a_mapping_begins_with_the_items_that_exist(songs: Any) -> None:
+    await songs.put(1, 2)
+    await asyncio.sleep(0.01)
+
+    await songs.map(StartingPosition="EXISTING_ITEMS")
+
+    await songs.has_taken(2)
+
+
+@in_one_process
+async def test_what_a_mapping_gives_up_is_a_dead_letter(songs: Any) -> None:
+    queue = {"OnFailure": {"Destination": "arn:aws:sqs:us-east-1:111122223333:failures"}}
+    songs.function.handler = poisoned(1)
+    made = await songs.map(MaximumRetryAttempts=0, DestinationConfig=queue)
+
+    await songs.put(1)
+
+    await songs.until(lambda: songs.status.counts["DeadLetters"] == 1)
+    assert made["DestinationConfig"] == queue
 
 
 def test_only_the_latest_stream_has_tags(client: Any, create_table: Any) -> None:

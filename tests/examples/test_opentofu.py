@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import shutil
+import socket
 import subprocess
 
 import boto3
@@ -25,11 +26,14 @@ def url(tmp_path):
     keys, flag = tmp_path / "access-keys", regions_flag(*REGIONS)
     keys.write_text(f"{ACCESS_KEY} {SECRET}\n")
     with contextlib.ExitStack() as stack:
+        function = stack.enter_context(socket.socket())  # It takes no call.
+        function.bind(("127.0.0.1", 0))
+        port = function.getsockname()[1]
         urls = []
         for region in REGIONS:
             (folder := tmp_path / region).mkdir()
             flags = f"--region={region}", f"--encryption-key={folder}/key", f"--access-keys={keys}"
-            server = Stator(folder, flag, *flags)
+            server = Stator(folder, flag, *flags, f"--function=mail=http://127.0.0.1:{port}")
             stack.callback(server.stop)
             urls.append(server.start().url)
         yield urls[0]
@@ -40,7 +44,7 @@ def tofu(tmp_path, url):
     """It knows no registry, no credentials of this machine, and no address but Stator's."""
     folder, settings = tmp_path / "example", tmp_path / "tofurc"
     folder.mkdir()
-    for each in ROOT.glob("examples/opentofu/*.tf"):
+    for each in (*ROOT.glob("examples/opentofu/*.tf"), ROOT / "tests/examples/mapping.tf"):
         shutil.copy(each, folder)
     provider = json.dumps(str(program("terraform-provider-aws").parent))
     override = f'dev_overrides {{\n"hashicorp/aws" = {provider}\n}}'
@@ -69,6 +73,7 @@ def test_it_applies_plans_nothing_more_and_destroys(tofu, url):
     session = boto3.Session(ACCESS_KEY, SECRET)
     here, there = (session.client("dynamodb", each, endpoint_url=url) for each in REGIONS)
     iam = session.client("iam", REGIONS[0], endpoint_url=url)
+    functions = session.client("lambda", REGIONS[0], endpoint_url=url)
 
     tofu("fmt", "-check", "-diff")
     tofu("apply", "-auto-approve")
@@ -79,6 +84,13 @@ def test_it_applies_plans_nothing_more_and_destroys(tofu, url):
 
     tofu("plan", "-detailed-exitcode")
 
+    only = "-target=aws_lambda_event_source_mapping.mail"
+    tofu("apply", "-auto-approve", "-refresh=false", only, "-var=batch_size=20")
+    [mapping] = functions.list_event_source_mappings()["EventSourceMappings"]
+    tags = functions.list_tags(Resource=mapping["EventSourceMappingArn"])["Tags"]
+    assert (mapping["BatchSize"], tags) == (20, {"batch": "20"})
+
     tofu("destroy", "-auto-approve")
     assert [each.list_tables()["TableNames"] for each in (here, there)] == [[], []]
     assert iam.list_users()["Users"] == []
+    assert functions.list_event_source_mappings()["EventSourceMappings"] == []

@@ -14,7 +14,8 @@ from stator_core.clock import stamp_at
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.trigger import Settings, Target, Trigger
 from stator_core.model.tables.table import TableTrigger
-from stator_node.features.triggers import wiring
+from stator_node.features.triggers import api, wiring
+from stator_node.pending import wait
 from stator_node.roles.control import ClusterData, ControlRole, LocalData
 from support import virtual_hosts
 from support.one_node import Node, item, table_body
@@ -90,6 +91,7 @@ def control_role(store, catalog, life, data, clock, call):
     role = ControlRole(SETTINGS, store, catalog, life, data, clock)
     kept = wiring.control(role, call, lambda: Target("http://kinesis", "kinesis"))
     kept.functions.of_flags["f"] = Target("http://f")
+    api.serve(role, kept)
     return role, kept
 
 
@@ -147,6 +149,18 @@ class Triggering:
         self.trigger = trigger_on(self.table, next(self._uuids), self.process.clock.now(), **how)
         await self.service.save(self.trigger)
         return self.trigger
+
+    async def ask(self, operation, **body):
+        """One of the control role's."""
+        return orjson.loads(await wait(self.role.operations[operation](body, self.role.caller)))
+
+    async def map(self, **members):
+        """CreateEventSourceMapping, by default to `f` from now on."""
+        stream = f"{self.table.arn}/stream/{self.table.latest_stream_label}"
+        usual = {"EventSourceArn": stream, "FunctionName": "f", "StartingPosition": "LATEST"}
+        made = await self.ask("lambda:CreateEventSourceMapping", **usual | members)
+        self.trigger = self.service.triggers[made["UUID"]]
+        return made
 
     async def change(self, **changes):
         self.trigger = replace(self.service.triggers[self.trigger.uuid], **changes)

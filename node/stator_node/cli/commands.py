@@ -26,8 +26,10 @@ from stator_node.cli.settings import (
     HotSettings,
     ReplicationSettings,
     Settings,
+    TriggersSettings,
     VerifySettings,
 )
+from stator_node.cli.triggers import arguments as triggers_arguments
 from stator_node.cli.usage import arguments as usage_arguments
 from stator_node.roles.settings import (
     GatewaySettings,
@@ -161,6 +163,12 @@ def _explain(settings: ExplainSettings) -> int:
     return explain.run(settings)
 
 
+def _triggers(settings: TriggersSettings) -> int:
+    from stator_node.cli.triggers import actions
+
+    return actions.run(settings)
+
+
 COMMANDS = {
     "local": Command(
         "serve DynamoDB's API from one folder",
@@ -221,6 +229,12 @@ COMMANDS = {
         regions_arguments.add,
         regions_arguments.settings,
         _regions,
+    ),
+    "triggers": Command(
+        "inspect triggers; list, send again or delete their dead letters",
+        triggers_arguments.add,
+        triggers_arguments.settings,
+        _triggers,
     ),
     "access": Command(
         "explain why a user or role is allowed or refused",

@@ -108,6 +108,17 @@ class ExplainSettings:
     context: list[tuple[str, str]]
 
 
+@dataclass(frozen=True, slots=True)
+class TriggersSettings:
+    """What `stator triggers` asks a gateway for."""
+
+    endpoint_url: str
+    output: str
+    action: str = "list"
+    table: str | None = None
+    uuid: str | None = None
+
+
 Settings = (
     ServerSettings
     | VerifySettings
@@ -118,4 +129,5 @@ Settings = (
     | HotSettings
     | CostSettings
     | ExplainSettings
+    | TriggersSettings
 )

@@ -11,6 +11,7 @@ from pathlib import Path
 from stator_node.cli.backups.endpoint import Endpoint, Refused
 from stator_node.cli.backups.listing import Json
 from stator_node.cli.settings import ExplainSettings
+from stator_node.printing import printable
 
 FILE = "file://"
 UNMATCHED = {
@@ -58,7 +59,7 @@ def _question(settings: ExplainSettings) -> Json:
 def lines(answer: Json) -> Iterator[str]:
     """Names and values are other people's text, so what a terminal would obey is escaped."""
     for line in _lines(answer):
-        yield "".join(one if one.isprintable() else ascii(one)[1:-1] for one in line)
+        yield printable(line)
 
 
 def _lines(answer: Json) -> Iterator[str]:

@@ -66,17 +66,21 @@ def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Arc
     return made
 
 
-def add_endpoint(parser: argparse.ArgumentParser) -> None:
+def add_endpoint(parser: argparse.ArgumentParser, *, is_repeated: bool = False) -> None:
+    """`is_repeated`: the parser above has them too, and gives the defaults."""
     given = os.environ.get("AWS_ENDPOINT_URL_DYNAMODB") or os.environ.get("AWS_ENDPOINT_URL")
     parser.add_argument(
         "--endpoint-url",
         type=_url,
-        default=given or ENDPOINT,
+        default=argparse.SUPPRESS if is_repeated else given or ENDPOINT,
         metavar="URL",
         help=f"where Stator answers (AWS_ENDPOINT_URL of the environment, else {ENDPOINT})",
     )
     parser.add_argument(
-        "--output", choices=("table", "json"), default="table", help="how to print it (table)"
+        "--output",
+        choices=("table", "json"),
+        default=argparse.SUPPRESS if is_repeated else "table",
+        help="how to print it (table)",
     )
 
 

@@ -64,7 +64,7 @@ class DeadLetterOperations:
         if definition.target is None:
             raise ValidationException(f"No target is bound to {trigger.function}")
         if trigger.settings.tumbling_window_seconds:
-            raise ValidationException("The tumbling windows of these records have ended")
+            raise ValidationException("These records belong to tumbling windows that have ended")
         letters, marker = await self._read(trigger, body, trigger.settings.batch_size)
         if not letters:
             return {"Delivered": 0}

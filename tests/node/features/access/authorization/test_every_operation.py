@@ -31,6 +31,7 @@ ON_A_RESOURCE = [each for each in JUDGED if not ON_STAR.fullmatch(each)]
 # A Deny of a table does not hide that it, or the global table of its name, exists.
 # Nor does it stop the restore of a whole pool, which names no table and replaces none. That is
 # judged on `table/*` and on the account's users, so its caller could lift the Deny as well.
+# Dead letters are named by a trigger's UUID: triggers/test_api.py denies their table.
 BESIDE_TABLES = (
     "ListTables",
     "DescribeGlobalTable",

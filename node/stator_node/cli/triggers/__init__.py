@@ -1,0 +1,1 @@
+"""`stator triggers`: what each trigger waits for, and its dead letters."""

@@ -1,0 +1,31 @@
+"""The arguments of `stator triggers`, named in the table of `commands.py`."""
+
+from __future__ import annotations
+
+import argparse
+
+from stator_node.cli.backups.arguments import add_endpoint
+from stator_node.cli.settings import TriggersSettings
+
+_ON_DEAD_LETTERS = {
+    "dead-letters": "the records that a trigger has given up, oldest first",
+    "redrive": "send them again, and delete those that are delivered",
+    "purge": "delete them",
+}
+
+
+def add(parser: argparse.ArgumentParser) -> None:
+    add_endpoint(parser)
+    actions = parser.add_subparsers(dest="action", metavar="ACTION")
+    listing = actions.add_parser("list", help="state, lag, counts and errors (the default)")
+    listing.add_argument("--table", help="only of this table")
+    for name, purpose in _ON_DEAD_LETTERS.items():
+        action = actions.add_parser(name, help=purpose)
+        action.add_argument("uuid", metavar="UUID", help="the trigger's, as `list` shows it")
+    for action in actions.choices.values():
+        add_endpoint(action, is_repeated=True)
+
+
+def settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> TriggersSettings:
+    given = {k: v for k, v in vars(parsed).items() if k != "command" and v is not None}
+    return TriggersSettings(**given)
