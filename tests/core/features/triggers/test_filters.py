@@ -201,10 +201,10 @@ def test_awss_event_ruler_agrees():
 
     said = done.stdout.split()
     different = [
-        (pattern, theirs, next((r for r, a, b in zip(records, ours, theirs) if a != b), None))  # noqa: B905
+        (pattern, theirs, ours, records)
         for (pattern, records), theirs in zip(cases, said, strict=True)
         if (ours := judged(pattern, records)) != theirs
     ]
-    print(*sorted(different, key=lambda each: len(str(each)))[:25], sep="\n")
+    print(*sorted(different, key=lambda each: len(str(each)))[:5], sep="\n")
     assert len(different) == 0
     assert min(Counter("".join(said))[each] for each in "01") > 5000
