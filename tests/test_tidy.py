@@ -115,6 +115,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
         "stages of one translation: tests/core/requests/partiql, test_partiql"
     ),
     "core/requests/references/": "node/access/test_every_operation, strict/test_regions_apart",
+    "core/requests/tables/kinesis_destinations.py": "conformance, and node/test_destinations",
     "core/requests/tables/replica_updates.py": "conformance/test_global_tables",
     "core/services.py": "likewise, and test_partition_call",
     "node/api/http/services/": "as clients speak to it: test_dispatcher there",

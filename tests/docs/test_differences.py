@@ -22,7 +22,7 @@ from stator_core.errors import (
     UnrecognizedClientException,
 )
 from stator_core.services import ServiceError
-from support import blackbox, virtual_time, web_identity
+from support import blackbox, kinesis_destination, virtual_time, web_identity
 from support.access_policies import deny, document
 from support.blackbox import Connection, Start
 from support.file_rows import BOATS
@@ -329,6 +329,14 @@ def test_an_alarms_action_is_stored_and_its_state_logged(start_stator: Start) ->
 
     assert (found["AlarmActions"], found["StateValue"]) == ([topic], "ALARM")
     assert "alarm 'Drill' goes from INSUFFICIENT_DATA to ALARM" in server.written
+
+
+def test_a_kinesis_stream_may_be_of_another_account_and_region() -> None:
+    async def story(table):
+        table.ask("Enable", "arn:aws:kinesis:eu-west-3:000000000000:stream/changes")
+        await table.is_("ACTIVE")
+
+    kinesis_destination.story_of(story)()
 
 
 def test_encryption_is_described_and_not_done(start_stator: Start, tmp_path: Path) -> None:

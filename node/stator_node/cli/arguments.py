@@ -111,11 +111,13 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     usage.add_prices(parser)
     region_flags.add(parser, own=False)
     function_flags.add(parser, is_local=True)
+    options.add_kinesis(parser)
     audit_flags.add(parser)
 
 
 def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
     options.check_kms_sockets(parser, parsed)
+    options.check_kinesis(parser, parsed)
     tls = options.tls_of(parser, parsed)
     if tls is not None and parsed.zones == 1:
         parser.error("--tls-certificate is for the storage processes of --zones 3")
@@ -267,6 +269,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_tls(parser, "")
     options.add_store(parser)
     function_flags.add(parser, is_local=False)
+    options.add_kinesis(parser)
     region_flags.add(parser)
 
 
@@ -274,6 +277,7 @@ def supervisor_settings(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> SupervisorSettings:
     options.check_kms_sockets(parser, parsed)
+    options.check_kinesis(parser, parsed)
     tls = options.tls_of(parser, parsed)
     if parsed.tables_by_operator and parsed.operator_port is None:
         parser.error("--tables-by-operator needs --operator-port, where the operator asks")

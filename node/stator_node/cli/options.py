@@ -171,6 +171,26 @@ def store_of(
     return StoreSettings(parsed.archive, keys, buckets, False, *reach)
 
 
+def add_kinesis(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.TRIGGERS).add_argument(
+        "--kinesis-endpoint",
+        type=_endpoint,
+        metavar="URL",
+        help="the Kinesis that tables' destinations send to (none)",
+    )
+    group(parser, topics.TRIGGERS).add_argument(
+        "--kinesis-credentials",
+        type=Path,
+        metavar="FOLDER",
+        help="has files such as AWS_ACCESS_KEY_ID (else the environment's variables count)",
+    )
+
+
+def check_kinesis(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> None:
+    if parsed.kinesis_credentials and not parsed.kinesis_endpoint:
+        parser.error("--kinesis-credentials needs --kinesis-endpoint")
+
+
 def add_telemetry(parser: argparse.ArgumentParser) -> None:
     telemetry = group(parser, topics.MONITORING)
     telemetry.add_argument(
@@ -344,6 +364,14 @@ def _seeds(text: str) -> tuple[Seed, ...]:
             raise argparse.ArgumentTypeError(f"{each!r} is no HOST:PORT")
         seeds.append((host.strip("[]"), _port(port)))
     return tuple(seeds)
+
+
+def _endpoint(text: str) -> str:
+    """A wrong one is not shown: it may have a password."""
+    found = re.fullmatch(r"https?://(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::(\d{1,5}))?/?", text, re.ASCII)
+    if found is None or not 0 < int(found[1] or 1) <= 65535:
+        raise argparse.ArgumentTypeError("write https://HOST[:PORT], or the same with http")
+    return text
 
 
 def _seconds(text: str) -> float:

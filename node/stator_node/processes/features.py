@@ -24,7 +24,7 @@ class Features:
         """With `settings` they read their files. Raises CannotStart."""
         global_tables, backups, monitoring = GlobalTables(), Backups(), Monitoring()
         capacity, self.encryption, self.access = Capacity(monitoring), EncryptionAtRest(), Access()
-        self.triggers = Triggers()
+        self.triggers = Triggers(monitoring)
         operator_api = OperatorApi(
             global_tables, backups, capacity, self.encryption, self.access, self.triggers
         )

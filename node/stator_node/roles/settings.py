@@ -81,6 +81,8 @@ class LocalSettings:
     pool_key: Path | None = None  # None: the account is not sealed
     split_operations: int | None = None  # a second; None: as many as in a pool
     functions: tuple[FunctionSettings, ...] = ()
+    kinesis_endpoint: str | None = None
+    kinesis_credentials: Path | None = None  # None: the environment has them
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,6 +163,8 @@ class SupervisorSettings:
     old_kms_socket: Path | None = None
     pool_key: Path | None = None  # None: the account is not sealed
     functions: tuple[FunctionSettings, ...] = ()
+    kinesis_endpoint: str | None = None
+    kinesis_credentials: Path | None = None  # None: the environment has them
 
 
 ServerSettings = LocalSettings | NodeSettings | GatewaySettings | SupervisorSettings

@@ -52,12 +52,15 @@ class Window:
 
 
 class Event(NamedTuple):
-    """The last call of a window has no records."""
+    """The last call of a window has no records. `is_bare`: its one record is the whole event."""
 
     records: Sequence[Record]
     window: Window | None = None
+    is_bare: bool = False
 
     def json(self) -> bytes:
+        if self.is_bare:
+            return self.records[0].json
         records = b'{"Records":[%b]' % b",".join([each.json for each in self.records])
         if self.window is None:
             return records + b"}"

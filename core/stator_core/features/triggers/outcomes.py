@@ -15,13 +15,15 @@ PROBLEM_CHARACTERS_MAX: Final = 500
 class Outcome(NamedTuple):
     """The first `done` records are delivered. `problem` None: all are, and a window has `state`.
 
-    `is_away`: the others have not reached the function, so no retry is used.
+    `is_away`: the others have not reached the function, so no retry is used. `skipped`: so many of
+    the first were passed over instead, being too large.
     """
 
     done: int
     problem: str | None = None
     is_away: bool = False
     state: Any = None
+    skipped: int = 0
 
 
 def failed(problem: str, done: int = 0, *, is_away: bool = False) -> Outcome:

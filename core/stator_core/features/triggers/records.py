@@ -31,6 +31,7 @@ class Record(NamedTuple):
     sequence_number: str
     event_id: str
     json: bytes
+    partition_key: str = ""  # for Kinesis: the same for all changes of an item
 
 
 class StreamRecords:
@@ -98,8 +99,7 @@ class KinesisRecords:
             inner["ApproximateCreationDateTimePrecision"] = "MICROSECOND"
         for name in {"Keys", "NewImage", "OldImage"} & inner.keys():
             inner[name] = _encoded_twice({"M": inner[name]})["M"]
-        digits = shown["eventID"]
-        event_id = "-".join((digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]))
+        event_id = as_uuid(shown["eventID"])
         record = {
             "awsRegion": shown["awsRegion"],
             "eventID": event_id,
@@ -110,10 +110,15 @@ class KinesisRecords:
             "dynamodb": inner,
             "eventSource": stream.EVENT_SOURCE,
         }
-        return Record(change.stamp, "", number, event_id, orjson.dumps(record))
+        partition_key = xxh3_128_hexdigest(change.item_key).upper()
+        return Record(change.stamp, "", number, event_id, orjson.dumps(record), partition_key)
 
     def of_item(self, key: bytes, stored: bytes) -> None:
         """Kinesis gets only changes."""
+
+
+def as_uuid(digits: str) -> str:
+    return "-".join((digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]))
 
 
 def _encoded_twice(value: Json) -> Json:

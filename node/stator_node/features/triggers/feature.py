@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from stator_core.features.triggers.members import OPERATIONS
+from stator_core.requests.tables import kinesis_destinations
 from stator_node.roles.feature import Feature
+from stator_node.roles.settings import LocalSettings, ServerSettings, SupervisorSettings
 
 if TYPE_CHECKING:
+    from stator_core.features.triggers.trigger import Target
+    from stator_node.features.monitoring.feature import Monitoring
     from stator_node.features.triggers.delivery.context import Call
     from stator_node.features.triggers.local_functions.serving import LocalFunctions
     from stator_node.features.triggers.wiring import Control
@@ -19,18 +24,29 @@ if TYPE_CHECKING:
 class Triggers(Feature):
     """Set `call` to reach functions in another way than by HTTP."""
 
-    operations = tuple(OPERATIONS)
+    operations = (*OPERATIONS, *kinesis_destinations.OPERATIONS)
     kept: Control  # of the present control role
 
-    def __init__(self) -> None:
+    def __init__(self, monitoring: Monitoring) -> None:
         self.call: Call | None = None
         self.local: LocalFunctions | None = None  # where flags ask for some
+        self._monitoring = monitoring
+        self._kinesis: Callable[[], Target | None] = lambda: None
+
+    def prepare(self, settings: ServerSettings) -> None:
+        if isinstance(settings, LocalSettings | SupervisorSettings) and settings.kinesis_endpoint:
+            from stator_node.features.triggers.kinesis_endpoint import KinesisEndpoint
+
+            endpoint = KinesisEndpoint(settings.kinesis_endpoint, settings.kinesis_credentials)
+            self._kinesis = endpoint.target
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.features.triggers import api, wiring
+        from stator_node.features.triggers import alarm_actions, api, destinations, wiring
 
-        self.kept = wiring.control(role, self._call(role))
+        self.kept = wiring.control(role, self._call(role), self._kinesis)
         api.serve(role, self.kept)
+        destinations.attach(role, self.kept, self._kinesis)
+        alarm_actions.attach(role, self.kept, self._monitoring.alarms)
         if not all(each.url for each in role.settings.functions):
             from stator_node.features.triggers.local_functions.serving import LocalFunctions
 

@@ -48,6 +48,7 @@ ENDED_SECONDS: Final = STREAM_RETENTION_SECONDS + 3600
 LOSSES: Final = {
     progress.MISSED: "have left the stream undelivered",
     progress.DROPPED: "were dropped: its table of dead letters is full",
+    progress.SKIPPED: "were skipped: Kinesis takes none over 1 MiB",
 }
 
 

@@ -33,6 +33,7 @@ StreamSpecification TableArn TableClass TableCreationParameters TableName TagKey
 TargetTableName TimeRangeLowerBound TimeRangeUpperBound TimeToLiveSpecification
 UseLatestRestorableTime WarmThroughput
 """
+_OF_KINESIS: Final = "EnableKinesisStreamingConfiguration UpdateKinesisStreamingConfiguration"
 _OF_KMS: Final = "KeyId "
 _OF_STATOR: Final = """
 AcceptLoss Action Cancel DryRun FullSpeed Minutes Owner SourceTableId WindowSeconds
@@ -69,10 +70,11 @@ ContributorInsightsStatus ExportDescription GlobalTableDescription GlobalTableNa
 ImportTableDescription IndexName OpenIDConnectProviderArn Policy PolicyARN PolicyVersion Provider
 ReplicaSettings RevisionId Role ScalableTargetARN SourceIdentity SubjectFromWebIdentityToken
 TableAutoScalingDescription TableDescription TableName TimeToLiveSpecification User
+DestinationStatus StreamArn
 """
 ASKED: Final = frozenset(
     (_OF_TABLES + _OF_KMS + _OF_STATOR + _OF_ACCESS + _OF_MONITORING + _OF_SCALING).split()
-).union(_OF_TRIGGERS.split())
+).union(_OF_TRIGGERS.split(), _OF_KINESIS.split())
 _ANSWERED: Final = frozenset(_OF_ANSWERS.split())
 _WITH_SECRETS: Final = ("AccessKey", "Credentials")
 _BESIDE_SECRETS: Final = frozenset(

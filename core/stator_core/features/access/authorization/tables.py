@@ -30,6 +30,7 @@ from stator_core.requests.tables import (
     create_table,
     delete_table,
     describe_table,
+    kinesis_destinations,
     resource_policies,
     tags,
     time_to_live,
@@ -126,11 +127,21 @@ def _insights(action: str, target_in: Callable[[Body], contributor_insights.Targ
     return read
 
 
+def _enable_kinesis(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    """The server's own credentials write to the stream, so only a Deny of that counts."""
+    request = kinesis_destinations.parse_change(kinesis_destinations.ENABLE, body)
+    writing = Permission("kinesis:PutRecords", request.stream_arn, is_implied=True)
+    return [table_lookup.on_table(request.operation, request.table_name), writing]
+
+
 _NAMES: Final[dict[str, Callable[[Body], str]]] = {
     "DescribeTable": lambda body: describe_table.parse(body).table_name,
     "DeleteTable": lambda body: delete_table.parse(body).table_name,
     "DescribeTimeToLive": lambda body: time_to_live.parse_describe_time_to_live(body).table_name,
     "DescribeTableReplicaAutoScaling": table_name,
+    kinesis_destinations.DESCRIBE: table_name,
+    kinesis_destinations.DISABLE: table_name,
+    kinesis_destinations.UPDATE: table_name,
 }
 _ARNS: Final[dict[str, Callable[[Body], ResourceArn]]] = {
     "ListTagsOfResource": lambda body: tags.parse_list_tags_of_resource(body).resource,
@@ -148,6 +159,7 @@ READERS: Final[dict[str, Reader]] = {
     **{name: _on_arn(name, arn_in) for name, arn_in in _ARNS.items()},
     **{name: _on_stream(name, arn_in) for name, arn_in in _STREAMS.items()},
     "CreateTable": _create,
+    kinesis_destinations.ENABLE: _enable_kinesis,
     "TagResource": _tag,
     "UntagResource": _untag,
     "ListTables": lambda _, table_lookup: [

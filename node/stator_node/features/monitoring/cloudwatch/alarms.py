@@ -3,7 +3,7 @@
     alarm/NAME   a record (`storage/records.py`), version 1: the alarm as it is described, with Tags
 
 Invariants: a change is durable before it is shown; an evaluation never overwrites what a client
-changed meanwhile. No action is sent: a change of state is logged, and shown in `families`.
+changed meanwhile. A change of state is logged, shown in `families`, and told to `on_transitions`.
 """
 
 from __future__ import annotations
@@ -39,7 +39,10 @@ Derived = Callable[[], Iterable[Members]]
 
 
 class Alarms:
+    """`on_transitions` gets alarms as they were and will be. It may raise StorageFailed."""
+
     def __init__(self, records: Records, history: History, clock: Clock) -> None:
+        self.on_transitions: Callable[[list[tuple[Alarm, Alarm]]], None] = lambda _: None
         self._records = records
         self._history = history
         self._clock = clock
@@ -186,17 +189,14 @@ class Alarms:
             return alarms.in_state(alarm, "INSUFFICIENT_DATA", str(error), now)
 
     def _save(self, changes: list[tuple[Alarm, Alarm]]) -> None:
-        current = [
-            (before["StateValue"], after)
-            for before, after in changes
-            if self._records.get(before["AlarmName"]) is before
-        ]
-        self._records.save({alarm["AlarmName"]: alarm for _, alarm in current})
-        for was, alarm in current:
-            if (state := alarm["StateValue"]) != was:
-                level = logging.WARNING if state == "ALARM" else logging.INFO
-                told = alarm["AlarmName"], was, state, alarm["StateReason"]
-                logger.log(level, "alarm %r goes from %s to %s: %r", *told)
+        current = [(old, new) for old, new in changes if self._records.get(old["AlarmName"]) is old]
+        transitions = [(old, new) for old, new in current if old["StateValue"] != new["StateValue"]]
+        self.on_transitions(transitions)  # First: a crash may repeat an action, but loses none.
+        self._records.save({new["AlarmName"]: new for _, new in current})
+        for old, new in transitions:
+            level = logging.WARNING if new["StateValue"] == "ALARM" else logging.INFO
+            told = new["AlarmName"], old["StateValue"], new["StateValue"], new["StateReason"]
+            logger.log(level, "alarm %r goes from %s to %s: %r", *told)
 
     async def _described(
         self, asks: Callable[[Members], bool], after: str, state: str | None, most: int

@@ -28,6 +28,7 @@ from stator_core.features.triggers.progress import (
     DROPPED,
     ERRORS,
     MISSED,
+    SKIPPED,
     Progress,
 )
 from stator_core.features.triggers.records import Record
@@ -256,7 +257,8 @@ class Deliverer:
         self._called_at = asyncio.get_running_loop().time()
         outcome = await self._context.call(definition, Event(records, self._window))
         calls.called_at = clock.now()
-        calls.counts[DELIVERED] += outcome.done
+        calls.counts[DELIVERED] += outcome.done - outcome.skipped
+        calls.counts[SKIPPED] += outcome.skipped
         if self._window is not None and (outcome.done or outcome.problem is None):
             self._window.state = outcome.state
         if outcome.problem is None:

@@ -11,7 +11,7 @@ from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Definition, Settings, Target
-from stator_node.features.triggers.targets import cloudevents, invoke
+from stator_node.features.triggers.targets import cloudevents, invoke, kinesis
 from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
-# By `Target.protocol`. Each may raise NoAnswer while no record is delivered.
+# Those of functions, by `Target.protocol`. Each may raise NoAnswer while no record is delivered.
 PROTOCOLS: Final[dict[str, Callable[[Post, Target, Settings, Event], Awaitable[Outcome]]]] = {
     "invoke": invoke.send,
     "cloudevents": cloudevents.send,
@@ -37,6 +37,8 @@ class TargetCalls:
         target = definition.target
         assert target is not None
         try:
+            if target.protocol == "kinesis":
+                return _without_secrets(await kinesis.send(self.post, definition, event), target)
             sent = PROTOCOLS[target.protocol](self.post, target, definition.settings, event)
             return _without_secrets(await sent, target)
         except NoAnswer as error:

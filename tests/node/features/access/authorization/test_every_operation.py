@@ -49,7 +49,7 @@ OF_TABLES = [
 UNDER_ITS_POLICY = [
     each
     for each in OF_TABLES
-    if not re.search("(?<!Create)Backup$|Stream|Shard|Records|Describe..port|^Import", each)
+    if not re.search("(?<!Create)Backup$|Stream(?!ing)|Shard|Records|Describe..port|^Import", each)
     and each not in ("CreateTable", "ListBackups")
 ]
 RESTORES = ("RestoreTableFromBackup", "RestoreTableToPointInTime", "StatorRestore")
@@ -249,3 +249,20 @@ def test_where_regions_are_one_no_signature_passes_a_deny_of_the_servers_region(
     one.grant(deny(Condition={"StringEquals": {"aws:RequestedRegion": THERE}}))
 
     assert served(one.ann[signed], JUDGED, NAME, one.known) == {}
+
+
+def test_a_kinesis_destination_is_that_of_the_signed_regions_table(regions):
+    here, there = regions
+    stream = f"arn:aws:kinesis:{THERE}:111122223333:stream/changes"
+    here.admin[THERE].surely("EnableKinesisStreamingDestination", TableName=NAME, StreamArn=stream)
+    here.grant(deny("kinesis:PutRecords", stream))
+
+    own, other = (
+        each.surely("DescribeKinesisStreamingDestination", TableName=NAME)
+        for each in (here.admin[HERE], there.admin[THERE])
+    )
+    assert stream in str(other) and stream not in str(own)
+    for client in here.ann.values():
+        assert is_denied(
+            client("EnableKinesisStreamingDestination", TableName=NAME, StreamArn=stream)
+        )

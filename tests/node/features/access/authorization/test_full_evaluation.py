@@ -184,6 +184,7 @@ QUERY_A = {
 }
 SELECT_A = {"Statement": 'SELECT * FROM "Users"."by-a" WHERE a = \'x\''}
 GONE, NOWHERE = {"TableName": "Gone"}, HEAD + "Gone"
+KINESIS = "arn:aws:kinesis:us-east-1:111122223333:stream/changes"
 TARGET = [(action, NEW) for action in ON_ITEMS]
 FROM_BACKUP = {"BackupArn": BACKUP, "TargetTableName": "New"}
 TO_POINT = {"SourceTableName": "Users", "TargetTableName": "New", "UseLatestRestorableTime": True}
@@ -254,6 +255,11 @@ ROWS = [
     row("PutResourcePolicy", {**OF, "Policy": HARMLESS}, T),
     row("GetResourcePolicy", OF, T),
     row("DeleteResourcePolicy", OF, T),
+    *(
+        row(f"{verb}KinesisStreamingDestination", GONE | {"StreamArn": KINESIS}, NOWHERE)
+        for verb in ("Enable", "Disable", "Update")
+    ),
+    row("DescribeKinesisStreamingDestination", ON, T),
     row("UpdateContributorInsights", {**BY_A, "ContributorInsightsAction": "DISABLE"}, INDEX),
     row("CreateBackup", {**GONE, "BackupName": "one"}, NOWHERE),
     row("DescribeBackup", {"BackupArn": BACKUP}, BACKUP),

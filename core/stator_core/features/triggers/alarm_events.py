@@ -1,0 +1,203 @@
+"""What an alarm's change of state sends, and to which functions.
+
+A topic's function gets Lambda's event of SNS, with CloudWatch's message in it. A function that is
+named itself gets CloudWatch's own event. In: alarms as DescribeAlarms shows them. The members are
+those of events from AWS; SNS's signature and its URLs are empty.
+"""
+
+from __future__ import annotations
+
+import datetime as dt
+import re
+from typing import Final
+
+import orjson
+from xxhash import xxh3_128_hexdigest
+
+from stator_core.features.triggers.records import as_uuid
+from stator_core.features.triggers.trigger import Json
+
+SUBJECT_CHARACTERS_MAX: Final = 100
+_ACTIONS: Final = {
+    "OK": "OKActions",
+    "ALARM": "AlarmActions",
+    "INSUFFICIENT_DATA": "InsufficientDataActions",
+}
+_ACTION: Final = re.compile(
+    r"arn:[^:]*:(?:sns:[^:]*:[^:]*:([^:]+)|lambda:[^:]*:[^:]*:function:([^:]+)(?::[^:]+)?)"
+)
+_REGIONS: Final = {  # Others go by their codes.
+    "us-east-1": "US East (N. Virginia)",
+    "us-east-2": "US East (Ohio)",
+    "us-west-1": "US West (N. California)",
+    "us-west-2": "US West (Oregon)",
+    "ca-central-1": "Canada (Central)",
+    "sa-east-1": "South America (Sao Paulo)",
+    "eu-west-1": "EU (Ireland)",
+    "eu-west-2": "EU (London)",
+    "eu-west-3": "EU (Paris)",
+    "eu-central-1": "EU (Frankfurt)",
+    "eu-north-1": "EU (Stockholm)",
+    "eu-south-1": "EU (Milan)",
+    "ap-south-1": "Asia Pacific (Mumbai)",
+    "ap-northeast-1": "Asia Pacific (Tokyo)",
+    "ap-northeast-2": "Asia Pacific (Seoul)",
+    "ap-southeast-1": "Asia Pacific (Singapore)",
+    "ap-southeast-2": "Asia Pacific (Sydney)",
+}
+
+
+def actions_of(alarm: Json) -> dict[str, str]:
+    """Those of the state that it has just entered: by ARN, the function that each names."""
+    arns = alarm[_ACTIONS[alarm["StateValue"]]] if alarm["ActionsEnabled"] else ()
+    return {arn: found[1] or found[2] for arn in arns if (found := _ACTION.fullmatch(arn))}
+
+
+def event_of(action: str, before: Json, after: Json) -> Json:
+    """`action` is one of `actions_of(after)`."""
+    is_topic = action.split(":")[2] == "sns"
+    return _of_topic(action, before, after) if is_topic else _of_cloudwatch(before, after)
+
+
+def _of_topic(topic: str, before: Json, alarm: Json) -> Json:
+    message = _message(before, alarm)
+    text = orjson.dumps(message).decode()
+    notification = {
+        "Type": "Notification",
+        "MessageId": _uuid(topic + text),
+        "TopicArn": topic,
+        "Subject": _subject(alarm["StateValue"], alarm["AlarmName"], message["Region"]),
+        "Message": text,
+        "Timestamp": _time(alarm["StateUpdatedTimestamp"], "Z"),
+        "SignatureVersion": "1",
+        **dict.fromkeys(("Signature", "SigningCertUrl", "UnsubscribeUrl"), ""),
+        "MessageAttributes": {},
+    }
+    record = {
+        "EventSource": "aws:sns",
+        "EventVersion": "1.0",
+        "EventSubscriptionArn": f"{topic}:{_uuid(topic)}",
+        "Sns": notification,
+    }
+    return {"Records": [record]}
+
+
+def _subject(state: str, name: str, region: str) -> str:
+    room = SUBJECT_CHARACTERS_MAX - len(f'{state}: "" in {region}')
+    return f'{state}: "{name if len(name) <= room else name[: room - 3] + "..."}" in {region}'
+
+
+def _message(before: Json, alarm: Json) -> Json:
+    region, account = alarm["AlarmArn"].split(":")[3:5]
+    return {
+        "AlarmName": alarm["AlarmName"],
+        "AlarmDescription": alarm.get("AlarmDescription"),
+        "AWSAccountId": account,
+        "AlarmConfigurationUpdatedTimestamp": _time(alarm["AlarmConfigurationUpdatedTimestamp"]),
+        "NewStateValue": alarm["StateValue"],
+        "NewStateReason": alarm["StateReason"],
+        "StateChangeTime": _time(alarm["StateUpdatedTimestamp"]),
+        "Region": _REGIONS.get(region, region),
+        "AlarmArn": alarm["AlarmArn"],
+        "OldStateValue": before["StateValue"],
+        **{member: alarm[member] for member in _ACTIONS.values()},
+        "Trigger": _trigger(alarm),
+    }
+
+
+def _trigger(alarm: Json) -> Json:
+    judged = {
+        "EvaluationPeriods": alarm["EvaluationPeriods"],
+        **_present({"DatapointsToAlarm": alarm.get("DatapointsToAlarm")}),
+        "ComparisonOperator": alarm["ComparisonOperator"],
+        "Threshold": float(alarm["Threshold"]),
+        "TreatMissingData": alarm.get("TreatMissingData", ""),
+        "EvaluateLowSampleCountPercentile": alarm.get("EvaluateLowSampleCountPercentile", ""),
+    }
+    if queries := alarm.get("Metrics"):
+        period = max(it.get("MetricStat", it).get("Period", 0) for it in queries)
+        return {"Period": period, **judged, "Metrics": [*map(_query_in_message, queries)]}
+    kind = "Statistic" if "Statistic" in alarm else "ExtendedStatistic"
+    statistic = alarm[kind].replace("SampleCount", "Sample_Count")
+    return {
+        "MetricName": alarm["MetricName"],
+        "Namespace": alarm["Namespace"],
+        "StatisticType": kind,
+        kind: statistic.upper() if kind == "Statistic" else statistic,
+        "Unit": alarm.get("Unit"),
+        "Dimensions": _dimensions(alarm),
+        "Period": alarm["Period"],
+        **judged,
+    }
+
+
+def _query_in_message(query: Json) -> Json:
+    shown = {"ReturnData": True} | query
+    if stat := query.get("MetricStat"):
+        metric = stat["Metric"] | {"Dimensions": _dimensions(stat["Metric"])}
+        shown["MetricStat"] = stat | {"Metric": metric}
+    return shown
+
+
+def _dimensions(metric: Json) -> list[Json]:
+    return [{"value": it["Value"], "name": it["Name"]} for it in metric.get("Dimensions", ())]
+
+
+def _of_cloudwatch(before: Json, alarm: Json) -> Json:
+    region, account = alarm["AlarmArn"].split(":")[3:5]
+    stat = {"Metric": alarm, "Stat": alarm.get("Statistic") or alarm.get("ExtendedStatistic")}
+    queries = alarm.get("Metrics") or [{"Id": _uuid(alarm["AlarmArn"]), "MetricStat": alarm | stat}]
+    metrics = [*map(_query_in_event, queries)]
+    return {
+        "source": "aws.cloudwatch",
+        "alarmArn": alarm["AlarmArn"],
+        "accountId": account,
+        "time": _time(alarm["StateUpdatedTimestamp"]),
+        "region": region,
+        "alarmData": {
+            "alarmName": alarm["AlarmName"],
+            "state": _state(alarm),
+            "previousState": _state(before),
+            "configuration": _present(
+                {"description": alarm.get("AlarmDescription"), "metrics": metrics}
+            ),
+        },
+    }
+
+
+def _query_in_event(query: Json) -> Json:
+    shown = {name.lower(): query.get(name) for name in ("Id", "Expression", "Label", "Period")}
+    if stat := query.get("MetricStat"):
+        of = stat["Metric"]
+        metric = {
+            "namespace": of.get("Namespace"),
+            "name": of.get("MetricName"),
+            "dimensions": {each["Name"]: each["Value"] for each in of.get("Dimensions", ())},
+        }
+        rest = {name.lower(): stat.get(name) for name in ("Period", "Stat", "Unit")}
+        shown["metricStat"] = _present({"metric": metric, **rest})
+    return _present(shown | {"returnData": query.get("ReturnData", True)})
+
+
+def _state(alarm: Json) -> Json:
+    return _present(
+        {
+            "value": alarm["StateValue"],
+            "reason": alarm["StateReason"],
+            "reasonData": alarm.get("StateReasonData"),
+            "timestamp": _time(alarm["StateUpdatedTimestamp"]),
+        }
+    )
+
+
+def _present(members: Json) -> Json:
+    return {name: value for name, value in members.items() if value is not None}
+
+
+def _time(seconds: float, zone: str = "+0000") -> str:
+    moment = dt.datetime.fromtimestamp(seconds, dt.UTC)
+    return moment.isoformat(timespec="milliseconds").replace("+00:00", zone)
+
+
+def _uuid(text: str) -> str:
+    return as_uuid(xxh3_128_hexdigest(text.encode()))

@@ -1,0 +1,201 @@
+"""Tables' Kinesis destinations: the four operations, and the work behind their states.
+
+    kinesis/TABLE_ID   a record of the control store, version 1: {"table_name", "destinations"}
+
+The record is the truth, and the trigger follows it. Every step may be done again, so the control
+role may die between any two. One that has ended has no trigger, and a record goes with its table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections.abc import Callable
+from dataclasses import asdict, replace
+from functools import partial
+from typing import Final
+
+import orjson
+
+from stator_core.clock import stamp_at
+from stator_core.errors import DynamoDBError, LimitExceededException
+from stator_core.features.triggers.batches import Event
+from stator_core.features.triggers.kinesis import RECORDS_MAX
+from stator_core.features.triggers.trigger import Definition, Json, Settings, Target, Trigger
+from stator_core.model.tables.table import Table, TableTrigger
+from stator_core.requests.tables import kinesis_destinations as requests
+from stator_core.requests.tables.kinesis_destinations import Destination
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.storage.records import Records
+from stator_node.features.triggers.service import ROUND_SECONDS, Status
+from stator_node.features.triggers.wiring import Control
+from stator_node.interfaces import Caller, StorageFailed
+from stator_node.pending import rest
+from stator_node.roles.control import ControlRole
+
+logger = logging.getLogger(__name__)
+
+KIND: Final = "kinesis"
+LOOK_SECONDS: Final = 30.0  # so long Enable tries an endpoint that is away
+DRAIN_SECONDS: Final = 10.0  # so long Disable waits for the changes before it
+NO_ENDPOINT: Final = "No Kinesis endpoint is configured: an administrator gives --kinesis-endpoint"
+NO_LEADERS: Final = "Not all partitions of the table have a leader that knows of the change"
+
+
+def attach(role: ControlRole, kept: Control, target: Callable[[], Target | None]) -> None:
+    destinations = Destinations(role, kept, target)
+    role.operations |= destinations.operations()
+    role.run(destinations.run)
+
+
+class Destinations:
+    """`target` gives the endpoint; None: there is none."""
+
+    def __init__(
+        self, role: ControlRole, kept: Control, target: Callable[[], Target | None]
+    ) -> None:
+        self._records = Records(role.store, KIND, role.life.storage_failed)
+        self._catalog = role.catalog
+        self._clock = role.clock
+        self._leadership = role.leadership
+        self._service = kept.service
+        self._call = kept.call
+        self._target = target
+        self._news = asyncio.Event()
+        self._working: dict[str, asyncio.Task[None]] = {}  # by table id, as is the next
+        self._waits_for: dict[str, str] = {}
+
+    def operations(self) -> dict[str, StreamOperation]:
+        changes = requests.ENABLE, requests.DISABLE, requests.UPDATE
+        return {
+            **{name: partial(self._change, name) for name in changes},
+            requests.DESCRIBE: self._describe,
+        }
+
+    async def run(self) -> None:
+        try:
+            while True:
+                for table_id in self._records:
+                    if table_id not in self._working and self._has_work(table_id):
+                        self._working[table_id] = asyncio.create_task(self._work(table_id))
+                if not self._records:
+                    await self._news.wait()
+                await rest(self._news, ROUND_SECONDS)
+        finally:
+            for task in self._working.values():
+                task.cancel()
+
+    def _change(self, operation: str, body: Json, _: Caller) -> bytes:
+        request = requests.parse_change(operation, body)
+        (table,) = self._catalog.selected(request.table_name)
+        self._catalog.check_key(table)
+        changed = request.apply(table, self._known(table.table_id), str(uuid.uuid4()))
+        self._store(table, changed)
+        self._news.set()
+        return orjson.dumps(request.answer(changed))
+
+    def _describe(self, body: Json, _: Caller) -> bytes:
+        (table,) = self._catalog.selected(requests.parse_describe(body))
+        shown = [self._with_problem(table, it).shown() for it in self._known(table.table_id)]
+        return orjson.dumps({"TableName": table.name, "KinesisDataStreamDestinations": shown})
+
+    def _with_problem(self, table: Table, destination: Destination) -> Destination:
+        if destination.has_ended:
+            return destination
+        status = self._service.statuses.get(destination.uuid, Status())
+        problem = self._waits_for.get(table.table_id) or status.progress.problem
+        return replace(destination, description=problem if self._target() else NO_ENDPOINT)
+
+    def _known(self, table_id: str) -> list[Destination]:
+        stored = self._records.get(table_id, {}).get("destinations", ())
+        return [Destination(**each) for each in stored]
+
+    def _store(self, table: Table, changed: Destination) -> None:
+        listed = [*map(asdict, requests.with_changed(self._known(table.table_id), changed))]
+        self._records.save({table.table_id: {"table_name": table.name, "destinations": listed}})
+
+    def _table(self, table_id: str) -> Table | None:
+        table = self._catalog.tables.get(self._records[table_id]["table_name"])
+        return table if table is not None and table.table_id == table_id else None
+
+    def _has_work(self, table_id: str) -> bool:
+        status = self._records[table_id]["destinations"][0]["status"]
+        return status in ("ENABLING", "UPDATING", "DISABLING") or self._table(table_id) is None
+
+    async def _work(self, table_id: str) -> None:
+        """One try. While there is work, `run` begins the next."""
+        newest = self._known(table_id)[0]
+        try:
+            if (table := self._table(table_id)) is None:
+                await self._delete_trigger(newest)
+                self._records.save({table_id: None})
+            elif (settled := await self._settled(table, newest)) is not None:
+                self._store(table, settled)
+                level = logging.WARNING if settled.description else logging.INFO
+                said = table.name, settled.stream_arn, settled.description or settled.status
+                logger.log(level, "the Kinesis destination of %s, %s: %s", *said)
+            else:
+                self._waits_for[table_id] = NO_LEADERS
+                return
+            self._waits_for.pop(table_id, None)
+        except (DynamoDBError, StorageFailed) as error:
+            self._waits_for[table_id] = str(error)
+        finally:
+            del self._working[table_id]
+
+    async def _settled(self, table: Table, destination: Destination) -> Destination | None:
+        """None: not all leaders go by it yet."""
+        trigger = self._service.triggers.get(destination.uuid)
+        if destination.status == "DISABLING":
+            if trigger is not None:
+                await self._drain(trigger)
+            await self._delete_trigger(destination)
+            return replace(destination, status="DISABLED")
+        if trigger is None and (problem := await self._why_not_there(destination)):
+            return replace(destination, status="ENABLE_FAILED", description=problem)
+        now = self._clock.now()
+        start = stamp_at(int(now * 1000) + 1) - 1
+        feed = trigger.feed if trigger else TableTrigger(destination.uuid, None, start)
+        is_fine = destination.precision == requests.MICROSECOND
+        settings = Settings(batch_size=RECORDS_MAX, has_microseconds=is_fine)
+        try:
+            if trigger is None or trigger.settings != settings:
+                await self._service.save(
+                    Trigger(feed, table.name, table.table_id, destination.stream_arn, now, settings)
+                )
+        except LimitExceededException as error:
+            return replace(destination, status="ENABLE_FAILED", description=str(error))
+        is_settled = self._service.statuses[destination.uuid].is_settled
+        return replace(destination, status="ACTIVE") if is_settled else None
+
+    async def _why_not_there(self, destination: Destination) -> str | None:
+        """Ask the endpoint for the stream. Raises StoreAway."""
+        now = asyncio.get_running_loop().time
+        until = now() + LOOK_SECONDS
+        while (target := self._target()) is not None:
+            await self._leadership.confirm()
+            asked = Definition(destination.uuid, destination.stream_arn, Settings(), target)
+            outcome = await self._call(asked, Event(()))
+            if not outcome.is_away or now() >= until:
+                return outcome.problem
+            await asyncio.sleep(ROUND_SECONDS)
+        return NO_ENDPOINT
+
+    async def _drain(self, trigger: Trigger) -> None:
+        """Until the changes so far are sent. Those that are left after that are logged as lost."""
+        now, status = asyncio.get_running_loop().time, self._service.statuses[trigger.uuid]
+        began = now()
+        await self._service.save(trigger)  # Then its lag is of now, and later two rounds old.
+        while status.progress.lag_seconds > max(0.0, now() - began - 2 * ROUND_SECONDS):
+            if now() - began >= DRAIN_SECONDS:
+                said = "the changes of the last %d seconds of %s are not sent to %s: it is disabled"
+                logger.error(
+                    said, status.progress.lag_seconds, trigger.table_name, trigger.function
+                )
+                return
+            await asyncio.sleep(ROUND_SECONDS / 10)
+
+    async def _delete_trigger(self, destination: Destination) -> None:
+        if destination.uuid in self._service.triggers:
+            await self._service.delete(destination.uuid)

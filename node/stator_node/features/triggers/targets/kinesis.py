@@ -1,0 +1,76 @@
+"""Sends records by Kinesis' PutRecords. An event without records asks whether the stream is there.
+
+The target's `headers` are the credentials, by the names of AWS's variables. They sign, and are not
+sent.
+"""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from hashlib import sha256
+from typing import Final
+from urllib.parse import urlsplit
+
+import orjson
+
+from stator_core.features.triggers import kinesis
+from stator_core.features.triggers.batches import Event
+from stator_core.features.triggers.outcomes import Outcome
+from stator_core.features.triggers.trigger import Definition, Json, Target
+from stator_core.model.tables.arn import region_of
+from stator_node.api import sigv4
+from stator_node.api.sigv4_claim import ALGORITHM, Credential, basic_format
+from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
+
+KEY_ID, SECRET, TOKEN = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"
+CONTENT_TYPE: Final = "application/x-amz-json-1.1"
+
+
+async def send(post: Post, definition: Definition, event: Event) -> Outcome:
+    target, arn, records = definition.target, definition.function, event.records
+    assert target is not None
+
+    async def ask(operation: str, members: Json) -> Answer:
+        body = orjson.dumps(members)
+        # By the machine's time: that of `--test-clock` would not be taken.
+        headers = signed_headers(target, region_of(arn), operation, body, time.time())
+        return await post(replace(target, headers={}), body, headers)
+
+    if not records:
+        answer = await ask("DescribeStreamSummary", kinesis.naming(arn))
+        return kinesis.of_summary(answer.status, answer.body)
+    whole = Outcome(len(records))
+    for places in kinesis.requests_of(records):
+        try:
+            answer = await ask("PutRecords", kinesis.put_records(arn, [records[i] for i in places]))
+            outcome = kinesis.of_put_records(len(places), answer.status, answer.body)
+        except NoAnswer as error:
+            outcome = error.failure()
+        if outcome.problem is not None:
+            whole = outcome._replace(done=places[outcome.done])
+            break
+    return whole._replace(skipped=sum(map(kinesis.is_too_large, records[: whole.done])))
+
+
+def signed_headers(
+    target: Target, region: str, operation: str, body: bytes, now: float
+) -> dict[str, str]:
+    """Signature Version 4, of a POST to a URL without a path."""
+    keys, date = target.headers, basic_format(now)
+    headers = {
+        "content-type": CONTENT_TYPE,
+        "host": urlsplit(target.url).netloc,
+        "x-amz-date": date.decode(),
+        **({"x-amz-security-token": keys[TOKEN]} if TOKEN in keys else {}),
+        "x-amz-target": f"Kinesis_20131202.{operation}",
+    }
+    encoded = {name.encode(): value.encode() for name, value in headers.items()}
+    names = b";".join(sorted(encoded))
+    credential = Credential(keys[KEY_ID], date[:8], region.encode(), b"kinesis", sigv4.TERMINATOR)
+    canonical = sha256(sigv4.canonical_request(b"POST", b"/", [], encoded, names, body))
+    to_sign = b"\n".join((ALGORITHM, date, credential.scope, canonical.hexdigest().encode()))
+    signature = sigv4.derive(keys[SECRET], credential).sign(to_sign)
+    parts = ALGORITHM, keys[KEY_ID].encode(), credential.scope, names, signature
+    authorization = b"%b Credential=%b/%b, SignedHeaders=%b, Signature=%b" % parts
+    return headers | {"authorization": authorization.decode()}

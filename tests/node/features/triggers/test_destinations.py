@@ -1,0 +1,199 @@
+"""Kinesis destinations from Enable to the stream, in virtual time, with a Kinesis in memory."""
+
+import asyncio
+
+import orjson
+import pytest
+
+from stator_core.errors import ResourceInUseException, ValidationException
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.features.triggers import destinations
+from stator_node.interfaces import StorageFailed
+from support.kinesis_destination import ARN, story_of
+from support.one_node import item
+
+PRECISION = "ApproximateCreationDateTimePrecision"
+
+
+@story_of
+async def test_it_gets_the_changes_from_active_to_disable_and_then_costs_nothing(music):
+    await music.put(0)
+    await music.enable()
+    await music.put(1, 2)
+    await music.put(3, pk="b")
+    await music.has_taken(1, 2, 3)
+    first, second, third = music.function.keys
+    assert first == second != third and len(first) == 32 and first == first.upper()
+    assert music.function.taken[0]["dynamodb"]["OldImage"]["n"] == {"N": "0"}
+
+    music.function.is_away = True
+    await music.put(4)
+    assert music.ask("Disable")["DestinationStatus"] == "DISABLING"
+    await asyncio.sleep(3)
+    music.function.is_away = False
+    await music.is_("DISABLED")
+    await music.put(5)
+    assert music.table.is_plain and not music.service.triggers
+
+    await music.enable()
+    await music.put(6)
+    await music.has_taken(1, 2, 3, 4, 6)
+    assert music.listed == [{"StreamArn": ARN, "DestinationStatus": "ACTIVE"}]
+
+
+@story_of
+async def test_disable_ends_though_kinesis_is_away(music):
+    await music.enable()
+    music.function.is_away = True
+    await music.put(1)
+    await asyncio.sleep(2)
+    assert await music.is_("ACTIVE") == "The target cannot be reached"
+
+    music.ask("Disable")
+    assert await music.is_("DISABLED", destinations.DRAIN_SECONDS + 1) is None
+
+
+@story_of
+async def test_update_changes_the_precision_and_nothing_else_is_taken_meanwhile(music):
+    def update(precision, arn=ARN):
+        return music.ask("Update", arn, UpdateKinesisStreamingConfiguration={PRECISION: precision})
+
+    await music.enable()
+    for ask, words in (
+        (lambda: update("MILLISECOND"), "already set to the desired value of MILLISECOND"),
+        (lambda: music.ask("Enable"), "must be DISABLED or ENABLE_FAILED"),
+        (lambda: music.ask("Enable", f"{ARN}2"), "A table has one destination"),
+    ):
+        with pytest.raises(ValidationException, match=words):
+            ask()
+    assert update("MICROSECOND")["DestinationStatus"] == "UPDATING"
+    with pytest.raises(ValidationException, match="must be ACTIVE to perform DISABLE"):
+        music.ask("Disable")
+    await music.is_("ACTIVE")
+    await music.put(1)
+    await music.has_taken(1)
+
+    assert music.function.taken[0]["dynamodb"][PRECISION] == "MICROSECOND"
+    assert music.listed[0][PRECISION] == "MICROSECOND"
+
+
+@story_of
+async def test_enable_fails_and_says_why(music):
+    music.ask("Enable", f"{ARN}2")
+    assert (
+        await music.is_("ENABLE_FAILED") == "Kinesis answers ResourceNotFoundException: No stream"
+    )
+    music.function.is_away = True
+    music.ask("Enable")
+    await asyncio.sleep(destinations.LOOK_SECONDS - 1)
+    await music.is_("ENABLING", 0.1)
+    assert await music.is_("ENABLE_FAILED") == "The target cannot be reached"
+    music.target = None
+    for number in range(12):
+        music.ask("Enable", f"{ARN}{number}")
+        assert await music.is_("ENABLE_FAILED") == destinations.NO_ENDPOINT
+
+    assert len(music.listed) == 10 and music.table.is_plain and not music.service.triggers
+
+
+@story_of
+async def test_a_throttled_record_comes_again_before_later_ones_and_a_huge_one_is_counted(music):
+    await music.enable()
+    music.function.is_away, music.function.throttled = True, {3}
+    await music.put(1)
+    await asyncio.sleep(0.05)
+    await music.put(2)
+    huge = item("b", n=9) | {"text": {"S": "\x01" * 200_000}}  # Each is six bytes of JSON.
+    await music.call("PutItem", TableName="Music", Item=huge)
+    await music.put(3, 4)
+    music.function.is_away = False
+
+    await music.has_taken(1, 2, 4, 3, 4)
+    await asyncio.sleep(2)
+    assert (music.status.counts["Delivered"], music.status.counts["Skipped"]) == (4, 1)
+    metrics = {each.name: each.samples for each in music.role.families()}
+    assert [count for _, count in metrics["stator_trigger_skipped_records_total"]] == [1]
+
+
+@story_of
+async def test_it_goes_with_its_table(music):
+    await music.enable()
+    await music.call("DeleteTable", TableName="Music")
+    with pytest.raises(ResourceInUseException):
+        music.ask("Disable")
+    await music.until(lambda: "Music" not in music.process.catalog.tables)
+    await music.make_music()
+
+    assert music.listed == []
+    await music.until(lambda: not music.stored and not music.service.triggers)
+
+
+@story_of
+async def test_the_record_is_of_version_1(music):
+    music.ask("Enable", EnableKinesisStreamingConfiguration={PRECISION: "MICROSECOND"})
+
+    (its,) = music.stored[music.table.table_id]["destinations"]
+    assert orjson.dumps(music.stored[music.table.table_id]) == (
+        b'{"table_name":"Music","destinations":[{"stream_arn":"%b","uuid":"%b",'
+        b'"status":"ENABLING","precision":"MICROSECOND","description":null}]}'
+    ) % (ARN.encode(), its["uuid"].encode())
+
+
+@pytest.mark.parametrize("saves", [1, 2, 3, 4, 5, 6])
+def test_a_crash_after_any_write_ends_in_the_state_that_was_asked_for(saves):
+    done = []
+
+    async def story(music):
+        store = music.process.store
+        write = store.write
+
+        def writing(operations, *, sync):
+            if len(done) == saves:
+                raise StorageFailed("the power is off")
+            done.extend(
+                key for _, key, _ in operations if key.startswith((b"kinesis/", b"trigger/"))
+            )
+            write(operations, sync=sync)
+
+        store.write = writing
+        for number, (verb, status) in enumerate((("Enable", "ACTIVE"), ("Disable", "DISABLED"))):
+            music.ask(verb)
+            await asyncio.sleep(3)
+            if len(done) == saves:
+                done.append("crash")
+                await music.restart()
+            await music.is_(status)
+            await music.put(number)
+            await asyncio.sleep(1)
+            assert set(music.function.numbers) == {0}
+        assert "crash" in done and music.table.is_plain and not music.service.triggers
+
+    story_of(story)()
+
+
+async def through_a_split_a_lost_zone_and_another_supervisor(music):
+    cluster, keys = music.process, range(8)
+    await music.enable()
+    music.function.is_away = True
+    for number in keys:
+        await music.put(number, pk=str(number))
+    epoch = cluster.leader().partitions[1].state.descriptor.range_epoch
+    body = {"at_hash": f"{HASH_SPACE // 2:017x}", "child_id": 101, "range_epoch": epoch}
+    await cluster.ask(cluster.leader().node_id, 1, OperationCode.SPLIT, body)
+    await cluster.until(lambda: cluster.has_leader(101))
+    for number in keys:
+        await music.put(8 + number, pk=str(number))
+    await cluster.leader().kill()
+    await music.restart()
+    music.function.is_away = False
+
+    await music.until(lambda: set(music.function.numbers) == set(range(16)))
+    music.ask("Disable")
+    await music.is_("DISABLED")
+    await cluster.until(lambda: cluster.leader(101).partitions[101].state.table.is_plain)
+
+
+test_it_loses_nothing_through_a_split_a_lost_zone_and_another_supervisor = pytest.mark.long(
+    story_of(through_a_split_a_lost_zone_and_another_supervisor, is_cluster=True)
+)
