@@ -127,7 +127,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline large-pool peers cluster transactions feeds backups large-restore regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline large-pool peers cluster transactions feeds backups large-restore triggers regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -165,6 +165,9 @@ bench-backups: setup ## recovery, restore, export and import
 
 bench-large-restore: setup ## 5 GB from the archive, and a tenth of it: half an hour and 25 GB of disk
 	$(BIN)/python benchmarks/large_restore.py
+
+bench-triggers: setup ## from a write to a handler: latency, rate and cost
+	$(BIN)/python benchmarks/triggers.py
 
 bench-regions: setup ## a global table: lag and catching up
 	$(BIN)/python benchmarks/regions.py
