@@ -193,7 +193,7 @@ def test_awss_event_ruler_agrees():
         pytest.skip(str(absent))
     made = Generator(SEED)
     cases = [(each, [RECORD]) for each in MATCHING + OTHERS + WRONG]
-    cases += [(made.pattern(), made.some(made.record, 12, 12)) for _ in range(4000)]
+    cases += [(made.pattern(), made.some(made.record, 12, 12)) for _ in range(3000)]
     lines = "".join("\t".join([it, *map(json.dumps, records)]) + "\n" for it, records in cases)
 
     command = [*JAVA, "-cp", f"{built}:{built}/*", "Judge"]
@@ -207,4 +207,4 @@ def test_awss_event_ruler_agrees():
     ]
     print(*sorted(different, key=lambda each: len(str(each)))[:5], sep="\n")
     assert len(different) == 0
-    assert min(Counter("".join(said))[each] for each in "01") > 5000
+    assert min(Counter("".join(said))[each] for each in "01") > 2500

@@ -1,20 +1,31 @@
-"""boto3's client of Lambda and `stator triggers`, through a gateway and a supervisor. Policies."""
+"""boto3's client of Lambda and `stator triggers`, at real servers, with policies and the audit."""
 
 import json
 import re
 import threading
-from contextlib import closing
+from contextlib import ExitStack, closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 from botocore.exceptions import ClientError
 
+from cluster.separate import ZONES, Pods
 from stator_node.cli import commands
 from support import blackbox
 from support.access_policies import allow, deny, document
 from support.blackbox import wait_for
 from support.service_clients import client_of
-from support.two_regions import ACCOUNT, ANN, HERE, THERE, arn_of, endpoint, is_denied, two_regions
+from support.two_regions import (
+    ACCOUNT,
+    ANN,
+    HERE,
+    THERE,
+    Endpoint,
+    arn_of,
+    endpoint,
+    is_denied,
+    two_regions,
+)
 
 pytestmark = pytest.mark.long
 
@@ -26,6 +37,7 @@ LETTERS = "StatorListDeadLetters"
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.server.may_answer.wait()
         self.send_response(200)
         self.send_header("Content-Length", "0")
         if self.server.fails:
@@ -41,7 +53,8 @@ class Handler(BaseHTTPRequestHandler):
 @pytest.fixture(scope="module")
 def function():
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        server.fails, server.keys = False, []
+        server.fails, server.keys, server.may_answer = False, [], threading.Event()
+        server.may_answer.set()
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield server
         server.shutdown()
@@ -100,7 +113,8 @@ def test_a_mapping_from_its_creation_to_its_deletion_at_another_regions_endpoint
         there.admin[THERE].surely("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
         wait_for(lambda: re.search("1 dead letter", stator("dead-letters", uuid)), "it", 60)
         function.fails = False
-        assert (stator("redrive", uuid), function.keys) == ("Delivered 1 dead letter.\n", ["a"])
+        assert stator("redrive", uuid) == "Delivered 1 dead letter.\n"
+        assert function.keys[-1] == "a"
         assert stator("purge", uuid) == "Deleted 0 dead letters.\n"
         assert uuid in stator()
 
@@ -205,3 +219,31 @@ def test_with_strict_it_is_lambda_and_regions_are_apart(tmp_path, function):
         assert "Unsupported starting position" in own(CREATE, **mapping | at)["Error"]
         own.surely(GET, UUID=uuid)
         assert "ResourceNotFound" in other(GET, UUID=uuid)["Error"]
+
+
+def test_through_a_gateway_of_its_own_a_call_outlasts_the_request(tmp_path, function):
+    with ExitStack() as stack:
+        pods = Pods(tmp_path)
+        stack.callback(pods.end)
+        stack.callback(function.may_answer.set)
+        for zone in ZONES:
+            pods.start_node(zone)
+        pods.start_supervisor(f"--function=f=http://127.0.0.1:{function.server_port}")
+        server = Endpoint(pods.start_gateway(), stack)
+        admin, function.fails = server.admin[THERE], True
+        made = admin.surely(CREATE, **streamed(server, "Music"), MaximumRetryAttempts=0)
+        named = {"UUID": made["UUID"]}
+        server.grant(
+            deny(GET, Condition={"ArnEquals": {"lambda:FunctionArn": made["FunctionArn"]}})
+        )
+        settled(server.ann[THERE], GET, "explicit deny", **named)
+        admin.surely("PutItem", TableName="Music", Item={"pk": {"S": "slow"}})
+        wait_for(lambda: admin(LETTERS, **named).get("DeadLetters") or None, "the letter", 60)
+
+        function.fails = False
+        function.may_answer.clear()
+        assert admin("StatorRedriveDeadLetters", **named)["Calling"]
+        function.may_answer.set()
+
+        wait_for(lambda: admin(LETTERS, **named).get("DeadLetters") == [] or None, "its deletion")
+        assert "slow" in function.keys

@@ -230,8 +230,13 @@ ROWS = [
             *("DescribeTableReplicaAutoScaling", "UpdateTableReplicaAutoScaling"),
             *("DescribeContributorInsights", "StatorListHotKeys", "StatorEstimateCost"),
             *("StatorDescribeReplication", "StatorListConflicts", "StatorUpdateReplication"),
-            *("StatorRehearse", "StatorListArchive"),
+            *("StatorRehearse", "StatorListArchive", "StatorListTriggers"),
         )
+    ),
+    # Of a trigger that exists: triggers/test_api.py.
+    *(
+        row(f"Stator{verb}DeadLetters", {"UUID": "unknown"}, f"{HEAD}*")
+        for verb in ("List", "Redrive", "Delete")
     ),
     row("UpdateTable", {**GONE, "DeletionProtectionEnabled": False}, NOWHERE),
     row(
