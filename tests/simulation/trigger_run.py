@@ -54,7 +54,7 @@ class TriggerRun:
         self.before_latest = None  # no stamp had been greater when that trigger was in force
         self.is_stormy = False
 
-    async def _call(self, definition, event):
+    async def _call(self, definition, event, _confirm=None):
         """It takes records when they arrive, and its answer may be late or lost."""
         chance, count = self.world.random, len(event.records)
         fate = chance.random() if self.is_stormy else 1

@@ -26,7 +26,7 @@ class Kinesis:
     def __init__(self):
         self.is_away, self.throttled, self.taken, self.keys = False, set(), [], []
 
-    async def __call__(self, definition, event):
+    async def __call__(self, definition, event, _confirm=None):
         signing = replace(definition, target=TARGET)
         try:
             return await kinesis.send(self.post, signing, event)

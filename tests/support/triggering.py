@@ -36,7 +36,7 @@ class Function:
     def __init__(self):
         self.handler, self.events, self.taken = lambda _: None, [], []
 
-    async def __call__(self, definition, event):
+    async def __call__(self, definition, event, _confirm=None):
         sent, is_error = orjson.loads(event.json()), False
         try:
             answer = self.handler(sent)

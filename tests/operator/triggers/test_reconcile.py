@@ -30,7 +30,7 @@ class Shop:
         for pod in self.cluster.pods:
             pod.call = self._call
 
-    async def _call(self, definition, event):
+    async def _call(self, definition, event, _confirm=None):
         self.headers.append(definition.target.headers)
         return await self.function(definition, event)
 

@@ -30,7 +30,7 @@ class Pager:
     def __init__(self):
         self.refused, self.taken, self.calls = set(), [], 0
 
-    async def __call__(self, _definition, event):
+    async def __call__(self, _definition, event, _confirm=None):
         self.calls += 1
         (record,) = orjson.loads(event.json())["Records"]
         message = orjson.loads(record["Sns"]["Message"])

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
+from typing import Protocol
 
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
@@ -13,10 +14,19 @@ from stator_core.model.tables.table import Table
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.interfaces import Clock
 
-# Calls a definition's target. It ends within a few times the target's timeout, and raises nothing.
-Call = Callable[[Definition, Event], Awaitable[Outcome]]
+Confirm = Callable[[], Awaitable[None]]
 # The cursor of a feed consumer in another partition of a table, as its log has it; 0: not known.
 CursorOf = Callable[[Table, int, str], int]
+
+
+class Call(Protocol):
+    async def __call__(
+        self, definition: Definition, event: Event, confirm: Confirm | None = None, /
+    ) -> Outcome:
+        """Call a definition's target, in bounded time.
+
+        `confirm` is awaited before each request leaves. Only its NotLeading is raised.
+        """
 
 
 @dataclass(slots=True)

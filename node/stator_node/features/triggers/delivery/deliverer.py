@@ -250,12 +250,10 @@ class Deliverer:
             await self._pause(attempts.pause)
 
     async def _call(self, definition: Definition, records: Sequence[Record]) -> Outcome:
-        await self.source.confirm()
-        if not self.is_current():
-            raise NotLeading
+        await self._confirm()
         calls, clock = self._calls, self._context.clock
         self._called_at = asyncio.get_running_loop().time()
-        outcome = await self._context.call(definition, Event(records, self._window))
+        outcome = await self._context.call(definition, Event(records, self._window), self._confirm)
         calls.called_at = clock.now()
         calls.counts[DELIVERED] += outcome.done - outcome.skipped
         calls.counts[SKIPPED] += outcome.skipped
@@ -268,6 +266,11 @@ class Deliverer:
             calls.counts[ERRORS] += 1
             self._complain(outcome.problem)
         return outcome
+
+    async def _confirm(self) -> None:
+        await self.source.confirm()
+        if not self.is_current():
+            raise NotLeading
 
     async def _keep(self, given_up: GivenUp) -> None:
         """As dead letters. Raises Outdated."""

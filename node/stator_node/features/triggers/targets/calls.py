@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Definition, Settings, Target
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.features.triggers.delivery.context import Confirm
 from stator_node.features.triggers.targets import cloudevents, invoke, kinesis
 from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
 
@@ -33,28 +36,38 @@ class TargetCalls:
         self._connections: Connections | None = None
         self._is_closed = False
 
-    async def call(self, definition: Definition, event: Event) -> Outcome:
-        target = definition.target
+    async def call(
+        self, definition: Definition, event: Event, confirm: Confirm | None = None
+    ) -> Outcome:
+        target, post = definition.target, partial(self.post, confirm=confirm)
         assert target is not None
         try:
             if target.protocol == "kinesis":
-                return _without_secrets(await kinesis.send(self.post, definition, event), target)
-            sent = PROTOCOLS[target.protocol](self.post, target, definition.settings, event)
+                return _without_secrets(await kinesis.send(post, definition, event), target)
+            sent = PROTOCOLS[target.protocol](post, target, definition.settings, event)
             return _without_secrets(await sent, target)
         except NoAnswer as error:
             return error.failure()
+        except NotLeading:
+            raise
         except Exception as error:  # It would end the deliverer.
             logger.exception("the call of %s has failed unexpectedly", definition.function)
             return outcomes.failed(f"The call has failed unexpectedly ({type(error).__name__})")
 
-    async def post(self, target: Target, body: bytes, headers: Mapping[str, str]) -> Answer:
+    async def post(
+        self,
+        target: Target,
+        body: bytes,
+        headers: Mapping[str, str],
+        confirm: Confirm | None = None,
+    ) -> Answer:
         if self._connections is None:
             connections = await asyncio.to_thread(_load)  # Raft's heartbeats go on meanwhile.
             if not self._is_closed:
                 self._connections = self._connections or connections()
         if self._connections is None:
             raise NoAnswer("The process is stopping", is_away=True)
-        return await self._connections.post(target, body, headers)
+        return await self._connections.post(target, body, headers, confirm)
 
     async def close(self) -> None:
         connections, self._connections, self._is_closed = self._connections, None, True

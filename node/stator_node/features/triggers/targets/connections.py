@@ -18,6 +18,7 @@ from weakref import WeakValueDictionary
 import aiohttp
 
 from stator_core.features.triggers.trigger import Target
+from stator_node.features.triggers.delivery.context import Confirm
 from stator_node.features.triggers.targets.posts import ANSWER_BYTES_MAX, Answer, NoAnswer
 
 CONNECT_SECONDS: Final = 10.0  # with DNS and TLS
@@ -63,7 +64,9 @@ class Connections:
         )
         self._turns = WeakValueDictionary[tuple[str, int], asyncio.Semaphore]()
 
-    async def post(self, target: Target, body: bytes, headers: Mapping[str, str]) -> Answer:
+    async def post(
+        self, target: Target, body: bytes, headers: Mapping[str, str], confirm: Confirm | None
+    ) -> Answer:
         key = target.url, target.concurrency
         turns = self._turns.setdefault(key, asyncio.Semaphore(target.concurrency))
         try:
@@ -75,6 +78,8 @@ class Connections:
         progress = Progress(asyncio.timeout(CONNECT_SECONDS), target.timeout_seconds)
         try:
             async with progress.deadline:
+                if confirm is not None:  # Its turn may have come late.
+                    await confirm()
                 return await self._exchange(target, body, headers, progress)
         except ValueError as error:
             invalid = f"The target's URL or header is not valid ({type(error).__name__})"

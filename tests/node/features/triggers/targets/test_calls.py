@@ -20,6 +20,7 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.trigger import Definition, Settings, Target
+from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.features.triggers.targets import cloudevents, invoke
 from stator_node.features.triggers.targets.calls import TargetCalls
 from stator_node.features.triggers.targets.posts import Answer
@@ -190,6 +191,22 @@ def test_what_never_reaches_the_function_is_away() -> None:
 
     assert [it.is_away for it in found] == [True] * 4
     assert "hush" not in str(found)
+
+
+def test_no_request_leaves_once_its_caller_leads_no_more() -> None:
+    async def run() -> None:
+        async with serving(answer(204)) as server:
+
+            async def confirm() -> None:
+                if server.requests:
+                    raise NotLeading
+
+            target = replace(server.target, protocol="cloudevents")
+            with pytest.raises(NotLeading):
+                await server.calls.call(Definition("u", "f", Settings(), target), EVENT, confirm)
+            assert len(server.requests) == 1
+
+    asyncio.run(run())
 
 
 def test_calls_take_turns_and_a_target_that_hangs_holds_up_no_other() -> None:
