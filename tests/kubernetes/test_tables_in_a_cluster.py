@@ -12,6 +12,7 @@ import pytest
 from cluster_pages import run_page
 from declared_access import access_is_declared
 from docs.pages import ROOT
+from example_trigger import apply_the_example, orders_call_the_handler
 from gateways import AnyCluster
 from operators import OperatorProcess, define_resources
 from pools import POOL, STORAGE, ZONES, Pool
@@ -116,11 +117,13 @@ def test_tables_of_kubectl_and_of_boto3_are_the_same(
     with place.client() as client:
         put(client, "Films")
         assert has(client, "Films")
+        apply_the_example(place, stator_image)
         a_statement_reads_what_a_transaction_wrote(client)
         partitions_are_shown(place)
         a_clients_table_is_an_object(place, client)
         an_object_changes_its_table(place, client)
         nobody_is_needed_for_items(place, operator, client)
+        orders_call_the_handler(place, client)
         what_cannot_be_is_told(place)
         scaling_changes_an_object(place, client)
         tables_go_both_ways(place, client)
