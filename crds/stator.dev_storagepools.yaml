@@ -852,6 +852,26 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
+              kinesis:
+                type: object
+                description: The Kinesis that tables' destinations send to. A change starts the supervisors
+                  anew.
+                properties:
+                  endpoint:
+                    type: string
+                    description: Its URL, such as https://kinesis.us-east-1.amazonaws.com.
+                    maxLength: 512
+                    pattern: ^https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?/?$
+                  credentialsSecretName:
+                    type: string
+                    description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and perhaps AWS_SESSION_TOKEN.
+                      No supervisor starts without them.
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                required:
+                - endpoint
+                - credentialsSecretName
               pricesConfigMapName:
                 type: string
                 description: A ConfigMap whose entry prices.toml has the prices for the figures of cost.

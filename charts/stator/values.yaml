@@ -108,6 +108,10 @@ pool:
     # What mappings of Lambda's API and alarms' actions may call. Trigger objects need none.
     # functions:
     #   - {name: mail, url: "http://mail.shop.svc:8080"}
+    # Where tables' Kinesis destinations send. The Secret has AWS_ACCESS_KEY_ID and so on.
+    # kinesis:
+    #   endpoint: https://kinesis.us-east-1.amazonaws.com
+    #   credentialsSecretName: kinesis
     # Who did what is put on record in this table; with `audit: {}`, in the gateways' logs.
     # audit:
     #   table: audit

@@ -18,6 +18,7 @@ from stator_operator.objects.pod import (
     HEALTH_PORT,
     container,
     host_flag,
+    mount_optional_secret,
     pod_spec,
     pod_template,
     spread_over,
@@ -33,7 +34,7 @@ from stator_operator.objects.stateful_set import (
     seeds,
     volume_claim,
 )
-from stator_operator.resources.storage_pool import Pool
+from stator_operator.resources.storage_pool import Kinesis, Pool
 
 Object = dict[str, Any]
 
@@ -43,6 +44,7 @@ VOLUME_SIZE = "1Gi"
 RESOURCES = {"requests": {"cpu": "100m", "memory": "256Mi"}}
 GRACE_SECONDS = 30
 PRICES_PATH = "/etc/stator/prices"
+KINESIS_PATH = "/etc/stator/kinesis-credentials"
 
 
 def supervisor_deployment(pool: Pool) -> Object:
@@ -121,7 +123,17 @@ def _pod(pool: Pool) -> Object:
     spec = with_pool_key(pool, with_encryption(pool, spec))
     if pool.prices_config_map is not None:
         _mount_prices(spec, pool.prices_config_map)
+    if pool.kinesis is not None:
+        _add_kinesis(spec, pool.kinesis)
     return spec
+
+
+def _add_kinesis(spec: Object, kinesis: Kinesis) -> None:
+    """Storage pods get the key from the supervisor. One that lacks it ends, and says so."""
+    (only,) = spec["containers"]
+    only["args"].append(f"--kinesis-endpoint={kinesis.endpoint}")
+    only["args"].append(f"--kinesis-credentials={KINESIS_PATH}")
+    mount_optional_secret(spec, kinesis.credentials_secret, KINESIS_PATH)
 
 
 def _mount_prices(spec: Object, config_map: str) -> None:

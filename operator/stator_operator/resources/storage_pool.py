@@ -113,6 +113,14 @@ class Audit:
 
 
 @dataclass(frozen=True, slots=True)
+class Kinesis:
+    """Where tables' destinations send."""
+
+    endpoint: str
+    credentials_secret: str
+
+
+@dataclass(frozen=True, slots=True)
 class AutoScaling:
     """The bounds of a zone's pods, and the targets of one pod. `target_disk` is a fraction."""
 
@@ -175,6 +183,7 @@ class Pool:
     telemetry: Telemetry | None = None
     audit: Audit | None = None
     functions: dict[str, str] = field(default_factory=dict)  # URLs by name
+    kinesis: Kinesis | None = None
     prices_config_map: str | None = None
     service_account: str | None = None
     pod_labels: dict[str, str] = field(default_factory=dict)
@@ -251,6 +260,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         audit=_audit(spec["audit"]) if "audit" in spec else None,
         region=_region(spec["region"]) if "region" in spec else None,
         functions={each["name"]: each["url"] for each in spec.get("functions", ())},
+        kinesis=_kinesis(spec["kinesis"]) if "kinesis" in spec else None,
         prices_config_map=spec.get("pricesConfigMapName"),
         service_account=spec.get("serviceAccountName"),
         pod_labels=spec.get("podLabels", {}),
@@ -305,6 +315,10 @@ def _encryption(spec: dict[str, str]) -> Encryption:
     return Encryption(
         spec.get("keysSecretName"), spec.get("kmsSocketName"), spec.get("oldKmsSocketName")
     )
+
+
+def _kinesis(spec: dict[str, str]) -> Kinesis:
+    return Kinesis(spec["endpoint"], spec["credentialsSecretName"])
 
 
 def _region(spec: dict[str, Any]) -> Region:

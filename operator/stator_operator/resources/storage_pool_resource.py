@@ -301,7 +301,8 @@ REGION = Structure(
 PORT_PATTERN = (
     "[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]"
 )
-URL_PATTERN = rf"^https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:({PORT_PATTERN}))?(/[-\w./~%]*)?$"
+ORIGIN_PATTERN = rf"https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:({PORT_PATTERN}))?"
+URL_PATTERN = rf"^{ORIGIN_PATTERN}(/[-\w./~%]*)?$"
 TELEMETRY = Structure(
     "Where the pods push metrics and traces. A change starts the pods anew, one by one.",
     {
@@ -355,6 +356,21 @@ FUNCTIONS = ListOf(
     items_max=100,
     keys=("name",),
 )
+KINESIS = Structure(
+    "The Kinesis that tables' destinations send to. A change starts the supervisors anew.",
+    {
+        "endpoint": Text(
+            "Its URL, such as https://kinesis.us-east-1.amazonaws.com.",
+            512,
+            pattern=f"^{ORIGIN_PATTERN}/?$",
+        ),
+        "credentialsSecretName": object_name(
+            "A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and perhaps AWS_SESSION_TOKEN."
+            " No supervisor starts without them."
+        ),
+    },
+    required=("endpoint", "credentialsSecretName"),
+)
 
 SPEC = Structure(
     "The pods that are wanted.",
@@ -402,6 +418,7 @@ SPEC = Structure(
         "telemetry": TELEMETRY,
         "audit": AUDIT,
         "functions": FUNCTIONS,
+        "kinesis": KINESIS,
         "pricesConfigMapName": object_name(
             "A ConfigMap whose entry prices.toml has the prices for the figures of cost. Without"
             " it, AWS's list prices in us-east-1."

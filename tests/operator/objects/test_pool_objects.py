@@ -342,13 +342,19 @@ def test_prices_reach_the_supervisor_alone_which_starts_without_them_too() -> No
     assert volume == {"name": mount["name"], "configMap": {"name": "own", "optional": True}}
 
 
-def test_functions_reach_the_supervisor_alone() -> None:
-    pool = a_pool(functions=[{"name": "mail", "url": "http://mail.shop.svc:8080/a"}])
+def test_functions_and_kinesis_reach_the_supervisor_alone() -> None:
+    kinesis = {"endpoint": "https://kinesis.example:4567", "credentialsSecretName": "key"}
+    pool = a_pool(functions=[{"name": "mail", "url": "http://mail.shop.svc:80/a"}], kinesis=kinesis)
     (changed,) = [it for it in children(pool) if it not in children(a_pool())]
-    (container,) = changed["spec"]["template"]["spec"]["containers"]
+    spec = changed["spec"]["template"]["spec"]
+    (container,) = spec["containers"]
+    settings, mount = parse(container["args"]), container["volumeMounts"][-1]
+    (secret,) = [it["secret"] for it in spec["volumes"] if it["name"] == mount["name"]]
 
-    (function,) = parse(container["args"]).functions
-    assert (function.name, function.url) == ("mail", "http://mail.shop.svc:8080/a")
+    assert {it.name: it.url for it in settings.functions} == {"mail": "http://mail.shop.svc:80/a"}
+    assert settings.kinesis_endpoint == kinesis["endpoint"]
+    assert str(settings.kinesis_credentials) == mount["mountPath"]
+    assert (secret["secretName"], secret["optional"]) == ("key", True)
 
 
 def test_enforcing_capacity_is_one_argument_of_every_pod_and_off_unless_it_is_said() -> None:
