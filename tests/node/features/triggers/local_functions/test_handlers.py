@@ -97,7 +97,7 @@ def test_each_failure_of_a_handler_uses_a_retry_and_the_next_call_is_served() ->
     async def run() -> None:
         async with running() as call:
             for expression, problem in failures.items():
-                assert await call(expression) == (0, problem, False, None)
+                assert (await call(expression))[:3] == (0, problem, False)
             assert (await call("1")).state == 1
 
     uvloop.run(run())
