@@ -13,7 +13,7 @@ from stator_core.engine.partitions import partition
 from stator_core.model.replicas.versions import following
 from stator_node.features.global_tables import node_requests
 from stator_node.features.global_tables.membership.controller import Controller
-from stator_node.features.global_tables.replication import reading
+from stator_node.features.global_tables.replication import reading, sender
 from stator_node.features.global_tables.replication.reading import changes_after
 from stator_node.features.global_tables.replication.sender import Sender
 
@@ -49,7 +49,7 @@ MISTAKES = {
         (plots.cuts, (1, 1), "lost its winner"),
     ),
     "sending before the sync": (
-        (Sender, "_until_durable", at_once),
+        (sender, "until_durable", at_once),
         (plots.unsynced, (1, 1), "was never durable"),
     ),
     "no round for an older copy": (NO_ROUND, (plots.put_back, (1, 1), "differ by")),
