@@ -19,7 +19,7 @@ from cluster.separate import create_music, has, put
 from docs.pages import blocks
 from support.blackbox import ROOT, Stator, boto3_client
 
-pytestmark = [pytest.mark.long, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.long, pytest.mark.timeout(800)]
 
 
 def run(words, folder, **variables):

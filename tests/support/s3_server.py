@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import contextlib
 import os
-import socket
 
 import boto3
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
+from support.blackbox import free_port
 from testbed.processes import Processes
 from testbed.programs import program
 
@@ -29,11 +29,7 @@ class S3Server:
         self._processes = Processes(folder)
         ports = ("s3.port", "master.port", "volume.port", "filer.port")
         flags = [*ports, *(f"{each}.grpc" for each in ports)]
-        with contextlib.ExitStack() as held:
-            free = [held.enter_context(socket.create_server((host, 0))) for _ in flags]
-            self._ports = {
-                flag: each.getsockname()[1] for flag, each in zip(flags, free, strict=True)
-            }
+        self._ports = {flag: free_port() for flag in flags}
         self.port = self._ports["s3.port"]
         self.url = f"http://{host}:{self.port}"
         self.credentials = folder / "credentials"
