@@ -141,6 +141,17 @@ class Tasks:
             task.cancel()
 
 
+def when_cancelled(stop: Callable[[], object]) -> asyncio.Task[None]:
+    """A task that only waits. Cancelling it calls `stop`, also before it has begun."""
+
+    async def for_ever() -> None:
+        await asyncio.Event().wait()
+
+    task = asyncio.get_running_loop().create_task(for_ever())
+    task.add_done_callback(lambda _: stop())
+    return task
+
+
 async def wait(pending: Pending[T]) -> T:
     """Await a Pending from a coroutine. Cancelling the waiter does not cancel the work."""
     if not pending.done:

@@ -8,7 +8,6 @@ The definitions are only in memory, since a target's headers may be secret.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterator
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
@@ -28,6 +27,7 @@ from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.features.triggers.delivery.context import Call, DeliveryContext
 from stator_node.features.triggers.delivery.deliverers import Deliverers
 from stator_node.interfaces import Caller
+from stator_node.pending import when_cancelled
 
 if TYPE_CHECKING:
     from stator_node.engine.routing.router import ClusterRouter
@@ -47,8 +47,7 @@ class TriggerRequests:
         self._wake_others, self._host.on_feed_changed = self._host.on_feed_changed, self._wake
         node.requests.register({OperationCode.TRIGGERS: self._answer})
         node.requests.reported[TRIGGERS] = lambda: 1
-        node.background.append(life := self._host.loop.create_task(_for_ever()))
-        life.add_done_callback(lambda _: self._deliverers.stop())
+        node.background.append(when_cancelled(self._deliverers.stop))
 
     def families(self) -> Iterator[Family]:
         return self._deliverers.families()
@@ -97,7 +96,3 @@ class TriggerRequests:
         from stator_node.engine.routing.router import ClusterRouter
 
         return ClusterRouter(self._calls.view, self._calls, {})
-
-
-async def _for_ever() -> None:
-    await asyncio.Event().wait()

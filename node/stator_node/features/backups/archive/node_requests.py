@@ -44,6 +44,7 @@ from stator_node.features.backups.archive.partitions import CheckpointRequest
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.remote import ARCHIVE, BUNDLES
 from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
+from stator_node.pending import when_cancelled
 
 logger = logging.getLogger(__name__)
 
@@ -88,9 +89,7 @@ class ArchiveRequests:
             requests.reported[ARCHIVE] = lambda: self._owner
             requests.reported[BUNDLES] = lambda: True
         host.on_feed_changed = partial(self._wake, host.on_feed_changed)
-        life = host.loop.create_task(_until_cancelled())
-        life.add_done_callback(lambda _: tasks.cancel())
-        return life
+        return when_cancelled(tasks.cancel)
 
     def _wake(self, others: Callable[[HostedPartition], None], hosted: HostedPartition) -> None:
         others(hosted)
@@ -196,7 +195,3 @@ class ArchiveRequests:
                 await is_durable.wait()
         except TimeoutError:
             raise StorageFailed("the disk does not sync") from None
-
-
-async def _until_cancelled() -> None:
-    await asyncio.Event().wait()

@@ -5,7 +5,6 @@ Its request and answer are those of `tasks.py`, in JSON. A task that has failed 
 
 from __future__ import annotations
 
-import asyncio
 import logging
 import shutil
 from functools import partial
@@ -25,7 +24,7 @@ from stator_node.features.backups.jobs.item_sinks import TASKS, ClusterSink
 from stator_node.features.backups.jobs.pace import Pace
 from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner
 from stator_node.interfaces import ItemStore
-from stator_node.pending import Tasks
+from stator_node.pending import Tasks, when_cancelled
 
 logger = logging.getLogger(__name__)
 
@@ -72,14 +71,10 @@ def register(node: Node, store: Store, folder: Path | None) -> None:
     def receive(request: Request) -> None:
         answering.start(answer(request))
 
-    def stop(_: object) -> None:
+    def stop() -> None:
         answering.cancel()
         runner.stop()
 
-    async def live() -> None:
-        await asyncio.Event().wait()
-
     node.requests.register({OperationCode.TASK: receive})
     node.requests.reported[TASKS] = lambda: 1
-    node.background.append(life := node.host.loop.create_task(live()))
-    life.add_done_callback(stop)
+    node.background.append(when_cancelled(stop))
