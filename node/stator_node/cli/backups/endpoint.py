@@ -10,14 +10,14 @@ import ssl
 import time
 from collections.abc import Mapping
 from contextlib import closing
-from hashlib import sha256
 from typing import Any
 from urllib.parse import urlsplit
 
 import orjson
 
 from stator_node.api import sigv4
-from stator_node.api.sigv4_claim import ALGORITHM, Credential, basic_format
+from stator_node.api.access_key_forms import AccessKey
+from stator_node.api.sigv4_signing import signed_post
 
 ANSWER_SECONDS_MAX = 60.0
 
@@ -74,23 +74,17 @@ class Endpoint:
 
     def _signed(self, operation: str, body: bytes) -> dict[str, bytes]:
         """The headers. Without a key they suit a server that takes any."""
-        given, date = self._environment.get, basic_format(time.time())
-        key_id = given("AWS_ACCESS_KEY_ID", "any")
-        region = given("AWS_REGION") or given("AWS_DEFAULT_REGION", "us-east-1")
-        credential = Credential(key_id, date[:8], region.encode(), sigv4.SERVICE, sigv4.TERMINATOR)
-        headers = {
-            b"content-type": b"application/x-amz-json-1.0",
-            b"host": self._parts.netloc.encode(),
-            b"x-amz-date": date,
-            b"x-amz-target": b"DynamoDB_20120810." + operation.encode(),
-        }
-        if token := given("AWS_SESSION_TOKEN"):
-            headers[b"x-amz-security-token"] = token.encode()
-        names = b";".join(sorted(headers))
-        digest = sha256(sigv4.canonical_request(b"POST", b"/", [], headers, names, body))
-        signature = sigv4.derive(given("AWS_SECRET_ACCESS_KEY", "any"), credential).sign(
-            b"\n".join((ALGORITHM, date, credential.scope, digest.hexdigest().encode()))
+        given = self._environment.get
+        key = AccessKey(
+            given("AWS_ACCESS_KEY_ID", "any"),
+            given("AWS_SECRET_ACCESS_KEY", "any"),
+            session_token=given("AWS_SESSION_TOKEN"),
         )
-        claim = (ALGORITHM, key_id.encode(), credential.scope, names, signature)
-        headers[b"authorization"] = b"%b Credential=%b/%b, SignedHeaders=%b, Signature=%b" % claim
-        return {name.decode(): value for name, value in headers.items()}
+        region = given("AWS_REGION") or given("AWS_DEFAULT_REGION", "us-east-1")
+        headers = {
+            "content-type": "application/x-amz-json-1.0",
+            "host": self._parts.netloc,
+            "x-amz-target": f"DynamoDB_20120810.{operation}",
+        }
+        signed = signed_post(headers, body, key, region, sigv4.SERVICE, time.time())
+        return {name: value.encode() for name, value in signed.items()}

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import time
 from dataclasses import replace
-from hashlib import sha256
 from typing import Final
 from urllib.parse import urlsplit
 
@@ -19,8 +18,8 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Definition, Json, Target
 from stator_core.model.tables.arn import region_of
-from stator_node.api import sigv4
-from stator_node.api.sigv4_claim import ALGORITHM, Credential, basic_format
+from stator_node.api.access_key_forms import AccessKey
+from stator_node.api.sigv4_signing import signed_post
 from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
 
 KEY_ID, SECRET, TOKEN = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"
@@ -56,21 +55,11 @@ async def send(post: Post, definition: Definition, event: Event) -> Outcome:
 def signed_headers(
     target: Target, region: str, operation: str, body: bytes, now: float
 ) -> dict[str, str]:
-    """Signature Version 4, of a POST to a URL without a path."""
-    keys, date = target.headers, basic_format(now)
+    keys = target.headers
     headers = {
         "content-type": CONTENT_TYPE,
         "host": urlsplit(target.url).netloc,
-        "x-amz-date": date.decode(),
-        **({"x-amz-security-token": keys[TOKEN]} if TOKEN in keys else {}),
         "x-amz-target": f"Kinesis_20131202.{operation}",
     }
-    encoded = {name.encode(): value.encode() for name, value in headers.items()}
-    names = b";".join(sorted(encoded))
-    credential = Credential(keys[KEY_ID], date[:8], region.encode(), b"kinesis", sigv4.TERMINATOR)
-    canonical = sha256(sigv4.canonical_request(b"POST", b"/", [], encoded, names, body))
-    to_sign = b"\n".join((ALGORITHM, date, credential.scope, canonical.hexdigest().encode()))
-    signature = sigv4.derive(keys[SECRET], credential).sign(to_sign)
-    parts = ALGORITHM, keys[KEY_ID].encode(), credential.scope, names, signature
-    authorization = b"%b Credential=%b/%b, SignedHeaders=%b, Signature=%b" % parts
-    return headers | {"authorization": authorization.decode()}
+    key = AccessKey(keys[KEY_ID], keys[SECRET], session_token=keys.get(TOKEN))
+    return signed_post(headers, body, key, region, b"kinesis", now)

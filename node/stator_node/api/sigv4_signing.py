@@ -1,0 +1,31 @@
+"""Signs the requests that Stator itself sends, with AWS Signature Version 4."""
+
+from __future__ import annotations
+
+from hashlib import sha256
+
+from stator_node.api import sigv4
+from stator_node.api.access_key_forms import AccessKey
+from stator_node.api.sigv4_claim import ALGORITHM, Credential, basic_format
+
+
+def signed_post(
+    headers: dict[str, str], body: bytes, key: AccessKey, region: str, service: bytes, now: float
+) -> dict[str, str]:
+    """The headers of a POST to a URL without a path, with date, session token and signature.
+
+    Their names are in lower case, and "host" is among them.
+    """
+    date = basic_format(now)
+    headers = headers | {"x-amz-date": date.decode()}
+    if key.session_token is not None:
+        headers["x-amz-security-token"] = key.session_token
+    encoded = {name.encode(): value.encode() for name, value in headers.items()}
+    names = b";".join(sorted(encoded))
+    credential = Credential(key.access_key_id, date[:8], region.encode(), service, sigv4.TERMINATOR)
+    canonical = sha256(sigv4.canonical_request(b"POST", b"/", [], encoded, names, body))
+    to_sign = b"\n".join((ALGORITHM, date, credential.scope, canonical.hexdigest().encode()))
+    signature = sigv4.derive(key.secret_access_key, credential).sign(to_sign)
+    parts = ALGORITHM, key.access_key_id.encode(), credential.scope, names, signature
+    authorization = b"%b Credential=%b/%b, SignedHeaders=%b, Signature=%b" % parts
+    return headers | {"authorization": authorization.decode()}
