@@ -42,6 +42,16 @@ def stamp_at(milliseconds: int) -> int:
     return min(max(milliseconds, 0), MILLISECONDS_MAX) << COUNTER_BITS
 
 
+def last_stamp_at(milliseconds: int) -> int:
+    """The greatest timestamp of this time (epoch milliseconds)."""
+    return stamp_at(milliseconds + 1) - 1
+
+
+def counter_of(timestamp: int) -> int:
+    """A timestamp's place within its millisecond."""
+    return timestamp % (1 << COUNTER_BITS)
+
+
 def milliseconds_of(timestamp: int) -> int:
     """The wall clock's part of a timestamp."""
     return timestamp >> COUNTER_BITS

@@ -7,7 +7,7 @@ from itertools import pairwise
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_core.clock import COUNTER_BITS, HybridClock, milliseconds_of
+from stator_core.clock import COUNTER_BITS, HybridClock, counter_of, last_stamp_at, milliseconds_of
 
 times = st.integers(0, 2**41)
 
@@ -46,3 +46,11 @@ def test_it_goes_on_where_it_was_left() -> None:
     last = HybridClock().next(9)
 
     assert HybridClock(last).next(3) == last + 1
+
+
+@given(times)
+def test_the_last_timestamp_of_a_millisecond_has_the_greatest_counter(wall) -> None:
+    last = last_stamp_at(wall)
+
+    assert (milliseconds_of(last), counter_of(last)) == (wall, 0xFFFF)
+    assert (milliseconds_of(last + 1), counter_of(last + 1)) == (wall + 1, 0)

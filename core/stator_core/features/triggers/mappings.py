@@ -10,7 +10,7 @@ from collections.abc import Container, Iterable, Mapping
 from dataclasses import replace
 from typing import Final
 
-from stator_core.clock import stamp_at
+from stator_core.clock import last_stamp_at, stamp_at
 from stator_core.errors import ValidationException
 from stator_core.features.triggers import filters, members
 from stator_core.features.triggers.members import EXISTING_ITEMS, invalid
@@ -188,7 +188,7 @@ def _start(asked: Json, now: float, *, is_strict: bool) -> int:
         raise invalid("StartingPositionTimestamp goes with the StartingPosition AT_TIMESTAMP.")
     horizon = horizon_at(milliseconds)
     if at is None:
-        return horizon if position == "TRIM_HORIZON" else stamp_at(milliseconds + 1) - 1
+        return horizon if position == "TRIM_HORIZON" else last_stamp_at(milliseconds)
     if not 0 <= at <= now:
         raise invalid("StartingPositionTimestamp must be a time in the past.")
     return max(horizon, stamp_at(round(at * 1000)) - 1)

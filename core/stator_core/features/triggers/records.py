@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 import orjson
 from xxhash import xxh3_128_hexdigest
 
-from stator_core.clock import milliseconds_of
+from stator_core.clock import counter_of, milliseconds_of
 from stator_core.features.triggers import filters
 from stator_core.features.triggers.trigger import Json, Settings
 from stator_core.model.feeds import stream
@@ -93,9 +93,8 @@ class KinesisRecords:
         number, _ = inner.pop("SequenceNumber"), inner.pop("StreamViewType")
         inner["ApproximateCreationDateTime"] = milliseconds
         if self._has_microseconds:  # A stamp's counter keeps the order within a millisecond.
-            inner["ApproximateCreationDateTime"] = 1000 * milliseconds + min(
-                999, change.stamp & 0xFFFF
-            )
+            microseconds = min(999, counter_of(change.stamp))
+            inner["ApproximateCreationDateTime"] = 1000 * milliseconds + microseconds
             inner["ApproximateCreationDateTimePrecision"] = "MICROSECOND"
         for name in {"Keys", "NewImage", "OldImage"} & inner.keys():
             inner[name] = _encoded_twice({"M": inner[name]})["M"]

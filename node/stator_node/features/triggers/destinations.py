@@ -18,7 +18,7 @@ from typing import Final
 
 import orjson
 
-from stator_core.clock import stamp_at
+from stator_core.clock import last_stamp_at
 from stator_core.errors import DynamoDBError, LimitExceededException
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.kinesis import RECORDS_MAX
@@ -155,7 +155,7 @@ class Destinations:
         if trigger is None and (problem := await self._why_not_there(destination)):
             return replace(destination, status="ENABLE_FAILED", description=problem)
         now = self._clock.now()
-        start = stamp_at(int(now * 1000) + 1) - 1
+        start = last_stamp_at(int(now * 1000))
         feed = trigger.feed if trigger else TableTrigger(destination.uuid, None, start)
         is_fine = destination.precision == requests.MICROSECOND
         settings = Settings(batch_size=RECORDS_MAX, has_microseconds=is_fine)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from stator_core.clock import milliseconds_of, stamp_at
+from stator_core.clock import last_stamp_at, milliseconds_of, stamp_at
 from stator_core.errors import InvalidRestoreTimeException
 from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.features.backups.archive.timelines import Timeline, Window
@@ -57,7 +57,7 @@ class PoolPlan(NamedTuple):
 
 def stamp_of(seconds: float) -> int:
     """The end of that millisecond."""
-    return stamp_at(in_milliseconds(seconds) + 1) - 1
+    return last_stamp_at(in_milliseconds(seconds))
 
 
 def seconds_of(stamp: int) -> float:

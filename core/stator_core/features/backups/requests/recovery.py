@@ -5,7 +5,7 @@ Invariant: both times that a client is shown can be restored, also with their fr
 
 from __future__ import annotations
 
-from stator_core.clock import milliseconds_of, stamp_at
+from stator_core.clock import last_stamp_at, milliseconds_of
 from stator_core.errors import InvalidRestoreTimeException, PointInTimeRecoveryUnavailableException
 from stator_core.features.backups.archive.timelines import Moment, Window
 from stator_core.features.backups.requests.members import (
@@ -95,5 +95,5 @@ def moment_in(window: Window | None, seconds: float | None, table_name: str) -> 
             f"RestoreDateTime '{asked}' must be within EarliestRestorableDateTime '{earliest}' and "
             f"LatestRestorableDateTime '{latest}' for table '{table_name}'"
         )
-    stamp = stamp_at(in_milliseconds(seconds) + 1) - 1
+    stamp = last_stamp_at(in_milliseconds(seconds))
     return Moment(window.line, min(max(stamp, window.earliest), window.latest))

@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from stator_core.clock import milliseconds_of, stamp_at
+from stator_core.clock import last_stamp_at, milliseconds_of
 from stator_core.errors import BackupNotFoundException, TableNotFoundException, ValidationException
 from stator_core.features.backups.archive.timelines import Moment, NotRestorable, Window
 from stator_core.features.backups.requests import backup, recovery
@@ -143,9 +143,8 @@ class Sources:
                         found.append((timeline.table, window))
                 except NotRestorable as error:
                     unreadable.append(str(error))
-                    if (
-                        end := stamp_at(in_milliseconds(seconds or 0) + 1) - 1
-                    ) >= timeline.earliest:
+                    end = last_stamp_at(in_milliseconds(seconds or 0))
+                    if end >= timeline.earliest:
                         found.append(
                             (
                                 timeline.table,
