@@ -26,6 +26,7 @@ PROGRAM = "require(process.argv[1])({createStreamMs: 0}).listen(+process.argv[2]
 def installed():
     """The folder of kinesalite, which npm fetches once."""
     if not (shutil.which("node") and shutil.which("npm")):
+        # Only on a developer's machine: `.ci/run` installs both.
         pytest.skip("kinesalite needs Node and npm (apt-get install npm)")
     folder = blackbox.CACHE / f"kinesalite-{VERSION}"
     if not folder.exists():

@@ -189,7 +189,7 @@ def judged(pattern, records):
 def test_awss_event_ruler_agrees():
     try:
         built = built_program("event-ruler", Path(__file__).parent / "event_ruler" / "Judge.java")
-    except NoJava as absent:
+    except NoJava as absent:  # Only on a developer's machine: `.ci/run` installs Java.
         pytest.skip(str(absent))
     made = Generator(SEED)
     cases = [(each, [RECORD]) for each in MATCHING + OTHERS + WRONG]

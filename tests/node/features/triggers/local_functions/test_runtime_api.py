@@ -37,7 +37,7 @@ async def listening(port: int, seconds: float = 60) -> AsyncIterator[Caller]:
         yield call
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="awslambdaric is made for Linux")
+@pytest.mark.skipif(sys.platform != "linux", reason="awslambdaric is made for Linux; CI runs it")
 def test_the_runtime_client_of_aws_runs_a_handler(tmp_path: Path) -> None:
     async def run() -> None:
         async with listening(port) as call:
