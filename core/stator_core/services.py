@@ -15,6 +15,7 @@ IAM: Final = "iam"
 STS: Final = "sts"
 KMS: Final = "kms"
 LAMBDA: Final = "lambda"
+DAX: Final = "dax"
 
 
 def named(service: str, *operations: str) -> tuple[str, ...]:

@@ -47,12 +47,16 @@ class TraceParent(NamedTuple):
     span_id: int
 
 
+CachePort = Literal["", "http", "dax"]  # which of the cache's ports, if any
+
+
 class Origin(NamedTuple):
     """The connection that a request came by. `address` is the peer's IP address, or empty."""
 
     address: str = ""
     is_secure: bool = False
     user_agent: str = ""
+    cache: CachePort = ""
 
 
 @dataclass(slots=True)

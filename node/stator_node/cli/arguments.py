@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from stator_core.features.capacity.strict.rules import EASY, STRICT
-from stator_node.cli import audit_flags, function_flags, options, topics
+from stator_node.cli import audit_flags, cache_flags, function_flags, options, topics
 from stator_node.cli.global_tables import flags as region_flags
 from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
 from stator_node.cli.topics import group
@@ -42,6 +42,7 @@ NO_MEMBERS = (
     *region_flags.FLAGS,
     *audit_flags.FLAGS,
     *function_flags.FLAGS,
+    *cache_flags.FLAGS,
 )
 
 
@@ -55,6 +56,8 @@ def _server_members(parser: argparse.ArgumentParser, parsed: argparse.Namespace)
     members = _members(parsed) | {"telemetry": options.telemetry_of(parser, parsed)} | audit
     if "function" in parsed:
         members["functions"] = function_flags.settings_of(parser, parsed)
+    if "dax_port" in parsed:
+        members["cache"] = cache_flags.settings_of(parser, parsed)
     return members
 
 
@@ -113,6 +116,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     function_flags.add(parser, is_local=True)
     options.add_kinesis(parser)
     audit_flags.add(parser)
+    cache_flags.add(parser)
 
 
 def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
@@ -209,6 +213,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_account_patience(parser)
     options.add_pool_key(parser)
     audit_flags.add(parser)
+    cache_flags.add(parser)
     group(parser, topics.CLUSTER).add_argument(
         "--zone",
         default=os.environ.get("STATOR_ZONE", ""),

@@ -223,7 +223,7 @@ def add_account(parser: argparse.ArgumentParser) -> None:
 def add_memory(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.DATA).add_argument(
         "--memory",
-        type=_memory,
+        type=lambda text: size_of(text, PROCESS_BYTES),
         metavar="SIZE",
         help="the memory that cache and write buffers are sized for, such as 512Mi or 4Gi (the "
         f"container's limit, at most {DEFAULT_BYTES // MIB}Mi a process)",
@@ -332,7 +332,7 @@ def add_health_port(parser: argparse.ArgumentParser, *, required: bool) -> None:
 def add_seeds(parser: argparse.ArgumentParser, *, required: bool) -> None:
     group(parser, topics.CLUSTER).add_argument(
         "--seeds",
-        type=_seeds,
+        type=seeds_of,
         required=required,
         default=(),
         metavar="HOST:PORT,...",
@@ -343,7 +343,7 @@ def add_seeds(parser: argparse.ArgumentParser, *, required: bool) -> None:
 def add_supervisor_address(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.CLUSTER).add_argument(
         "--supervisor",
-        type=_seeds,
+        type=seeds_of,
         default=(),
         metavar="HOST:PORT,...",
         help="where supervisors are found, which create and change tables",
@@ -356,7 +356,7 @@ def add_port(
     group(parser, topic).add_argument(flag, type=_port, default=default, help=purpose)
 
 
-def _seeds(text: str) -> tuple[Seed, ...]:
+def seeds_of(text: str) -> tuple[Seed, ...]:
     seeds = []
     for each in text.split(","):
         host, colon, port = each.rpartition(":")
@@ -387,12 +387,12 @@ def _operations(text: str) -> int:
     return int(text)
 
 
-def _memory(text: str) -> int:
+def size_of(text: str, bytes_min: int) -> int:
     found = re.fullmatch(r"(\d{1,15}(?:\.\d+)?)([MG]i?|)", text)
     size = int(float(found[1]) * SIZE_UNITS[found[2]]) if found else 0
-    if not PROCESS_BYTES <= size < 2**50:
+    if not bytes_min <= size < 2**50:
         raise argparse.ArgumentTypeError(
-            f"{text} is no size of memory: write 512Mi or 4Gi, {PROCESS_BYTES // MIB}Mi at least"
+            f"{text} is no size of memory: write 512Mi or 4Gi, {bytes_min // MIB}Mi at least"
         )
     return size
 

@@ -14,11 +14,12 @@ ENCRYPTION: Final = "encryption at rest"
 BACKUPS: Final = "object store, for backups, exports and imports"
 GLOBAL_TABLES: Final = "global tables"
 TRIGGERS: Final = "triggers"
+CACHE: Final = "cache"
 MONITORING: Final = "monitoring (OpenTelemetry's OTEL_* variables count too)"
 TIMING: Final = "timing, mostly for tests"
 _ORDER: Final = (
     *(DATA, CLIENTS, CLUSTER, ACCESS, CAPACITY, ENCRYPTION),
-    *(BACKUPS, GLOBAL_TABLES, TRIGGERS, MONITORING, TIMING),
+    *(BACKUPS, GLOBAL_TABLES, TRIGGERS, CACHE, MONITORING, TIMING),
 )
 
 

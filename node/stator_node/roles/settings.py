@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from stator_core.features.cache.rules import CacheRules
 from stator_node.api.certificate_files import CertificateFiles
 from stator_node.engine.object_store.settings import StoreSettings
 from stator_node.engine.transport.links import Address
@@ -47,6 +48,16 @@ class FunctionSettings:
 
 
 @dataclass(frozen=True, slots=True)
+class CacheSettings:
+    """A gateway's cache. It has at least one of its ports."""
+
+    rules: CacheRules
+    dax_port: int | None
+    http_port: int | None
+    dax_address: Seed | None = None  # that DAX's clients are told; port 0: `dax_port`
+
+
+@dataclass(frozen=True, slots=True)
 class LocalSettings:
     """What `stator local` runs with."""
 
@@ -83,6 +94,7 @@ class LocalSettings:
     functions: tuple[FunctionSettings, ...] = ()
     kinesis_endpoint: str | None = None
     kinesis_credentials: Path | None = None  # None: the environment has them
+    cache: CacheSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,6 +147,7 @@ class GatewaySettings:
     account_patience_seconds: float = 3_600.0
     audit: AuditSettings | None = None
     pool_key: Path | None = None  # None: the account is not sealed
+    cache: CacheSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)

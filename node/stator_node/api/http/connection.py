@@ -140,7 +140,8 @@ class HttpConnection(asyncio.Protocol):
             return
         self._transport = stream
         address = (stream.get_extra_info("peername") or ("",))[0]
-        self._peer = Peer(address, stream.get_extra_info("sslcontext") is not None)
+        is_secure = stream.get_extra_info("sslcontext") is not None
+        self._peer = Peer(address, is_secure, self._server.cache)
         bound = self._server.limits.write_buffer_bytes_max
         stream.set_write_buffer_limits(high=bound, low=bound // 4)
         self._parser = RequestParser(self, self._server.limits)

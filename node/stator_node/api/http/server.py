@@ -25,7 +25,7 @@ from stator_node.api.request_ids import RequestIds
 from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.api.trace_context import Sample, noting_traces
 from stator_node.api.unauthenticated_limit import UnauthenticatedLimit
-from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
+from stator_node.interfaces import CachePort, Clock, Executor, RefusalCallback, ignore_refusal
 from stator_node.listening import Listener
 
 BACKLOG = 1_024  # connections that the kernel has accepted and the loop has not seen
@@ -47,7 +47,9 @@ class HttpServer:
         deduplicate_retries: bool = False,
         sample: Sample | None = None,
         turned_away: RefusalCallback = ignore_refusal,
+        cache: CachePort = "",
     ) -> None:
+        self.cache = cache
         self.limits = limits or HttpLimits()
         self.admission = Admission()
         self.executor = executor

@@ -1,0 +1,1 @@
+"""The cache: what it keeps and for how long, DAX's protocol, and its clusters."""

@@ -1,0 +1,1 @@
+"""The server of DAX's protocol. Each request becomes one of DynamoDB's JSON API."""
