@@ -204,6 +204,10 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
         trigger_series("dead_letters_total", "7x60"),
     ),
     "StatorTriggerLosesRecords": (lost("0x60", "0x30 1x30"), lost("7x60", "7x60")),
+    "StatorKinesisSkipsRecords": (
+        trigger_series("skipped_records_total", "0x30 1x30"),
+        trigger_series("skipped_records_total", "7x60"),
+    ),
     "StatorTriggerNotAccepted": condition_cases("Trigger", "Accepted"),
     "StatorTableNearItsUnits": (
         units(48, 100, index="by-a") | units(1, 1_000),

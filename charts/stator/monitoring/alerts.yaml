@@ -264,6 +264,13 @@ groups:
         annotations:
           summary: Function {{ $labels.function }} in namespace {{ $labels.namespace }} will never get some changes.
           description: They have left the stream undelivered, or the table of dead letters was full.
+      - alert: StatorKinesisSkipsRecords
+        expr: sum by (namespace, function, trigger) (increase(stator_trigger_skipped_records_total[1h])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Kinesis stream {{ $labels.function }} will never get some changes of namespace {{ $labels.namespace }}.
+          description: Their records had over 1 MiB.
       - alert: StatorTriggerNotAccepted
         expr: >-
           max by (namespace, name)
