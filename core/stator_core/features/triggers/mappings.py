@@ -69,6 +69,15 @@ def updated(trigger: Trigger, body: Json, now: float, *, is_strict: bool = False
     return _changed(replace(trigger, modified=now), body, asked, is_strict=is_strict)
 
 
+def restored(trigger: Trigger, table: Table, now: float) -> Trigger:
+    """Of a lost pool: disabled, and from the start of the new stream of `table`."""
+    label = table.latest_stream_label or ""
+    feed = TableTrigger(trigger.uuid, label, horizon_at(int(now * 1000)), trigger.feed.groups)
+    start = zip(_START, (stream_arn(table.arn, label), "TRIM_HORIZON", None), strict=True)
+    moved = replace(trigger, feed=feed, table_id=table.table_id, modified=now, is_enabled=False)
+    return _showing(moved, dict(start))
+
+
 def tagged(trigger: Trigger, added: Mapping[str, str], removed: Container[str] = ()) -> Trigger:
     tags = {key: it for key, it in {**tags_in(trigger), **added}.items() if key not in removed}
     try:

@@ -1,6 +1,7 @@
 """Creates a table's table of dead letters when the first is due, and says how that is.
 
     dead-letters/NAME   a record of the control store, version 1: {"table_id", "is_ready"}
+                        in the archive: {"version": 1}
 
 Invariant: records go only to a table that was made here, so nobody gets them by taking the name.
 """
@@ -16,6 +17,7 @@ from stator_core.features.triggers.trigger import Json
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.roles.archived_records import ByName
 
 KIND: Final = "dead-letters"
 
@@ -61,6 +63,15 @@ class DeadLetterKeeping:
             )
         if record != (made := {"table_id": table.table_id, "is_ready": is_ready}):
             self._records.save({name: made})
+
+    def archived(self) -> ByName:
+        ready = (name for name, it in self._records.items() if it["is_ready"] and self._own(name))
+        return {name: {"version": 1} for name in ready}
+
+    def restore(self, archived: ByName) -> None:
+        """The restore of the pool has just begun these tables. Raises StorageFailed."""
+        tables = filter(None, map(self._catalog.tables.get, archived))
+        self._records.save({it.name: {"table_id": it.table_id, "is_ready": True} for it in tables})
 
     def _own(self, name: str) -> Table | None:
         table, record = self._catalog.tables.get(name), self._records.get(name)

@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import asdict, replace
 from functools import partial
 from typing import Final
@@ -43,10 +43,11 @@ NO_ENDPOINT: Final = "No Kinesis endpoint is configured: an administrator gives 
 NO_LEADERS: Final = "Not all partitions of the table have a leader that knows of the change"
 
 
-def attach(role: ControlRole, kept: Control, target: Callable[[], Target | None]) -> None:
+def attach(role: ControlRole, kept: Control, target: Callable[[], Target | None]) -> Destinations:
     destinations = Destinations(role, kept, target)
     role.operations |= destinations.operations()
     role.run(destinations.run)
+    return destinations
 
 
 class Destinations:
@@ -72,6 +73,19 @@ class Destinations:
             **{name: partial(self._change, name) for name in changes},
             requests.DESCRIBE: self._describe,
         }
+
+    def enabled(self) -> Iterator[tuple[str, Destination]]:
+        """Each with its table's name."""
+        for table_id, record in self._records.items():
+            newest = self._known(table_id)[0]
+            if newest.status in ("ENABLING", "ACTIVE", "UPDATING") and self._table(table_id):
+                yield record["table_name"], newest
+
+    def restore(self, table: Table, ended: Destination) -> None:
+        """Unless the table has had one. Raises StorageFailed."""
+        if table.table_id not in self._records:
+            self._store(table, ended)
+            self._news.set()
 
     async def run(self) -> None:
         try:

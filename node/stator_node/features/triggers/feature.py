@@ -41,11 +41,18 @@ class Triggers(Feature):
             self._kinesis = endpoint.target
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.features.triggers import alarm_actions, api, destinations, wiring
+        from stator_node.features.triggers import (
+            alarm_actions,
+            api,
+            archived_triggers,
+            destinations,
+            wiring,
+        )
 
         self.kept = wiring.control(role, self._call(role), self._kinesis)
         api.serve(role, self.kept)
-        destinations.attach(role, self.kept, self._kinesis)
+        of_kinesis = destinations.attach(role, self.kept, self._kinesis)
+        archived_triggers.attach(role, self.kept.service, of_kinesis)
         alarm_actions.attach(role, self.kept, self._monitoring.alarms)
         if not all(each.url for each in role.settings.functions):
             from stator_node.features.triggers.local_functions.serving import LocalFunctions

@@ -18,6 +18,7 @@ from stator_node.features.triggers.leaders import ClusterLeaders, Leaders, Local
 from stator_node.features.triggers.service import TriggerService
 from stator_node.features.triggers.targets import invoke
 from stator_node.pending import as_pending, wait
+from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.control import ControlRole, LocalData
 from stator_node.roles.settings import FunctionSettings
 
@@ -54,6 +55,7 @@ def control(
         ask,
         lambda it: role.life.shown(it).size_bytes,
     )
+    role.archived["dead-letters"] = ArchivedRecords(keeping.archived, keeping.restore, lambda _: {})
     parts = role.catalog, role.life.save, leaders, keeping, target_of, role.clock
     made = TriggerService(records(service.KIND), *parts)
     bound.of_flags = {it.name: _at_url(it) for it in role.settings.functions if it.url}

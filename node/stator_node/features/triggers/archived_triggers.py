@@ -1,0 +1,107 @@
+"""Offers mappings and Kinesis destinations to the archive, and brings them back with a pool.
+
+    restored-triggers/TABLE   a record of the control store and the archive, version 1:
+                              {"version", "mappings", "destinations"}; it waits for its table
+
+Invariant: all come back disabled. The new pool may be a trial beside the old one, and its writes
+must not reach the same functions and streams unasked. `Trigger` objects make their mappings again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import defaultdict
+from dataclasses import asdict, replace
+from typing import Final
+
+import orjson
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.triggers import mappings
+from stator_core.features.triggers.trigger import Json, trigger_of
+from stator_core.model.tables.table import Table
+from stator_core.requests.tables.kinesis_destinations import Destination
+from stator_node.engine.storage.records import Records
+from stator_node.features.triggers.destinations import Destinations
+from stator_node.features.triggers.service import ROUND_SECONDS, TriggerService
+from stator_node.interfaces import StorageFailed
+from stator_node.pending import rest
+from stator_node.roles.archived_records import ArchivedRecords, ByName
+from stator_node.roles.control import ControlRole
+
+logger = logging.getLogger(__name__)
+
+KIND: Final = "restored-triggers"
+VERSION: Final = 1
+RESTORED: Final = "The pool was restored from the archive: enable it again"
+
+
+def attach(role: ControlRole, service: TriggerService, destinations: Destinations) -> None:
+    archived = ArchivedTriggers(role, service, destinations)
+    role.archived["triggers"] = ArchivedRecords(archived.offer, archived.restore, _counts)
+    role.run(archived.run)
+
+
+class ArchivedTriggers:
+    def __init__(
+        self, role: ControlRole, service: TriggerService, destinations: Destinations
+    ) -> None:
+        self._waiting = Records(role.store, KIND, role.life.storage_failed)
+        self._catalog = role.catalog
+        self._clock = role.clock
+        self._service = service
+        self._destinations = destinations
+        self._news = asyncio.Event()
+
+    def offer(self) -> ByName:
+        offered: dict[str, Json] = defaultdict(
+            lambda: {"version": VERSION, "mappings": [], "destinations": []}
+        )
+        for _, each in sorted(self._service.triggers.items()):
+            if mappings.is_mapping(each) and not each.owner and each.ended is None:
+                offered[each.table_name]["mappings"].append(orjson.loads(orjson.dumps(each)))
+        for name, destination in self._destinations.enabled():
+            ended = replace(destination, status="DISABLED", description=RESTORED)
+            offered[name]["destinations"].append(asdict(ended))
+        return dict(offered)
+
+    def restore(self, archived: ByName) -> None:
+        known = {name: each for name, each in archived.items() if each["version"] == VERSION}
+        for name in archived.keys() - known:
+            logger.error("the triggers of %s are not restored: a later version wrote them", name)
+        self._waiting.save(known)
+        self._news.set()
+
+    async def run(self) -> None:
+        while True:
+            for name in list(self._waiting):
+                table = self._catalog.tables.get(name)
+                if table is not None and table.status == "ACTIVE":
+                    try:
+                        await self._give(table, self._waiting[name])
+                        self._waiting.save({name: None})
+                    except (DynamoDBError, StorageFailed) as error:
+                        logger.debug("the triggers of %s wait: %s", name, error)
+            if not self._waiting:
+                await self._news.wait()
+            await rest(self._news, ROUND_SECONDS)
+
+    async def _give(self, table: Table, record: Json) -> None:
+        """Safe to do twice. What the table has got meanwhile stays."""
+        for each in record["destinations"]:
+            self._destinations.restore(table, Destination(**each))
+        for old in map(trigger_of, record["mappings"] if table.stream_view else ()):
+            own = (it for it in self._service.triggers.values() if it.table_id == table.table_id)
+            if not any(it.uuid == old.uuid or it.function == old.function for it in own):
+                await self._service.save(mappings.restored(old, table, self._clock.now()))
+                logger.warning("mapping %s of %s is restored, disabled", old.uuid, table.name)
+
+
+def _counts(archived: ByName) -> dict[str, int]:
+    nouns = {"mappings": "disabled mappings", "destinations": "disabled Kinesis destinations"}
+    counts = {
+        noun: sum(len(each.get(member, ())) for each in archived.values())
+        for member, noun in nouns.items()
+    }
+    return {noun: count for noun, count in counts.items() if count}
