@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from functools import partial
 from typing import Any, Generic, TypeVar
 
@@ -75,6 +75,14 @@ def failed(error: BaseException) -> Pending[Any]:
     return done
 
 
+def begun(work: Callable[[], T | Pending[T]]) -> Pending[T]:
+    """The answer of `work` as a Pending, also if it raises."""
+    try:
+        return as_pending(work())
+    except Exception as error:  # noqa: BLE001  # Who listens answers it.
+        return failed(error)
+
+
 def pass_on(to: Pending[T], done: Pending[T]) -> None:
     """Have one end as the other has."""
     to.fail(done.error) if done.error else to.resolve(done.result())
@@ -107,6 +115,22 @@ def after(pending: Pending[T], go_on: Callable[[], U | Pending[U]]) -> Pending[U
 
     then(pending, lambda _: go_on()).listen(begin)
     return made
+
+
+def all_ended(several: Sequence[Pending[Any]]) -> Pending[None]:
+    """Resolved when each of at least one has its value or its error."""
+    ended: Pending[None] = Pending()
+    left = len(several)
+
+    def count(_: Pending[Any]) -> None:
+        nonlocal left
+        left -= 1
+        if not left:
+            ended.resolve(None)
+
+    for each in several:
+        each.listen(count)
+    return ended
 
 
 class Tasks:

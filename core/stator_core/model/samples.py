@@ -1,4 +1,4 @@
-"""A sample: what one process has seen of one metric of `AWS/DynamoDB` since its last report.
+"""A sample: what one process has seen of one of CloudWatch's metrics since its last report.
 
 Made by meters and gateways, added up by minute where the catalog is. Invariant: points are added
 in any order and grouping with the same result.
@@ -40,6 +40,7 @@ class Point(NamedTuple):
 
 
 Sample = tuple[Series, Point]
+CLUSTER_ID = "ClusterId"  # the dimension of every metric of `AWS/DAX`, and of no other
 UNLISTED = "Stator"  # begins the name of a metric that is kept for the service's own use
 
 # Upper bounds, from a read in memory to a gateway's patience. Stored points count by them.

@@ -7,8 +7,9 @@ ports that are served, and the line that says so. Invariant: either both servers
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import partial
 from typing import Protocol
 
 from stator_node.api.access_keys import AccessKeys
@@ -23,7 +24,7 @@ from stator_node.features.access.sessions.bearers import Bearers
 from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
 from stator_node.printing import announce, host_and_port
 from stator_node.processes.tracing import Tracing
-from stator_node.roles.role import CannotStart
+from stator_node.roles.role import CannotStart, cannot_listen
 from stator_node.telemetry.settings import TelemetrySettings
 
 DRAIN_SECONDS = 10.0
@@ -55,6 +56,7 @@ class ClientServers:
     """HTTP and gRPC, both open."""
 
     settings: ServerAddresses
+    make_http: Callable[..., HttpServer]  # for another port
     http: HttpServer
     grpc: GrpcServer
     grpc_port: int
@@ -62,6 +64,7 @@ class ClientServers:
     tracing: Tracing
     certificate: ServerCertificate | None = None  # that clients are shown
     renewal: asyncio.Task[None] | None = None  # of it
+    cache_urls: list[str] = field(default_factory=list)
 
     @classmethod
     async def open(
@@ -80,7 +83,8 @@ class ClientServers:
         verifier = SignatureVerifier(access_keys, clock, account=account)
         tracing = Tracing(settings.telemetry)
         executor = tracing.before(executor)
-        http = HttpServer(
+        make_http = partial(
+            HttpServer,
             executor,
             verifier,
             clock,
@@ -90,6 +94,7 @@ class ClientServers:
             sample=tracing.sample,
             turned_away=turned_away,
         )
+        http = make_http()
         credentials = None if certificate is None else certificate.credentials
         grpc = GrpcServer(
             executor,
@@ -104,18 +109,18 @@ class ClientServers:
             turned_away=turned_away,
         )
         tls = None if certificate is None else certificate.context
-        try:
+        with cannot_listen(settings.host, settings.port, "--port"):
             await http.start(settings.host, settings.port, tls=tls)
-        except OSError as error:
-            raise _cannot_listen(settings.host, settings.port, "--port", error) from error
         try:
-            grpc_port = await grpc.start(settings.host, settings.grpc_port)
-        except (OSError, RuntimeError) as error:
+            with cannot_listen(settings.host, settings.grpc_port, "--grpc-port"):
+                grpc_port = await grpc.start(settings.host, settings.grpc_port)
+        except CannotStart:
             await http.stop(0.0)
-            raise _cannot_listen(settings.host, settings.grpc_port, "--grpc-port", error) from error
+            raise
         renewal = None if certificate is None else asyncio.create_task(certificate.run())
         accepts_any = access_keys.accepts_any
-        return cls(settings, http, grpc, grpc_port, accepts_any, tracing, certificate, renewal)
+        servers = make_http, http, grpc, grpc_port
+        return cls(settings, *servers, accepts_any, tracing, certificate, renewal)
 
     @property
     def own_url(self) -> str:
@@ -132,10 +137,11 @@ class ClientServers:
         host = self.settings.host
         url = self._url(host)
         keys = "any access key is taken" if self.accepts_any else "signatures are verified"
+        cache = f"\nThe cache is at {' and '.join(self.cache_urls)}" if self.cache_urls else ""
         announce(
             f"Stator is ready: {url} (gRPC {host_and_port(host, self.grpc_port)}), "
             f"{where}, {keys}.\n"
-            f"Try: aws dynamodb list-tables --endpoint-url {url}"
+            f"Try: aws dynamodb list-tables --endpoint-url {url}{cache}"
         )
 
     async def close(self) -> None:
@@ -152,10 +158,3 @@ def _certificate(files: CertificateFiles | None) -> ServerCertificate | None:
         return None if files is None else ServerCertificate(files)
     except CertificateRefused as error:
         raise CannotStart(str(error)) from error
-
-
-def _cannot_listen(host: str, port: int, option: str, error: Exception) -> CannotStart:
-    return CannotStart(
-        f"cannot listen on {host_and_port(host, port)}: {error}. "
-        f"Another server may be using the port; choose one with {option}"
-    )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from stator_node.features.access.feature import Access
 from stator_node.features.backups.feature import Backups
+from stator_node.features.cache.feature import Cache
 from stator_node.features.capacity.feature import Capacity
 from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
@@ -24,7 +25,7 @@ class Features:
         """With `settings` they read their files. Raises CannotStart."""
         global_tables, backups, monitoring = GlobalTables(), Backups(), Monitoring()
         capacity, self.encryption, self.access = Capacity(monitoring), EncryptionAtRest(), Access()
-        self.triggers = Triggers(monitoring)
+        self.triggers, self.cache = Triggers(monitoring), Cache(self.access)
         operator_api = OperatorApi(
             global_tables, backups, capacity, self.encryption, self.access, self.triggers
         )
@@ -36,6 +37,7 @@ class Features:
             self.encryption,
             self.triggers,
             self.access,
+            self.cache,
             operator_api,
         ]
         if settings is not None:

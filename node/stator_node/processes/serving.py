@@ -17,7 +17,7 @@ from stator_node.health import Health, HealthServer
 from stator_node.interfaces import Executor
 from stator_node.printing import host_and_port
 from stator_node.processes import process
-from stator_node.processes.client_servers import ClientServers
+from stator_node.processes.client_servers import DRAIN_SECONDS, ClientServers
 from stator_node.processes.features import Features
 from stator_node.roles.control import ClusterData, ControlRole
 from stator_node.roles.gateway import ControlLink, GatewayRole
@@ -51,6 +51,11 @@ async def serving(
         )
         stack.push_async_callback(servers.close)
         role.queues.append(servers.http.admission)
+        if (cache := features.cache.node) is not None:
+            stack.push_async_callback(cache.close, DRAIN_SECONDS)
+            tls = None if servers.certificate is None else servers.certificate.context
+            await cache.open(keys, servers.make_http, tls)
+            servers.cache_urls.extend(cache.urls())
         yield servers
         logger.info("stopping: no new requests are taken")
 

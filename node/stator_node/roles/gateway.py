@@ -21,12 +21,14 @@ from stator_node.roles.settings import GatewaySettings, LocalSettings
 STAGES: Final = (
     "audit",
     "sessions",
+    "DAX authorization",
     "authorization",
     "forwarding",  # to the Region that the request is signed for
     "counting",
     "fairness",
     "own Region",  # refuses the names and ARNs of others
     "strict rules",
+    "cache",
 )
 
 Stage = Callable[[Executor], Executor]  # is given what stands behind it
@@ -39,6 +41,9 @@ class KnownTables(Protocol):
     def tables(self) -> Mapping[str, Table]: ...
     @property
     def with_policies(self) -> Set[str]: ...
+    def serving(self, name: str) -> Table:
+        """The table that item operations of this name or ARN reach. Raises DynamoDBError."""
+
     def check_informed(self) -> None:
         """Raises ServiceUnavailable while a table that is not among `tables` may exist."""
 

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine, Iterable
-from contextlib import AsyncExitStack
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
+from contextlib import AsyncExitStack, contextmanager
 from typing import Any, Final
 
 from stator_core.exposition import Family
+from stator_node.printing import host_and_port
 
 CANCEL_SECONDS: Final = 5.0  # for cancelled work to end
 
@@ -17,6 +18,18 @@ Metrics = Callable[[], Iterable[Family]]
 
 class CannotStart(Exception):
     """Why the command ends at once. The text is for the person who started it."""
+
+
+@contextmanager
+def cannot_listen(host: str, port: int, flag: str) -> Iterator[None]:
+    """Raises CannotStart where a server within cannot have its port."""
+    try:
+        yield
+    except (OSError, RuntimeError) as error:  # The latter is gRPC's.
+        raise CannotStart(
+            f"cannot listen on {host_and_port(host, port)}: {error}. "
+            f"Another server may be using the port; choose one with {flag}"
+        ) from error
 
 
 class Role:

@@ -24,6 +24,7 @@ class Entry(bytes):
     """An answer in DynamoDB's JSON, which passes a gateway's stages like any other.
 
     It may be served while its leases run and `table` is its table's description.
+    `orjson.loads` takes it only as a `memoryview`.
     """
 
     key: bytes

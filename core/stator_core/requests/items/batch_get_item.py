@@ -136,11 +136,13 @@ class BatchGetAnswer:
         self._bytes = 0
         self.full = False
 
-    def feed(self, table: int, key: int, payload: bytes | None, size: int) -> bool:
+    def feed(
+        self, table: int, key: int, payload: bytes | None, size: int, units: float | None = None
+    ) -> bool:
         """Take what was found at a key: the item's JSON and size in bytes, or None and 0.
 
         False: the answer would pass 16 MB. The key is unprocessed then, as is every key after it;
-        a shell may stop reading and `leave` the rest.
+        a shell may stop reading and `leave` the rest. `units` are for who knows what the read cost.
         """
         if self.full or self._bytes + size > BATCH_GET_ANSWER_BYTES_MAX:
             self.full = True
@@ -149,7 +151,8 @@ class BatchGetAnswer:
         wanted = self._request.tables[table]
         self._bytes += size
         if self._request.return_consumed_capacity != NONE:
-            self._units[table] += capacity.read_units(size, wanted.consistent_read)
+            by_size = capacity.read_units(size, wanted.consistent_read)
+            self._units[table] += by_size if units is None else units
         if payload is not None:
             self._found[table].append(
                 payload if wanted.projection is None else wanted.project(payload)

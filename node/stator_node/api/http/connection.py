@@ -51,7 +51,7 @@ from stator_node.api.http.response import (
 )
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Headers
-from stator_node.interfaces import Executor, RefusalCallback
+from stator_node.interfaces import CachePort, Executor, RefusalCallback
 from stator_node.pending import Pending
 
 TOO_SLOW = Answer(408, content_type=b"")
@@ -74,6 +74,7 @@ class ConnectionOwner(Protocol):
     answers: Answers
     reader: RequestReader
     batch: ReadBatch
+    cache: CachePort
     held_bytes: int  # of all connections; each adds its own
     tick: float  # the monotonic time of the last sweep
 

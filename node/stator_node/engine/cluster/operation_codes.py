@@ -85,6 +85,8 @@ class OperationCode(IntEnum):
     ARCHIVE_COVERS = 96  # these three: `archive/node_requests.py`
     ARCHIVE_RELAY = 97
     ARCHIVE_SETTLE = 98
+    CACHE_WATCH = 104  # these two: `cache/messages.py`
+    CACHE_TELL = 105
 
 
 NAMES: dict[int, str] = {

@@ -130,7 +130,7 @@ class GroupCommit:
         """`sync=False` acknowledges what only the operating system holds (a power cut loses it)."""
         self.store = store
         self.open = OpenRecords()
-        self.on_written: Callable[[Group], None] | None = None  # It may not be durable yet.
+        self.on_written: list[Callable[[Group], None]] = []  # It may not be durable yet.
         self.watch: WaitObserver | None = None
         self.is_shared: Callable[[], bool] = lambda: False  # by tables that are owed fairness
         self.collecting = Group()
@@ -290,8 +290,8 @@ class GroupCommit:
             pauses = pauses or stall_pauses()
             self._loop.call_later(next(pauses), self._commit, pauses)
             return
-        if self.on_written is not None:
-            self.on_written(group)
+        for tell in self.on_written:
+            tell(group)
         if inline:
             self._pace.end()
             # What these answers bring in is committed by a later turn of the loop, as anything is.

@@ -100,8 +100,9 @@ class LocalStreams:
     @contextmanager
     def watched(self, wake: Callable[[int], None]) -> Iterator[None]:
         """`wake` gets the identifier of each feed: now, and when it is written or described."""
+        if not self._watchers:
+            self._commit.on_written.append(self._written)
         self._watchers.append(wake)
-        self._commit.on_written = self._written
         try:
             for identifier in list(self.feeds):
                 wake(identifier)
@@ -109,7 +110,7 @@ class LocalStreams:
         finally:
             self._watchers.remove(wake)
             if not self._watchers:
-                self._commit.on_written = None
+                self._commit.on_written.remove(self._written)
 
     def _written(self, group: Group) -> None:
         for prefix in {key[:IDENTIFIER_BYTES] for key in group.values}:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import Any
 
 from stator_core.errors import DynamoDBError
 from stator_core.model.tables.table import Table
@@ -21,7 +20,7 @@ from stator_core.requests.partiql.writes import as_reported
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.transaction_engine import TransactionEngine
 from stator_node.interfaces import Caller
-from stator_node.pending import Pending, then
+from stator_node.pending import Pending, all_ended, then
 
 Execute = Callable[[str, Body, Caller], Answer]
 
@@ -30,7 +29,10 @@ class StatementOperations:
     """Each operation raises, or fails with, DynamoDBError."""
 
     def __init__(
-        self, serving: Callable[[str], Table], execute: Execute, engine: TransactionEngine
+        self,
+        serving: Callable[[str], Table],
+        execute: Execute,
+        engine: TransactionEngine | None,
     ) -> None:
         """`serving` finds the table of a name, or raises ResourceNotFoundException."""
         self._plans = Plans(serving)
@@ -38,12 +40,14 @@ class StatementOperations:
         self._engine = engine
 
     def operations(self) -> dict[str, Callable[[Body, Caller], Answer]]:
-        """The operations by DynamoDB's names."""
-        return {
+        """The operations by DynamoDB's names. ExecuteTransaction needs an engine."""
+        operations: dict[str, Callable[[Body, Caller], Answer]] = {
             "ExecuteStatement": self._statement,
             "BatchExecuteStatement": self._batch,
-            "ExecuteTransaction": self._transaction,
         }
+        if self._engine is not None:
+            operations["ExecuteTransaction"] = partial(self._transaction, self._engine)
+        return operations
 
     def _statement(self, body: Body, caller: Caller) -> Answer:
         return self._run(single.first_step(body, self._plans), caller)
@@ -100,14 +104,16 @@ class StatementOperations:
                     batch.take(request, found.result())
             return batch.answer()
 
-        return then(_ended([found for _, found in waiting]), answer) if waiting else batch.answer()
+        return (
+            then(all_ended([found for _, found in waiting]), answer) if waiting else batch.answer()
+        )
 
-    def _transaction(self, body: Body, caller: Caller) -> Answer:
+    def _transaction(self, engine: TransactionEngine, body: Body, caller: Caller) -> Answer:
         transaction = Transaction(body, self._plans)
         if transaction.items:
-            return then(self._engine.read(transaction.items), transaction.read)
+            return then(engine.read(transaction.items), transaction.read)
         try:
-            written = self._engine.write(transaction.actions, transaction.token(caller.account))
+            written = engine.write(transaction.actions, transaction.token(caller.account))
         except DynamoDBError as error:
             raise transaction.as_told(error) from None
 
@@ -116,20 +122,4 @@ class StatementOperations:
                 raise transaction.as_told(written.error)
             return transaction.written(written.result())
 
-        return then(_ended([written]), answer)
-
-
-def _ended(several: list[Pending[Any]]) -> Pending[None]:
-    """Resolved when each of at least one has its value or its error."""
-    ended: Pending[None] = Pending()
-    left = len(several)
-
-    def count(_: Pending[Any]) -> None:
-        nonlocal left
-        left -= 1
-        if not left:
-            ended.resolve(None)
-
-    for each in several:
-        each.listen(count)
-    return ended
+        return then(all_ended([written]), answer)

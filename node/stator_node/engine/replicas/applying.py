@@ -10,6 +10,7 @@ Invariant: stored state and applied index move together.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Generic, Protocol, TypeVar
 
 from stator_core.engine.partitions import changes as partition_changes
@@ -48,6 +49,7 @@ class AppliedTo(Protocol):
     configuration: Configuration
     range_since: int | None
     rebuilding: bool
+    on_stored: Callable[[list[Operation]], None] | None
 
     def record(self) -> Operation: ...
 
@@ -198,6 +200,8 @@ class Applying(Generic[Hosted]):
         if hosted.state is not before:
             self._note_change_of_state(before)
         hosted.raft.applied(self._around.now(), last)
+        if hosted.on_stored is not None:
+            hosted.on_stored(batch.operations)
         for group in batch.groups:
             hosted.commit.applied(group)
         hosted.commit.applied_up_to(last, batch.term)

@@ -21,6 +21,7 @@ class Counters:
     errors: int = 0  # the caller's
     faults: int = 0  # the server's
     throttled: int = 0
+    refused_leases: int = 0
     # Of the DAX port, whose server counts them.
     connections: int = 0
     bytes_in: int = 0

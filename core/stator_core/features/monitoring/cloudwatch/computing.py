@@ -22,10 +22,10 @@ from stator_core.features.monitoring.cloudwatch.queries import (
 )
 from stator_core.features.monitoring.cloudwatch.search import Search
 from stator_core.features.monitoring.cloudwatch.statistics import (
-    NAMESPACE,
     Metric,
     add_up,
     has_enough_samples,
+    namespace_of,
     statistic,
 )
 from stator_core.model.samples import Point, Series
@@ -146,7 +146,7 @@ class Computing:
         for series in found:
             words = [value for _, value in series.dimensions]
             label = " ".join(words if words and is_one_metric else [*words, series.metric])
-            metric = Metric(NAMESPACE, series)
+            metric = Metric(namespace_of(series), series)
             lines.append((yield from self._line(metric, step.statistic, period, label)))
         return lines
 

@@ -17,7 +17,7 @@ from stator_core.features.monitoring.cloudwatch.computing import (
 from stator_core.features.monitoring.cloudwatch.members import Members, invalid_combination
 from stator_core.features.monitoring.cloudwatch.metric_math import Line
 from stator_core.features.monitoring.cloudwatch.queries import Queries, Query
-from stator_core.features.monitoring.cloudwatch.statistics import NAMESPACE, Metric, statistic
+from stator_core.features.monitoring.cloudwatch.statistics import Metric, namespace_of, statistic
 from stator_core.model.samples import Point, Series
 
 STATISTICS_POINTS_MAX: Final = 1_440
@@ -113,7 +113,11 @@ def _values(names: list[str], point: Point) -> Members:
 
 def _metric(series: Series) -> Members:
     dimensions = [{"Name": name, "Value": value} for name, value in series.dimensions]
-    return {"Namespace": NAMESPACE, "MetricName": series.metric, "Dimensions": dimensions}
+    return {
+        "Namespace": namespace_of(series),
+        "MetricName": series.metric,
+        "Dimensions": dimensions,
+    }
 
 
 def _result(query: Query, line: Line, times: list[int], room: int, *, is_alone: bool) -> Members:

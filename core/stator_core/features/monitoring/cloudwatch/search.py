@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from stator_core.features.monitoring.cloudwatch.members import Members
-from stator_core.features.monitoring.cloudwatch.statistics import NAMESPACE
+from stator_core.features.monitoring.cloudwatch.statistics import namespace_of
 from stator_core.model.samples import UNLISTED, Series
 
 _VALUE: Final = r'(?:"[^"]*"|[\w./-]+)'
@@ -58,7 +58,7 @@ class Search:
         known = dict(series.dimensions)
         if self.dimensions is not None and known.keys() != self.dimensions:
             return False
-        known |= {"Namespace": NAMESPACE, "MetricName": series.metric}
+        known |= {"Namespace": namespace_of(series), "MetricName": series.metric}
         return all(term.holds(known) for term in self.terms)
 
 

@@ -8,12 +8,14 @@ from dataclasses import dataclass
 from typing import Final
 
 from stator_core.features.monitoring.cloudwatch.members import STATISTICS, Members, invalid_value
-from stator_core.model.samples import LATENCY_MILLISECONDS, Point, Series
+from stator_core.model.samples import CLUSTER_ID, LATENCY_MILLISECONDS, Point, Series
 
 NAMESPACE: Final = "AWS/DynamoDB"
 MINUTE: Final = 60
 _PERCENTILE: Final = re.compile(r"[pP](\d{1,2}(?:\.\d{1,10})?|100(?:\.0{1,10})?)", re.ASCII)
-_UNITS: Final = {"Latency": "Milliseconds", "Bytes": "Bytes", "Utilization": "Percent"}
+_UNITS: Final = {"Latency": "Milliseconds", "Utilization": "Percent"} | dict.fromkeys(
+    ("Bytes", "BytesIn", "BytesOut", "DbSize", "EvictedSize"), "Bytes"
+)
 # AWS: "Percentile-based alarms and low data samples": so many must lie beyond the percentile.
 SAMPLES_BEYOND_MIN: Final = 10
 
@@ -32,7 +34,12 @@ class Metric:
 
     @property
     def can_have_points(self) -> bool:
-        return self.namespace == NAMESPACE and self.unit in (None, unit_of(self.series.metric))
+        is_there = self.namespace == namespace_of(self.series)
+        return is_there and self.unit in (None, unit_of(self.series.metric))
+
+
+def namespace_of(series: Series) -> str:
+    return "AWS/DAX" if any(name == CLUSTER_ID for name, _ in series.dimensions) else NAMESPACE
 
 
 def unit_of(metric: str) -> str:

@@ -118,7 +118,7 @@ class Auditor:
         return self._record(act._replace(at=self._clock.now()), outcome)
 
     def _act(self, operation: str, body: Body, caller: Caller, at: float) -> AuditEvent:
-        receipt, (address, _, agent) = caller.receipt, caller.origin
+        receipt, address, agent = caller.receipt, caller.origin.address, caller.origin.user_agent
         request_id = (receipt and receipt.request_id) or self._request_id()
         if receipt is not None:
             receipt.request_id = request_id

@@ -1,0 +1,129 @@
+"""Attribute lists: an item travels as the id of its top-level names, and its values in that order.
+
+Clients keep ids for as long as they run, and no error makes them ask again. So an id must never
+come to mean another list, and no list is ever given up. Ids follow from the names, which keeps them
+true in another pool too.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Callable, Iterable
+from hashlib import sha256
+from itertools import count
+from typing import Final
+
+import orjson
+
+from stator_core.errors import ValidationException
+
+Names = tuple[str, ...]
+
+EMPTY_ID: Final = 1  # Clients know it without asking.
+ID_BITS: Final = 52  # JavaScript's numbers hold them.
+LISTS_MAX: Final = 50_000  # of a pool
+BYTES_MAX: Final = 8 * 2**20
+NAME_BYTES: Final = 8  # what each name counts beside its text
+FULL: Final = (
+    f"DAX's protocol keeps every list of top-level attribute names that it meets, up to "
+    f"{LISTS_MAX} lists and {BYTES_MAX // 2**20} MB, and this request needs more. Keep names that "
+    "vary inside a map, or use DynamoDB's own API for these items."
+)
+
+
+def size_of(names: Names) -> int:
+    return len(orjson.dumps(names)) + NAME_BYTES * len(names)
+
+
+def free_id(names: Names, is_taken: Callable[[int], bool]) -> int:
+    """The first of this list's ids that no other list has. DO NOT CHANGE: clients keep them."""
+    text = orjson.dumps(names)
+    digests = (sha256(b"%d%b" % (attempt, text)).digest() for attempt in count())
+    ids = (int.from_bytes(digest[:8]) >> 64 - ID_BITS for digest in digests)
+    return next(each for each in ids if each > EMPTY_ID and not is_taken(each))
+
+
+def check_room(lists: int, size: int) -> None:
+    """Raises ValidationException."""
+    if lists > LISTS_MAX or size > BYTES_MAX:
+        raise ValidationException(FULL)
+
+
+class Lists:
+    """Some lists, by id and by names. `names` is in the order of their last use."""
+
+    def __init__(self) -> None:
+        self.names: OrderedDict[int, Names] = OrderedDict()
+        self.ids: dict[Names, int] = {}
+        self.bytes = 0
+
+    def add(self, lists: Iterable[tuple[int, Names]]) -> None:
+        for list_id, names in lists:
+            if list_id not in self.names:
+                self.names[list_id] = names
+                self.ids.setdefault(names, list_id)
+                self.bytes += size_of(names)
+
+    def trim(self, lists_max: int, bytes_max: int) -> None:
+        """Forget those unused longest."""
+        while len(self.names) > lists_max or self.bytes > bytes_max:
+            _, names = self.names.popitem(last=False)
+            self.ids.pop(names, None)
+            self.bytes -= size_of(names)
+
+
+class Lookup:
+    """The lists of one request or answer. It notes those that are not known, and goes on.
+
+    So all of them can be asked for at once. What was made while any is `missing` is of no use.
+    """
+
+    __slots__ = ("_known", "missing_ids", "missing_names", "own")
+
+    def __init__(self, known: Lists) -> None:
+        self._known = known
+        # All that it has met or been told: `known` may forget them while it asks for others.
+        self.own: dict[int | Names, tuple[int, Names]] = dict(_EMPTY)
+        self.missing_ids: dict[int, None] = {}
+        self.missing_names: dict[Names, None] = {}
+
+    @property
+    def is_missing(self) -> bool:
+        return bool(self.missing_ids or self.missing_names)
+
+    def names_of(self, list_id: int) -> Names | None:
+        if (pair := self.own.get(list_id)) is not None:
+            return pair[1]
+        if (names := self._known.names.get(list_id)) is None:
+            self.missing_ids[list_id] = None
+        else:
+            self._use(list_id, names)
+        return names
+
+    def id_of(self, names: Names) -> int:
+        if (pair := self.own.get(names)) is not None:
+            return pair[0]
+        if (list_id := self._known.ids.get(names)) is None:
+            self.missing_names[names] = None
+            return 0
+        self._use(list_id, names)
+        return list_id
+
+    def learn(self, lists: Iterable[tuple[int, Names]]) -> None:
+        """Raises ValidationException where an id is still missing."""
+        for list_id, names in lists:
+            self.own[list_id] = self.own[names] = list_id, names
+        for list_id in self.missing_ids:
+            if list_id not in self.own:
+                raise ValidationException(
+                    f"No list of attribute names has the id {list_id}. This client knows it from "
+                    "other data: make a new client."
+                )
+        self.missing_ids, self.missing_names = {}, {}
+
+    def _use(self, list_id: int, names: Names) -> None:
+        self._known.names.move_to_end(list_id)
+        self.own[list_id] = self.own[names] = list_id, names
+
+
+_EMPTY: Final[dict[int | Names, tuple[int, Names]]] = {EMPTY_ID: (EMPTY_ID, ()), (): (EMPTY_ID, ())}

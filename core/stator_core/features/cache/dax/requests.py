@@ -1,0 +1,262 @@
+"""From the arguments of one of the ten operations to its body in DynamoDB's JSON.
+
+A *rest* is an item without its key attributes: a byte string with the id of an attribute list, and
+the values. Invariant: equal requests give equal bodies, since the cache knows a Query by its body.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Final
+
+from stator_core.errors import ValidationException
+from stator_core.features.cache.dax import cbor
+from stator_core.features.cache.dax.attribute_lists import ID_BITS, Lookup
+from stator_core.features.cache.dax.cbor import Malformed, Reader, checked, utf8
+from stator_core.features.cache.dax.expressions import Paths, Printer
+from stator_core.features.cache.dax.keys import MISMATCH, read_key
+from stator_core.features.cache.dax.stream import SERVICE, Method, Request
+from stator_core.features.cache.dax.values import read_value
+from stator_core.model.tables.table import KeySchema
+from stator_core.model.values.item import Item
+
+Body = dict[str, Any]
+SchemaOf = Callable[[str], KeySchema]  # by a table's name. Raises DynamoDBError.
+
+GO_AGENT: Final = "DaxGoV2Client"
+_PROJECTION, _START_KEY = 0, 9  # options
+_EXPRESSIONS: Final = {4: "ConditionExpression", 8: "UpdateExpression", 10: "FilterExpression"}
+_ACTIONS: Final = {2: "Put", 7: "Delete", 9: "Update", 12: "ConditionCheck"}
+_ALL_OLD: Final = 2
+_GET_ITEM: Final = cbor.integer(SERVICE) + cbor.integer(Method.GetItem)
+_PLAIN_ENDS: Final = frozenset((cbor.NULL, b"\xbf\xff", b"\xa0", b"\xbf\x02\xf4\xff"))
+
+
+def _choice(first: int, *words: str) -> Callable[[Any], str]:
+    def read(value: Any) -> str:
+        if not 0 <= checked(value, int) - first < len(words):
+            raise Malformed(f"Expected the number of one of {', '.join(words)}")
+        return words[int(value) - first]
+
+    return read
+
+
+def _flag(value: Any) -> bool:
+    return value if type(value) is bool else bool(checked(value, int))
+
+
+def _count(value: Any) -> int:
+    if checked(value, int).bit_length() > 63:
+        raise Malformed("An integer is too large")
+    return int(value)
+
+
+_SELECT: Final = "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES", "COUNT", "SPECIFIC_ATTRIBUTES"
+# The options that are one member each. Clients also send the placeholders that they have resolved.
+_OPTIONS: Final[dict[int, tuple[str, Callable[[Any], Any]]]] = {
+    2: ("ConsistentRead", _flag),
+    3: ("ReturnConsumedCapacity", _choice(0, "NONE", "TOTAL", "INDEXES")),
+    6: ("ReturnItemCollectionMetrics", _choice(0, "NONE", "SIZE")),
+    7: ("ReturnValues", _choice(1, "NONE", "ALL_OLD", "UPDATED_OLD", "ALL_NEW", "UPDATED_NEW")),
+    11: ("IndexName", utf8),
+    13: ("Limit", _count),
+    14: ("ScanIndexForward", _flag),
+    15: ("Select", _choice(1, *_SELECT)),
+    16: ("Segment", _count),
+    17: ("TotalSegments", _count),
+    19: ("ClientRequestToken", utf8),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Shape:
+    """How the items of a table, or of one action of a transaction, are to be answered."""
+
+    table: str
+    schema: KeySchema
+    paths: Paths | None = None  # of a projection
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """`shapes` has one for each table of a batch, and for each action of a transaction."""
+
+    operation: str
+    body: Body
+    shapes: tuple[Shape, ...]
+
+
+def plain_get(data: bytes) -> tuple[str, bytes] | None:
+    """The table and key, if these bytes are one GetItem of the usual form and nothing else."""
+    if not data.startswith(_GET_ITEM):
+        return None
+    try:
+        start, size = len(_GET_ITEM) + 1, data[len(_GET_ITEM)] - cbor.BYTES
+        if size == 24:
+            start, size = start + 1, data[start]
+        elif not 0 <= size < 24:
+            return None
+        table = data[start : start + size].decode()
+        start, size = start + size + 1, data[start + size] - cbor.BYTES
+        if size == 24:
+            start, size = start + 1, data[start]
+        elif not 0 <= size < 24:
+            return None
+    except (IndexError, UnicodeDecodeError):
+        return None
+    return (table, data[start : start + size]) if data[start + size :] in _PLAIN_ENDS else None
+
+
+def translate(request: Request, agent: str, schema_of: SchemaOf, lists: Lookup) -> Call:
+    """Raises DynamoDBError."""
+    translation, arguments = _Translation(schema_of, lists), request.arguments
+    options = {} if arguments[-1] is None else checked(arguments[-1], dict)
+    body = {
+        member: read(options[key])
+        for key, (member, read) in _OPTIONS.items()
+        if options.get(key) is not None
+    }
+    # Go's client says this where its caller has said nothing, also beside a projection.
+    if body.get("Select") == _SELECT[0] and agent.startswith(GO_AGENT):
+        del body["Select"]
+    if (several := _OF_SEVERAL.get(request.method)) is not None:
+        body |= several(translation, *arguments[:-1])
+    else:
+        body = translation.single(request.method, arguments[:-1], options, body)
+    return Call(request.method.name, body, tuple(translation.shapes))
+
+
+class _Translation:
+    def __init__(self, schema_of: SchemaOf, lists: Lookup) -> None:
+        self.shapes: list[Shape] = []
+        self._schema_of = schema_of
+        self._lists = lists
+        self._reader = Reader()
+
+    def single(self, method: Method, arguments: list[Any], options: Any, given: Body) -> Body:
+        printer, table = Printer(self._reader), utf8(arguments[0])
+        body: Body = {"TableName": table}
+        schema = self._shape(table, options.get(_PROJECTION), printer, body)
+        if method is Method.PutItem:
+            body["Item"] = self._item(schema, *arguments[1:])
+        elif method is Method.Query:
+            body["KeyConditionExpression"] = printer.condition(arguments[1])
+        elif method is not Method.Scan:
+            body["Key"] = read_key(schema, arguments[1])
+        self._expressions({key: options.get(key) for key in _EXPRESSIONS}, printer, body)
+        if start := options.get(_START_KEY):  # An empty one is none.
+            is_named = "IndexName" in given
+            body["ExclusiveStartKey"] = self._named(start) if is_named else read_key(schema, start)
+        return body | given
+
+    def batch_get(self, tables: Any) -> Body:
+        requested = {}
+        for table, asked in checked(tables, dict).items():
+            if len(checked(asked, list)) != 3:
+                raise Malformed("Expected a table's consistency, projection and keys")
+            printer, wanted = Printer(self._reader), Body()
+            schema = self._shape(utf8(table), asked[1], printer, wanted)
+            wanted["Keys"] = [read_key(schema, key) for key in checked(asked[2], list)]
+            if asked[0] is not None and _flag(asked[0]):
+                wanted["ConsistentRead"] = True
+            requested[table] = wanted | printer.placeholders()
+        return {"RequestItems": requested}
+
+    def batch_write(self, tables: Any) -> Body:
+        requested = {}
+        for table, flat in checked(tables, dict).items():
+            schema = self._shape(utf8(table), None, Printer(self._reader), {})
+            requested[table] = [
+                {"DeleteRequest": {"Key": read_key(schema, key)}}
+                if rest is None
+                else {"PutRequest": {"Item": self._item(schema, key, rest)}}
+                for key, rest in _side_by_side(checked(flat, list)[::2], flat[1::2])
+            ]
+        return {"RequestItems": requested}
+
+    def transact_get(self, *columns: Any) -> Body:
+        actions = []
+        for table, key, projection in _side_by_side(*columns):
+            printer, action = Printer(self._reader), Body(TableName=utf8(table))
+            action["Key"] = read_key(self._shape(utf8(table), projection, printer, action), key)
+            actions.append({"Get": action | printer.placeholders()})
+        return {"TransactItems": actions}
+
+    def transact_write(self, *columns: Any) -> Body:
+        actions = []
+        for kind, table, key, rest, _, returned, condition, update in _side_by_side(*columns):
+            if (name := _ACTIONS.get(checked(kind, int))) is None:
+                raise Malformed("A transaction has an action that is not known here")
+            printer, action = Printer(self._reader), Body(TableName=utf8(table))
+            schema = self._shape(utf8(table), None, printer, action)
+            if name == "Put":
+                action["Item"] = self._item(schema, key, rest)
+            else:
+                action["Key"] = read_key(schema, key)
+            self._expressions({4: condition, 8: update}, printer, action)
+            if returned == _ALL_OLD:
+                action["ReturnValuesOnConditionCheckFailure"] = "ALL_OLD"
+            actions.append({name: action})
+        return {"TransactItems": actions}
+
+    def _shape(self, table: str, projection: Any, printer: Printer, into: Body) -> KeySchema:
+        schema, paths = self._schema_of(table), None
+        if projection is not None:
+            into["ProjectionExpression"], paths = printer.projection(projection)
+        self.shapes.append(Shape(table, schema, paths))
+        return schema
+
+    def _expressions(self, trees: dict[int, Any], printer: Printer, into: Body) -> None:
+        for key, tree in trees.items():
+            if tree is not None:
+                is_update = _EXPRESSIONS[key] == "UpdateExpression"
+                into[_EXPRESSIONS[key]] = (printer.update if is_update else printer.condition)(tree)
+        into |= printer.placeholders()
+
+    def _item(self, schema: KeySchema, key: Any, rest: Any) -> Item:
+        item = read_key(schema, key)
+        list_id, *values = self._reader.all(rest) or [None]
+        if (names := self._lists.names_of(read_list_id(list_id))) is None:
+            return item
+        if len(names) != len(values):
+            raise Malformed("An item has not one value for each name of its attribute list")
+        if not item.keys().isdisjoint(names):
+            raise ValidationException(MISMATCH)
+        return item | dict(zip(names, map(read_value, values), strict=True))
+
+    def _named(self, key: Any) -> Item:
+        members = checked(self._reader.one(key), dict)
+        return {checked(name, str): read_value(value) for name, value in members.items()}
+
+
+def read_list_id(value: Any) -> int:
+    """Raises Malformed."""
+    if not 0 <= checked(value, int) < 1 << ID_BITS:
+        raise Malformed("This is no id of an attribute list")
+    return int(value)
+
+
+def read_names(value: Any) -> tuple[str, ...]:
+    """Of an attribute list. Java's client sends it as a set. Raises Malformed."""
+    names = checked(value.value if type(value) is cbor.Tagged else value, list)
+    if len({checked(name, str) for name in names}) != len(names):
+        raise Malformed("An attribute list has a name twice")
+    return tuple(names)
+
+
+def _side_by_side(first: Any, *others: Any) -> list[tuple[Any, ...]]:
+    """The rows of arrays of one length. Null stands for an array of nulls."""
+    nulls = [None] * len(checked(first, list))
+    columns = [nulls if each is None else checked(each, list) for each in others]
+    if any(len(each) != len(first) for each in columns):
+        raise Malformed("Arrays that run side by side differ in length")
+    return list(zip(first, *columns, strict=True))
+
+
+_OF_SEVERAL: Final[dict[Method, Callable[..., Body]]] = {
+    Method.BatchGetItem: _Translation.batch_get,
+    Method.BatchWriteItem: _Translation.batch_write,
+    Method.TransactGetItems: _Translation.transact_get,
+    Method.TransactWriteItems: _Translation.transact_write,
+}

@@ -1,0 +1,107 @@
+"""The cache as the last stage of a gateway. Only requests of the cache's ports use it.
+
+All stages before it have seen a hit as they see any request, so policies and the audit hold.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+from stator_core.engine.throttling.refusals import THROTTLED
+from stator_core.errors import DynamoDBError
+from stator_core.features.cache.contents import Contents
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import TOTAL_SECONDS_MAX, PartitionCalls
+from stator_node.engine.operations.items import Answer
+from stator_node.engine.operations.statements import StatementOperations
+from stator_node.engine.routing.router import ClusterRouter
+from stator_node.features.cache.counters import Counters
+from stator_node.features.cache.freshness import Freshness
+from stator_node.features.cache.reads import Reads
+from stator_node.features.cache.writes import Writes
+from stator_node.interfaces import Caller, Executor
+from stator_node.pending import Pending, pass_on, then
+from stator_node.roles.gateway import GatewayRole
+
+Body = dict[str, Any]
+
+
+class CacheStage:
+    """An `interfaces.Executor`."""
+
+    def __init__(
+        self,
+        role: GatewayRole,
+        contents: Contents,
+        freshness: Freshness,
+        counters: Counters,
+        router: Executor,
+    ) -> None:
+        self.operations = router.operations
+        self._execute = router.execute
+        self._counters = counters
+        serving, calls, at_leaders = role.known.serving, role.partition_calls, router
+        if calls is not None:
+            at_leaders = ClusterRouter(calls.view, LeaderCalls(calls), {})
+        reads = Reads(contents, freshness, serving, at_leaders.execute, counters, role.clock)
+        writes = Writes(contents, freshness, serving, router.execute, role.clock)
+        self._cached = reads.by_name() | writes.by_name()
+        self._cached |= StatementOperations(serving, self._of_statement, None).operations()
+
+    def execute(self, operation: str, body: Body, caller: Caller) -> Answer:
+        if not caller.origin.cache:
+            return self._execute(operation, body, caller)
+        self._counters.requests[operation] += 1
+        cached = self._cached.get(operation)
+        try:
+            answer = cached(body, caller) if cached else self._execute(operation, body, caller)
+        except Exception as error:
+            self._count(error)
+            raise
+        if isinstance(answer, bytes):
+            return answer
+        counted: Pending[bytes] = Pending()
+        answer.listen(partial(self._pass_on, counted))
+        return counted
+
+    def _of_statement(self, operation: str, body: Body, caller: Caller) -> Answer:
+        """PartiQL reads the answers, for which they must be plain bytes."""
+        cached = self._cached.get(operation)
+        answer = cached(body, caller) if cached else self._execute(operation, body, caller)
+        return bytes(answer) if isinstance(answer, bytes) else then(answer, bytes)
+
+    def _pass_on(self, counted: Pending[bytes], done: Pending[bytes]) -> None:
+        if done.error is not None:
+            self._count(done.error)
+        pass_on(counted, done)
+
+    def _count(self, error: BaseException) -> None:
+        if isinstance(error, THROTTLED):
+            self._counters.throttled += 1
+        if isinstance(error, DynamoDBError) and error.http_status < 500:
+            self._counters.errors += 1
+        else:
+            self._counters.faults += 1
+
+
+class LeaderCalls(PartitionCalls):
+    """Sends eventual reads to leaders too: another replica may be behind by any time."""
+
+    def __init__(self, calls: PartitionCalls) -> None:
+        super().__init__(calls.view, calls.clock, calls.chance, calls.look)
+        self.make = calls.make
+
+    def send(
+        self,
+        identifier: int,
+        places: Sequence[int],
+        operation: OperationCode,
+        body: bytes,
+        *,
+        eventual: bool = False,
+        is_write: bool = False,
+        seconds: float = TOTAL_SECONDS_MAX,
+    ) -> Pending[bytes]:
+        return super().send(identifier, places, operation, body, is_write=is_write, seconds=seconds)
