@@ -1,28 +1,36 @@
 """The attribute lists of DAX's protocol: the control role keeps them, and gateways remember some.
 
-    attribute-list/ID   a record of `records.py`, version 1: {"names": [NAME, ...]}
+    attribute-list/RANDOM   a record of `records.py`, version 1:
+                            {"id": ID, "names": [NAME, ...], "owner": OWNER}
 
-The id is in hexadecimal. Invariant: a list is durable before any gateway hears its id.
+An id follows from the names, and encryption leaves keys readable: so the id is not in the key.
+Invariant: a list is durable before a client is given its id to write with. An answer never fails
+for its lists: where they cannot be stored, the gateway alone keeps them for the client to ask.
 """
 
 from __future__ import annotations
 
+import asyncio
+import os
+from collections import defaultdict
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
-from stator_core.errors import InternalServerError, ServiceUnavailable
+from stator_core.errors import DynamoDBError, ServiceUnavailable, ValidationException
 from stator_core.features.cache.dax.attribute_lists import (
+    Amount,
     Lists,
     Lookup,
     Names,
     check_room,
     free_id,
-    size_of,
 )
 from stator_node.engine.operations.streams import StreamOperation
-from stator_node.engine.storage.records import Records
-from stator_node.interfaces import Caller, Clock
+from stator_node.engine.storage.records import Record, Records
+from stator_node.interfaces import Caller, Clock, StorageFailed
 from stator_node.pending import as_pending, wait
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 
@@ -31,8 +39,13 @@ if TYPE_CHECKING:
 
 DEFINE: Final = "DefineAttributeLists"  # from gateways to their supervisor; clients cannot send it
 KIND: Final = "attribute-list"
-REMEMBERED_LISTS_MAX: Final = 20_000
-REMEMBERED_BYTES_MAX: Final = 4 * 2**20
+# Owners beside users and roles. What is only read takes no room from any writer.
+ADMINISTRATORS, ANSWERS = "administrators", "answers"
+# A gateway's, of stored lists and of the others. An answer of 16 MB could have more of the latter.
+REMEMBERED_MAX: Final = Amount(20_000, 4 * 2**20)
+UNSTORED_MAX: Final = Amount(50_000, 8 * 2**20)
+ANSWER_SECONDS_MAX: Final = 0.5  # that an answer waits for the control role
+PAUSE_SECONDS: Final = 10.0  # until answers ask again, once it was away or had no room
 # The archive stores all lists anew whenever they have changed, and keeps each copy for weeks.
 ARCHIVED_BYTES_PER_SECOND: Final = 4_096
 AWAY: Final = "A new list of attribute names cannot be looked up while the supervisor is away."
@@ -48,11 +61,15 @@ def attach(role: ControlRole) -> None:
 
 
 class StoredLists:
-    def __init__(self, records: Records, clock: Clock) -> None:
+    def __init__(
+        self, records: Records, clock: Clock, random_bytes: Callable[[int], bytes] = os.urandom
+    ) -> None:
         self._records = records
         self._clock = clock
+        self._random_bytes = random_bytes
         self._lists = Lists()
-        self._lists.add(_lists_of(records))
+        self._owned: defaultdict[str, Amount] = defaultdict(Amount)
+        self._count(records.values())
         self._archived: ByName = {}
         self._archive_at = clock.monotonic()
 
@@ -61,13 +78,12 @@ class StoredLists:
 
         Raises ValidationException, StorageFailed.
         """
-        lists, asked = self._lists, dict.fromkeys(map(tuple, body["names"]))
+        lists, owner = self._lists, body["owner"]
+        asked = dict.fromkeys(map(tuple, body["names"]))
         if unknown := [names for names in asked if names not in lists.ids]:
-            check_room(len(lists.names) + len(unknown), lists.bytes + sum(map(size_of, unknown)))
-            new: dict[int, Names] = {}
-            for names in unknown:
-                new[free_id(names, lambda each: each in lists.names or each in new)] = names
-            self._save(new)
+            check_room(self._owned.get(owner, Amount()).plus(unknown), lists.amount.plus(unknown))
+            new = _with_ids(unknown, lists)
+            self._save({"id": each, "names": list(names), "owner": owner} for each, names in new)
         ids = [*body["ids"], *(lists.ids[names] for names in asked)]
         return orjson.dumps([(each, lists.names[each]) for each in ids if each in lists.names])
 
@@ -80,35 +96,70 @@ class StoredLists:
         return self._archived
 
     def restore(self, archived: ByName) -> None:
-        taken = self._lists.names
-        self._save({each: names for each, names in _lists_of(archived) if each not in taken})
+        self._save(each for each in archived.values() if each["id"] not in self._lists.names)
 
-    def _save(self, new: dict[int, Names]) -> None:
-        self._records.save({f"{each:x}": {"names": list(names)} for each, names in new.items()})
-        self._lists.add(new.items())
+    def _save(self, records: Iterable[Record]) -> None:
+        new = {self._random_bytes(12).hex(): each for each in records}
+        self._records.save(new)
+        self._count(new.values())
 
-
-def _lists_of(records: ByName) -> list[tuple[int, Names]]:
-    return [(int(name, 16), tuple(record["names"])) for name, record in records.items()]
+    def _count(self, records: Iterable[Record]) -> None:
+        for record in records:
+            names, owner = tuple(record["names"]), record["owner"]
+            self._lists.add([(record["id"], names)])
+            self._owned[owner] = self._owned[owner].plus([names])
 
 
 class RememberedLists:
     """A gateway's. `define` is the control role's operation."""
 
-    def __init__(self, define: StreamOperation) -> None:
+    def __init__(self, define: StreamOperation, monotonic: Callable[[], float]) -> None:
         self.known = Lists()
+        self.unstored = Lists()  # that answers have named
         self._define = define
+        self._monotonic = monotonic
+        self._ask_again_at = monotonic()
 
     async def complete(self, lookup: Lookup, caller: Caller) -> None:
-        """Ask for all that it misses, in one request. Raises DynamoDBError."""
+        """Ask for all that a request misses, at once. Raises DynamoDBError."""
+        who = caller.principal
+        await self._ask(lookup, caller, ADMINISTRATORS if who is None else who.role_arn or who.arn)
+
+    async def complete_answer(self, lookup: Lookup, caller: Caller) -> bool:
+        """Whether its lists are all stored. If not, the answer is good for the moment only."""
+        if self._monotonic() >= self._ask_again_at:
+            with suppress(DynamoDBError, TimeoutError):
+                async with asyncio.timeout(ANSWER_SECONDS_MAX):
+                    await self._ask(lookup, caller, ANSWERS)
+                return True
+            self._ask_again_at = self._monotonic() + PAUSE_SECONDS
+        # They get the ids that they would be stored under.
+        lists = _with_ids(lookup.missing_names, self.known, self.unstored)
+        self.unstored.add(lists)
+        self.unstored.trim(UNSTORED_MAX)
+        lookup.learn(lists)
+        return False
+
+    async def _ask(self, lookup: Lookup, caller: Caller, owner: str) -> None:
         names = list(lookup.missing_names)
-        check_room(len(names), sum(map(size_of, names)))
-        body = {"ids": list(lookup.missing_ids), "names": names}
+        check_room(Amount().plus(names), Amount())  # The request must fit into a frame.
+        body = {"ids": list(lookup.missing_ids), "names": names, "owner": owner}
         try:
             answer = await wait(as_pending(self._define(body, caller)))
-        except (InternalServerError, ServiceUnavailable):  # It is safe to ask again.
+        except ValidationException:
+            raise
+        except (DynamoDBError, StorageFailed):  # It is safe to ask again.
             raise ServiceUnavailable(AWAY) from None
         lists = [(list_id, tuple(each)) for list_id, each in orjson.loads(answer)]
         self.known.add(lists)
-        self.known.trim(REMEMBERED_LISTS_MAX, REMEMBERED_BYTES_MAX)
+        self.known.trim(REMEMBERED_MAX)
         lookup.learn(lists)
+
+
+def _with_ids(wanted: Iterable[Names], *others: Lists) -> list[tuple[int, Names]]:
+    """No id is given to two lists."""
+    given: dict[int, Names] = {}
+    taken = [given, *(each.names for each in others)]
+    for names in wanted:
+        given[free_id(names, taken)] = names
+    return list(given.items())

@@ -8,10 +8,10 @@ true in another pool too.
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Callable, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from hashlib import sha256
 from itertools import count
-from typing import Final
+from typing import Final, NamedTuple
 
 import orjson
 
@@ -21,32 +21,53 @@ Names = tuple[str, ...]
 
 EMPTY_ID: Final = 1  # Clients know it without asking.
 ID_BITS: Final = 52  # JavaScript's numbers hold them.
-LISTS_MAX: Final = 50_000  # of a pool
-BYTES_MAX: Final = 8 * 2**20
 NAME_BYTES: Final = 8  # what each name counts beside its text
-FULL: Final = (
-    f"DAX's protocol keeps every list of top-level attribute names that it meets, up to "
-    f"{LISTS_MAX} lists and {BYTES_MAX // 2**20} MB, and this request needs more. Keep names that "
-    "vary inside a map, or use DynamoDB's own API for these items."
-)
+
+
+class Amount(NamedTuple):
+    lists: int = 0
+    bytes: int = 0
+
+    def plus(self, more: Collection[Names]) -> Amount:
+        return Amount(self.lists + len(more), self.bytes + sum(map(size_of, more)))
+
+    def exceeds(self, limit: Amount) -> bool:
+        return self.lists > limit.lists or self.bytes > limit.bytes
+
+
+# An owner is a user, a role, or the administrators together. Inventing names stops that one alone.
+OWNER_MAX: Final = Amount(5_000, 2 * 2**20)
+POOL_MAX: Final = Amount(50_000, 8 * 2**20)
 
 
 def size_of(names: Names) -> int:
     return len(orjson.dumps(names)) + NAME_BYTES * len(names)
 
 
-def free_id(names: Names, is_taken: Callable[[int], bool]) -> int:
+def free_id(names: Names, taken: Collection[Mapping[int, Names]]) -> int:
     """The first of this list's ids that no other list has. DO NOT CHANGE: clients keep them."""
     text = orjson.dumps(names)
     digests = (sha256(b"%d%b" % (attempt, text)).digest() for attempt in count())
     ids = (int.from_bytes(digest[:8]) >> 64 - ID_BITS for digest in digests)
-    return next(each for each in ids if each > EMPTY_ID and not is_taken(each))
+    return next(
+        each
+        for each in ids
+        if each > EMPTY_ID and all(lists.get(each, names) == names for lists in taken)
+    )
 
 
-def check_room(lists: int, size: int) -> None:
-    """Raises ValidationException."""
-    if lists > LISTS_MAX or size > BYTES_MAX:
-        raise ValidationException(FULL)
+def check_room(of_owner: Amount, of_pool: Amount) -> None:
+    """Both are with the new lists. Raises ValidationException."""
+    for amount, limit, whose in (
+        (of_owner, OWNER_MAX, "one user or role"),
+        (of_pool, POOL_MAX, "all clients together"),
+    ):
+        if amount.exceeds(limit):
+            raise ValidationException(
+                "DAX's protocol keeps every list of top-level attribute names for good: up to "
+                f"{limit.lists} lists and {limit.bytes >> 20} MB for {whose}. This request needs "
+                "more. Keep names that vary inside a map, or write these items by the HTTP API."
+            )
 
 
 class Lists:
@@ -59,14 +80,20 @@ class Lists:
 
     def add(self, lists: Iterable[tuple[int, Names]]) -> None:
         for list_id, names in lists:
-            if list_id not in self.names:
+            if list_id in self.names:
+                self.names.move_to_end(list_id)
+            else:
                 self.names[list_id] = names
                 self.ids.setdefault(names, list_id)
                 self.bytes += size_of(names)
 
-    def trim(self, lists_max: int, bytes_max: int) -> None:
+    @property
+    def amount(self) -> Amount:
+        return Amount(len(self.names), self.bytes)
+
+    def trim(self, limit: Amount) -> None:
         """Forget those unused longest."""
-        while len(self.names) > lists_max or self.bytes > bytes_max:
+        while self.amount.exceeds(limit):
             _, names = self.names.popitem(last=False)
             self.ids.pop(names, None)
             self.bytes -= size_of(names)

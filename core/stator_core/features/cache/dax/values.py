@@ -75,11 +75,8 @@ def write_number(text: str) -> bytes:
         return cbor.integer(int(text))
     digits, exponent = digits_of(text)
     mantissa = -int(digits) if text[0] == "-" else int(digits)
-    return (
-        _DECIMAL + cbor.integer(exponent) + cbor.integer(mantissa)
-        if exponent
-        else (cbor.integer(mantissa))
-    )
+    before = _DECIMAL + cbor.integer(exponent) if exponent else b""
+    return before + cbor.integer(mantissa)
 
 
 def digits_of(text: str) -> tuple[str, int]:

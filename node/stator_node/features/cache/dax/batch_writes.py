@@ -1,0 +1,68 @@
+"""Finishes a BatchWriteItem in the server: of AWS's clients only Go's reads unprocessed items."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Any, Final
+
+import orjson
+
+from stator_core.errors import (
+    DynamoDBError,
+    ProvisionedThroughputExceededException,
+    ServiceUnavailable,
+    ThrottlingException,
+)
+from stator_core.features.cache.dax.errors import MayBeWritten
+from stator_core.features.cache.dax.requests import Body
+from stator_node.pending import Pending, as_pending, wait
+
+FIRST_PAUSE_SECONDS: Final = 0.025
+PAUSE_SECONDS_MAX: Final = 0.4
+IN_PART: Final = "Some items of the batch were written, and others were not."
+_PASSING: Final = (ProvisionedThroughputExceededException, ThrottlingException, ServiceUnavailable)
+
+
+async def finished(
+    body: Body, answer: Body, execute: Callable[[Body], bytes | Pending[bytes]], seconds: float
+) -> Body:
+    """The first answer with the later ones added. Raises MayBeWritten."""
+    pause = FIRST_PAUSE_SECONDS
+    deadline = (loop := asyncio.get_running_loop()).time() + seconds
+    cause: DynamoDBError = ProvisionedThroughputExceededException()
+    while left := answer.get("UnprocessedItems"):
+        if loop.time() + pause > deadline:
+            raise MayBeWritten(cause, IN_PART)
+        await asyncio.sleep(pause)
+        pause = min(2 * pause, PAUSE_SECONDS_MAX)
+        try:
+            later = orjson.loads(await wait(as_pending(execute(body | {"RequestItems": left}))))
+        except _PASSING as error:
+            cause = error
+        except DynamoDBError as error:
+            raise MayBeWritten(error, IN_PART) from None
+        else:
+            _add(answer, later)
+    return answer
+
+
+def _add(answer: Body, later: Body) -> None:
+    answer["UnprocessedItems"] = later.get("UnprocessedItems")
+    if "ConsumedCapacity" in later:
+        tables: dict[str, Body] = {}
+        for each in (*answer.get("ConsumedCapacity", ()), *later["ConsumedCapacity"]):
+            tables[each["TableName"]] = _sum(tables.get(each["TableName"]), each)
+        answer["ConsumedCapacity"] = list(tables.values())
+    for name, metrics in later.get("ItemCollectionMetrics", {}).items():
+        by_table = answer.setdefault("ItemCollectionMetrics", {})
+        both = (*by_table.get(name, ()), *metrics)
+        by_table[name] = list({repr(each["ItemCollectionKey"]): each for each in both}.values())
+
+
+def _sum(one: Any, other: Any) -> Any:
+    if one is None or isinstance(other, str):
+        return other
+    if isinstance(other, dict):
+        return one | {name: _sum(one.get(name), each) for name, each in other.items()}
+    return one + other

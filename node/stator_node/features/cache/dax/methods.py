@@ -1,0 +1,295 @@
+"""Answers the requests of all connections: DAX's own methods here, DynamoDB's through the gateway.
+
+An answer that needs no waiting is made without a task. One is started only to ask for attribute
+lists, to resolve names, or to finish a batch.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+import orjson
+
+from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.features.cache.dax import cbor, keys, requests, results
+from stator_core.features.cache.dax.attribute_lists import Lookup
+from stator_core.features.cache.dax.cbor import Malformed
+from stator_core.features.cache.dax.errors import MayBeWritten, write_error, write_reasons
+from stator_core.features.cache.dax.expressions import reach_into_lists
+from stator_core.features.cache.dax.requests import Call, Shape
+from stator_core.features.cache.dax.results import SUCCESS
+from stator_core.features.cache.dax.stream import Method, Request
+from stator_core.features.cache.entries import Entry
+from stator_node.api.request_ids import RequestIds
+from stator_node.features.cache.attribute_lists import DEFINE, RememberedLists
+from stator_node.features.cache.dax import batch_writes
+from stator_node.features.cache.dax.addresses import Addresses
+from stator_node.features.cache.dax.context import DaxContext
+from stator_node.features.cache.dax.limits import DaxLimits
+from stator_node.features.cache.dax.schemas import Schemas
+from stator_node.interfaces import Caller
+from stator_node.pending import Pending, Tasks, as_pending, pass_on, wait
+
+logger = logging.getLogger(__name__)
+
+Answer = bytes | Pending[bytes]
+_Complete = Callable[[Lookup, Caller], Awaitable[object]]
+
+MEMO_MAX: Final = 4_096  # reads whose translation is kept
+MEMO_REQUEST_BYTES_MAX: Final = 512
+WRITTEN: Final = "The write has happened, but its answer cannot be given."
+_MEMOIZED: Final = frozenset((Method.GetItem, Method.Query, Method.Scan))
+_WRITES: Final = frozenset(
+    ("PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems")
+)
+
+
+@dataclass(slots=True)
+class Client:
+    """The other end of a connection. `own_address` is the one that it has connected to."""
+
+    caller: Caller
+    own_address: str = ""
+    agent: str = ""
+    identity: int = 0  # the same for all connections of one address and agent
+    memo: dict[bytes, _Memo] = field(default_factory=dict)  # shared by all of its dialect
+
+
+class _Memo(NamedTuple):
+    call: Call
+    body: bytes  # Stages may change the body that they are given.
+    keeps: bool  # whether the body says all that the encoding of its answer depends on
+
+
+class Methods:
+    """Every public method but `error` raises DynamoDBError, or fails with it."""
+
+    def __init__(self, context: DaxContext, limits: DaxLimits) -> None:
+        self._context = context
+        self._role = role = context.role
+        self._limits = limits
+        self._schemas = Schemas(role.known)
+        self._lists = RememberedLists(role.control.operation(DEFINE), role.clock.monotonic)
+        self._addresses = Addresses(role.clock.monotonic)
+        self._memos: dict[bool, dict[bytes, _Memo]] = {False: {}, True: {}}
+        self._request_id = RequestIds(os.urandom).next
+        self._tasks = Tasks()
+
+    def greet(self, client: Client, address: str, agent: str) -> None:
+        client.agent, client.identity = agent, hash((address, agent))
+        client.memo = self._memos[agent.startswith(requests.GO_AGENT)]
+
+    def close(self) -> None:
+        self._tasks.cancel()
+        self._addresses.close()
+
+    def usual(self, data: bytes, client: Client) -> Answer | None:
+        """The answer, if these bytes are one plain GetItem, or a read that was seen before."""
+        try:
+            if (plain := requests.plain_get(data)) is not None:
+                table, key = plain
+                schema = self._schemas.of(client.identity, table)
+                body, memo = {"TableName": table, "Key": keys.read_key(schema, key)}, None
+                operation = "GetItem"
+            elif (memo := client.memo.get(data)) is not None:
+                (shape,) = memo.call.shapes
+                if self._schemas.of(client.identity, shape.table) is not shape.schema:
+                    return None
+                operation, body = memo.call.operation, orjson.loads(memo.body)
+            else:
+                return None
+        except DynamoDBError:
+            return None  # `answer` meets it too, and reports it.
+        answer = self._role.front.execute(operation, body, client.caller)
+        keeps = memo is None or memo.keeps
+        if type(answer) is Entry and keeps and answer.encoded is not None:
+            return answer.encoded
+        call = Call(operation, body, (Shape(table, schema),)) if memo is None else memo.call
+        return self._answered(call, client, answer, keeps)
+
+    def answer(self, request: Request, data: bytes, client: Client) -> Answer:
+        """`data` are the request's bytes."""
+        if (own := _OWN.get(request.method)) is not None:
+            self._context.admit(client.caller)
+            return own(self, client, *request.arguments)
+        lookup = Lookup(self._lists.known)
+        call = self._translated(request, client, lookup)
+        if lookup.is_missing:
+            return self._tasks.start(self._after_lists(request, client, lookup))
+        keeps = not any(each.paths and reach_into_lists(each.paths) for each in call.shapes)
+        if request.method in _MEMOIZED and len(data) <= MEMO_REQUEST_BYTES_MAX:
+            if len(client.memo) >= MEMO_MAX:
+                client.memo.clear()
+            client.memo[data] = _Memo(call, bytes(memoryview(orjson.dumps(call.body))), keeps)
+        return self._execute(call, client, keeps)
+
+    def error(self, error: BaseException, client: Client, reasons: bytes = b"") -> bytes:
+        receipt = client.caller.receipt
+        request_id = ((receipt and receipt.request_id) or self._request_id()).decode()
+        return write_error(_for_clients(error), request_id, client.agent, reasons)
+
+    # ------------------------------------------------------------------ DynamoDB's operations
+
+    def _translated(self, request: Request, client: Client, lookup: Lookup) -> Call:
+        schema_of = partial(self._schemas.of, client.identity)
+        try:
+            try:
+                call = requests.translate(request, client.agent, schema_of, lookup)
+            except DynamoDBError as error:
+                if not isinstance(error, Malformed):
+                    self._context.admit(client.caller)  # Others learn nothing of tables.
+                raise
+            if lookup.is_missing:
+                self._context.admit(client.caller)
+        except DynamoDBError as error:
+            self._role.turned_away(request.method.name, {}, error)
+            raise
+        return call
+
+    async def _after_lists(self, request: Request, client: Client, lookup: Lookup) -> bytes:
+        try:
+            await self._lists.complete(lookup, client.caller)
+        except DynamoDBError as error:
+            self._role.turned_away(request.method.name, {}, error)
+            raise
+        call = self._translated(request, client, lookup)
+        return await wait(as_pending(self._execute(call, client, keeps=False)))
+
+    def _execute(self, call: Call, client: Client, keeps: bool) -> Answer:
+        try:
+            answer = self._role.front.execute(call.operation, call.body, client.caller)
+        except Exception as error:  # noqa: BLE001  # `_for_clients` logs it.
+            return self._failed(call, client, error)
+        return self._answered(call, client, answer, keeps)
+
+    def _answered(self, call: Call, client: Client, answer: Answer, keeps: bool) -> Answer:
+        if not isinstance(answer, Pending):
+            return self._encoded(call, client, answer, keeps)
+        encoded: Pending[bytes] = Pending()
+
+        def settle(done: Pending[bytes]) -> None:
+            try:
+                if done.error is not None:
+                    made = self._failed(call, client, done.error)
+                else:
+                    made = self._encoded(call, client, done.result(), keeps)
+            except Exception as error:  # noqa: BLE001  # Who listens answers it.
+                encoded.fail(error)
+                return
+            if isinstance(made, Pending):
+                made.listen(partial(pass_on, encoded))
+            else:
+                encoded.resolve(made)
+
+        answer.listen(settle)
+        return encoded
+
+    def _encoded(self, call: Call, client: Client, answer: bytes, keeps: bool) -> Answer:
+        entry = answer if keeps and type(answer) is Entry else None
+        if entry is not None and entry.encoded is not None:
+            return entry.encoded
+        lookup = Lookup(self._lists.known)
+        try:
+            members = orjson.loads(memoryview(answer))
+            if not members.get("UnprocessedItems"):
+                encoded = results.write_result(call, members, lookup)
+                if not lookup.is_missing:
+                    return self._kept(entry, encoded)
+        except Exception as error:  # noqa: BLE001  # `_for_clients` logs it.
+            raise _unanswered(call, error) from None
+        return self._tasks.start(self._encoded_later(call, client, members, lookup, entry))
+
+    async def _encoded_later(
+        self, call: Call, client: Client, members: Any, lookup: Lookup, entry: Entry | None
+    ) -> bytes:
+        execute = partial(self._role.front.execute, call.operation, caller=client.caller)
+        try:
+            seconds = self._limits.batch_seconds_max
+            members = await batch_writes.finished(call.body, members, execute, seconds)
+            if lookup.is_missing and not await self._lists.complete_answer(lookup, client.caller):
+                entry = None
+            return self._kept(entry, results.write_result(call, members, lookup))
+        except Exception as error:  # noqa: BLE001  # `_for_clients` logs it.
+            raise _unanswered(call, error) from None
+
+    def _kept(self, entry: Entry | None, encoded: bytes) -> bytes:
+        if entry is not None:
+            self._context.keep_encoded(entry, encoded)
+        return encoded
+
+    def _failed(self, call: Call, client: Client, cause: BaseException) -> Answer:
+        """A 503 says that nothing was begun. Any other fault leaves a write's outcome unknown."""
+        error = _for_clients(cause)
+        is_unknown = error.http_status >= 500 and not isinstance(error, ServiceUnavailable)
+        if is_unknown and call.operation in _WRITES:
+            raise MayBeWritten(error)
+
+        def write(lookup: Lookup) -> bytes:
+            reasons = write_reasons(call, error, lookup)
+            return self.error(error, client, reasons)
+
+        return self._with_lists(write, client, self._lists.complete_answer)
+
+    def _with_lists(
+        self, write: Callable[[Lookup], bytes], client: Client, complete: _Complete
+    ) -> Answer:
+        async def later() -> bytes:
+            await complete(lookup, client.caller)
+            return write(lookup)
+
+        written = write(lookup := Lookup(self._lists.known))
+        return self._tasks.start(later()) if lookup.is_missing else written
+
+    # ------------------------------------------------------------------------ DAX's own methods
+
+    def _endpoints(self, client: Client) -> Answer:
+        async def located() -> bytes:
+            nodes = await self._addresses.of(self._context.roster(), client.own_address)
+            return SUCCESS + results.write_endpoints(nodes)
+
+        return self._tasks.start(located())
+
+    def _key_schema(self, client: Client, table: Any) -> Answer:
+        return SUCCESS + keys.write_schema(self._schemas.tell(client.identity, cbor.utf8(table)))
+
+    def _list_id(self, client: Client, sent: Any) -> Answer:
+        def write(lookup: Lookup) -> bytes:
+            return SUCCESS + cbor.integer(lookup.id_of(names))
+
+        names = requests.read_names(sent)
+        return self._with_lists(write, client, self._lists.complete)
+
+    def _list(self, client: Client, sent: Any) -> Answer:
+        def write(lookup: Lookup) -> bytes:
+            names = self._lists.unstored.names.get(list_id) or lookup.names_of(list_id) or ()
+            return SUCCESS + cbor.array([cbor.text(name) for name in names])
+
+        list_id = requests.read_list_id(sent)
+        return self._with_lists(write, client, self._lists.complete)
+
+
+_OWN: Final[dict[Method, Callable[..., Answer]]] = {
+    Method.ENDPOINTS: Methods._endpoints,
+    Method.DEFINE_KEY_SCHEMA: Methods._key_schema,
+    Method.DEFINE_ATTRIBUTE_LIST_ID: Methods._list_id,
+    Method.DEFINE_ATTRIBUTE_LIST: Methods._list,
+}
+
+
+def _for_clients(error: BaseException) -> DynamoDBError:
+    if isinstance(error, DynamoDBError):
+        return error
+    logger.error("a request of DAX's protocol failed", exc_info=error)
+    return InternalServerError("Internal server error")
+
+
+def _unanswered(call: Call, cause: Exception) -> DynamoDBError:
+    """The error of a request that has been carried out."""
+    error = _for_clients(cause)
+    is_said = isinstance(error, MayBeWritten) or call.operation not in _WRITES
+    return error if is_said else MayBeWritten(error, WRITTEN)

@@ -1,0 +1,48 @@
+"""The key schemas by which keys are read, and which of them each client has been told.
+
+Clients keep a schema for a minute, and Go's for good. If a table is made anew with other keys, they
+go on sending the old encodings, and many of those can be read as keys of the new table. A client is
+known by its address and its user agent: nothing else outlives its connections.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from typing import Final
+
+from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.model.tables.table import KeySchema
+from stator_node.roles.gateway import KnownTables
+
+TOLD_MAX: Final = 65_536  # pairs of a client and a table
+
+
+class Schemas:
+    def __init__(self, known: KnownTables) -> None:
+        self._known = known
+        self._told: OrderedDict[tuple[int, str], KeySchema] = OrderedDict()
+
+    def tell(self, client: int, name: str) -> KeySchema:
+        """Raises DynamoDBError."""
+        self._told.pop((client, name), None)
+        schema = self._told[client, name] = self.of(client, name)
+        if len(self._told) > TOLD_MAX:
+            self._told.popitem(last=False)
+        return schema
+
+    def of(self, client: int, name: str) -> KeySchema:
+        """`name` may be an ARN, which the request's own checks judge. Raises DynamoDBError."""
+        tables = self._known.tables
+        if (table := tables.get(name) or tables.get(name.partition(":table/")[2])) is None:
+            self._known.check_informed()
+            raise ResourceNotFoundException("Requested resource not found")
+        schema = table.key_schema
+        told = self._told.get((client, name), schema)
+        if told is not schema:
+            if told != schema:
+                raise ValidationException(
+                    f"The table {table.name} was made anew with other keys, and this client knows "
+                    "the old ones: make a new client."
+                )
+            self._told[client, name] = schema
+        return schema
