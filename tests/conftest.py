@@ -48,6 +48,7 @@ CreateTable = Callable[..., str]
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--url", help="test the server at this address instead of one of our own")
     parser.addoption("--zones", choices=("1", "3"), default="1", help="of the server of our own")
+    parser.addoption("--cached", action="store_true", help="ask it at its cache's HTTP port")
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -74,8 +75,9 @@ def url(request: pytest.FixtureRequest, server_folder: Path) -> Iterator[str]:
         return
     # With a delay, so that tests can meet a table that is CREATING or DELETING.
     options = "--zones", request.config.getoption("--zones"), "--table-delay-seconds", "0.02"
-    server = blackbox.Stator(server_folder, *options).start()
-    yield server.url
+    cache = ["--cache-port=0"] * request.config.getoption("--cached")
+    server = blackbox.Stator(server_folder, *options, *cache).start()
+    yield server.cache_url if cache else server.url
     server.stop()
 
 

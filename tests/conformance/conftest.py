@@ -29,15 +29,28 @@ MakeTable = Callable[..., ItemTable]
 InStep = Callable[[Any], None]
 Clock = Callable[[float], float]
 
+# Tests of what an eventual read costs. Through a cache it costs nothing.
+PRICES_OF_READS = (
+    "test_consumed_capacity_of_reads.py",
+    "test_a_read_costs_half_a_unit",
+    "test_the_shapes_of_the_answer[GetItem]",
+    "test_each_table_has_its_own_consistency",
+)
+
 numbers = itertools.count()
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """`--zones 3` leaves out the tests that start servers of their own, whatever it says."""
-    if config.getoption("--zones") == "3":
-        own = [item for item in items if "url" not in getattr(item, "fixturenames", ())]
-        config.hook.pytest_deselected(items=own)
-        items[:] = [item for item in items if "url" in getattr(item, "fixturenames", ())]
+    """`--zones 3` and `--cached` leave out the tests that start servers of their own."""
+    is_cached = config.getoption("--cached")
+
+    def is_left_out(item: pytest.Item) -> bool:
+        prices_a_hit = is_cached and any(each in item.nodeid for each in PRICES_OF_READS)
+        return prices_a_hit or "url" not in getattr(item, "fixturenames", ())
+
+    if config.getoption("--zones") == "3" or is_cached:
+        config.hook.pytest_deselected(items=[item for item in items if is_left_out(item)])
+        items[:] = [item for item in items if not is_left_out(item)]
 
 
 @pytest.fixture(scope="session")

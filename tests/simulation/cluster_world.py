@@ -193,10 +193,10 @@ class ClusterWorld:
             ttl_round_seconds=TTL_ROUND_SECONDS,
             thread=ExecutorSyncs,
         )
+        product.host.on_changed = self.observer.changed
         features = Features()
         features.triggers.call = self.call
         storage_role(features, product, self.archive and MemoryStore(archive=self.archive))
-        product.host.on_changed = self.observer.changed
         self.on_storage(node, product)
         node.loop.create_task(self._serve(node, product))
         return product

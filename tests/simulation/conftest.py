@@ -45,6 +45,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize("archive_seed", range(count // 8) if only is None else [only])
     if "trigger_seed" in metafunc.fixturenames:
         _give(metafunc, "trigger_seed", range(count // 8) if only is None else [only], quick=0)
+    if "cache_seed" in metafunc.fixturenames:
+        _give(metafunc, "cache_seed", range(count // 8) if only is None else [only], quick=0)
     if "region_seed" in metafunc.fixturenames:
         _give(metafunc, "region_seed", range(count // 4) if only is None else [only], quick=1)
     if "control_seed" in metafunc.fixturenames:

@@ -22,6 +22,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from simulation import (
     archive_run,
+    cache_run,
     cluster_run,
     control_run,
     region_run,
@@ -38,6 +39,7 @@ RUNS = {
     "regions": region_run.run,
     "strong": strong_run.run,
     "triggers": trigger_run.run,
+    "cache": cache_run.run,
 }
 SAY_SECONDS = 10.0
 REASON_CHARACTERS = 400

@@ -141,6 +141,11 @@ class Stator(Server):
             self.port, self.grpc_port = int(ready.group(1)), int(ready.group(2))
         return ready is not None
 
+    @property
+    def cache_url(self) -> str:
+        """Of `--cache-port`."""
+        return re.search(r"The cache is at .*?(https?://\S+)", self.written).group(1)
+
 
 # What the fixture `start_stator` is: options to a running server.
 Start = Callable[..., Stator]

@@ -125,13 +125,10 @@ class Subscription:
         return sorted({node for each in heard for node in each.nodes} - {self.member.node})
 
     async def run(self) -> None:
-        try:
-            while True:
-                self._watch_all()
-                self._renew()
-                await asyncio.sleep(ROUND_SECONDS)
-        finally:
-            self.leave()
+        while True:
+            self._watch_all()
+            self._renew()
+            await asyncio.sleep(ROUND_SECONDS)
 
     def leave(self) -> None:
         """Have the other nodes name this one no more, and wait for it no more."""

@@ -130,7 +130,7 @@ class Writes:
         self._contents.begin(fill)
         return fill
 
-    # What each operation writes. Parsers make values canonical in place, so lists get a copy.
+    # What each operation writes.
 
     def _of_put(self, body: Body) -> list[Written]:
         return [self._of_one(put_item.parse(body))]
@@ -151,29 +151,27 @@ class Writes:
         return table, keys.item_key(table, request.key_item()), item
 
     def _of_batch(self, body: Body) -> list[Written]:
-        request = batch_write_item.parse(_copied(body))
+        request = batch_write_item.parse(body)
         return [self._of_one(write) for wanted in request.tables for write in wanted.writes]
 
     def _of_transaction(self, body: Body) -> list[Written]:
-        request = transact_write_items.parse(_copied(body), lambda _: False)
+        request = transact_write_items.parse(body, lambda _: False)
         return [(each.table, each.key, None) for each in request.actions(self._serving)]
 
     def _of_statements(self, body: Body) -> list[Written]:
-        actions = Transaction(_copied(body), self._plans).actions
+        actions = Transaction(body, self._plans).actions
         return [(each.table, each.key, None) for each in actions]
 
 
 def _or_none(read: Callable[[Body], list[Written]], body: Body) -> list[Written]:
-    """Nothing for a bad request: the router refuses it, with DynamoDB's first error."""
+    """Nothing for a bad request: the router refuses it, with DynamoDB's first error.
+
+    Parsers make values canonical in place, so `read` gets a copy.
+    """
     try:
-        return read(body)
+        return read(type(body)(orjson.loads(orjson.dumps(body))))
     except (DynamoDBError, orjson.JSONEncodeError):
         return []
-
-
-def _copied(body: Body) -> Body:
-    copy: Body = orjson.loads(orjson.dumps(body))
-    return copy
 
 
 def _may_have_happened(error: BaseException | None) -> bool:

@@ -1,0 +1,201 @@
+"""Reads through a cache of a small cluster: what is a hit, and what a change outdates."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.features.cache import leases
+from stator_node.interfaces import Origin
+from support.caching import CALLER, MUSIC, CachedCluster, in_virtual_time, song
+
+OF_A = {"KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": {"S": "a"}}}
+OF_JAZZ = {
+    "KeyConditionExpression": "genre = :g",
+    "ExpressionAttributeValues": {":g": {"S": "jazz"}},
+}
+PAGES = {
+    "table": ("Query", OF_A),
+    "local index": ("Query", OF_A | {"IndexName": "by-title"}),
+    "global index": ("Query", OF_JAZZ | {"IndexName": "by-genre"}),
+    "scan": ("Scan", {}),
+    "scan of an index": ("Scan", {"IndexName": "by-genre"}),
+}
+
+
+async def page(cache, name, **more):
+    """Its count, and whether it was a hit."""
+    operation, asked = PAGES[name]
+    answer = await cache(
+        operation, TableName="Music", ReturnConsumedCapacity="TOTAL", **asked, **more
+    )
+    return answer["Count"], answer["ConsumedCapacity"]["CapacityUnits"] == 0
+
+
+@in_virtual_time
+async def test_items_and_their_absence_are_kept_until_they_change(monkeypatch):
+    monkeypatch.setattr(leases, "USED_SECONDS", 0.2)
+    async with CachedCluster(item_ttl_seconds=3) as cluster:
+        (cache,) = cluster.caches
+        assert [await cache.get() for _ in range(2)] == [(None, False), (None, True)]
+
+        await cluster.put(title="So What")
+        item = song(title="So What")
+        assert [await cache.get() for _ in range(2)] == [(item, False), (item, True)]
+
+        await cluster.put(sk="2")
+        await asyncio.sleep(2.5)
+        assert await cache.get() == (item, True), "a lapsed lease is renewed, and nothing is read"
+        await asyncio.sleep(0.5)
+        assert await cache.get() == (item, False), "its time to live is over"
+
+
+@in_virtual_time
+async def test_pages_are_kept_until_a_change_concerns_them():
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        pages = lambda: asyncio.gather(*(page(cache, name) for name in PAGES))
+        assert await pages() == [(0, False)] * 5
+        assert await pages() == [(0, True)] * 5
+
+        await cluster.put(title="So What", genre="jazz")
+        assert await pages() == [(1, False)] * 5
+        await cluster.put("b", title="Help", genre="pop")
+        assert await pages() == [(1, True)] * 3 + [(2, False)] * 2
+
+
+@in_virtual_time
+async def test_strong_reads_transactions_and_other_ports_pass_the_cache():
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        asked = {"TableName": "Music", "Key": song()}
+
+        await cache("GetItem", **asked, ConsistentRead=True)
+        await cache("TransactGetItems", TransactItems=[{"Get": asked}])
+        await cache(
+            "BatchGetItem", RequestItems={"Music": {"Keys": [song()], "ConsistentRead": True}}
+        )
+        await page(cache, "table", ConsistentRead=True)
+        await cache("GetItem", replace(CALLER, origin=Origin()), **asked)
+
+        assert len(cache.entries) == 0
+
+
+@in_virtual_time
+async def test_a_batch_and_statements_share_the_items_of_get_item():
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        await cluster.put()
+        await cache.get()
+
+        wanted = {"Music": {"Keys": [song(), song("b")], "ProjectionExpression": "sk"}}
+        batch = await cache("BatchGetItem", RequestItems=wanted, ReturnConsumedCapacity="TOTAL")
+        select = "SELECT * FROM Music WHERE pk = 'a'"
+        selected = [await cache("ExecuteStatement", Statement=select) for _ in range(2)]
+        one = {"Statement": f"{select} AND sk = '1'"}
+        batched = await cache("BatchExecuteStatement", Statements=[one])
+
+        assert batch["Responses"] == {"Music": [{"sk": {"S": "1"}}]}
+        assert batch["ConsumedCapacity"] == [{"TableName": "Music", "CapacityUnits": 0.5}]
+        assert selected == [{"Items": [song()]}] * 2 and batched["Responses"][0]["Item"] == song()
+        assert (cache.counters.items.hits, cache.counters.queries.hits) == (2, 1)
+
+
+@pytest.mark.parametrize("name", ["item", "table"])
+@in_virtual_time
+async def test_a_thousand_misses_of_one_key_cause_one_read(name):
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        await cluster.put()
+
+        read = cache.get if name == "item" else lambda: page(cache, name)
+        answers = await asyncio.gather(*(read() for _ in range(1_000)))
+
+        assert {str(found) for found, _ in answers} == {str(song() if name == "item" else 1)}
+        assert [is_free for _, is_free in answers].count(False) == 1
+
+
+@in_virtual_time
+async def test_a_scan_of_a_table_that_is_larger_than_the_cache_stays_within_its_bound():
+    async with CachedCluster(bytes_max=100_000) as cluster:
+        (cache,) = cluster.caches
+        for number in range(50):
+            item = song(str(number), text="x" * 10_000)
+            await cluster.execute("PutItem", TableName="Music", Item=item)
+
+        found, start = 0, {}
+        while start is not None:
+            answer = await cache("Scan", TableName="Music", Limit=2, **start)
+            found, last = found + answer["Count"], answer.get("LastEvaluatedKey")
+            start = last and {"ExclusiveStartKey": last}
+            assert 0 < cache.entries.bytes <= 100_000
+
+        assert found == 50 and cache.entries.evicted_bytes > 400_000
+
+
+@in_virtual_time
+async def test_a_table_that_is_made_again_has_nothing_of_the_one_before():
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        await cluster.put()
+        await cache.get(), await page(cache, "scan")
+
+        await cluster.execute("DeleteTable", TableName="Music")
+        await asyncio.sleep(2)
+        for read in (cache.get(), page(cache, "scan")):
+            with pytest.raises(ResourceNotFoundException):
+                await read
+        await cluster.create_table(**MUSIC)
+        await asyncio.sleep(1)
+
+        assert (await cache.get(), await page(cache, "scan")) == ((None, False), (0, False))
+
+
+@in_virtual_time
+async def test_an_expired_item_leaves_the_cache_when_it_leaves_the_table():
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        setting = {"Enabled": True, "AttributeName": "ends"}
+        await cluster.execute(
+            "UpdateTimeToLive", TableName="Music", TimeToLiveSpecification=setting
+        )
+        await asyncio.sleep(2)
+        item = song() | {"ends": {"N": str(int(cluster.clock.now()) + 3)}}
+        await cluster.execute("PutItem", TableName="Music", Item=item)
+        assert [await cache.get() for _ in range(2)] == [(item, False), (item, True)]
+
+        asked = {"TableName": "Music", "Key": song(), "ConsistentRead": True}
+        while await cluster.execute("GetItem", **asked):
+            await cache.get()
+            await asyncio.sleep(0.02)
+        await asyncio.sleep(0.05)
+
+        assert await cache.get() == (None, False)
+
+
+@in_virtual_time
+async def test_with_daxs_staleness_only_writes_through_the_cache_change_its_items():
+    async with CachedCluster(is_fresh=False, query_ttl_seconds=3) as cluster:
+        (cache,) = cluster.caches
+        await cache.get(), await page(cache, "table")
+
+        await cluster.put()
+        await cache("PutItem", TableName="Music", Item=song(sk="2"))
+        await asyncio.sleep(2.5)
+        assert await cache.get() == (None, True)
+        assert await cache.get(sk="2") == (song(sk="2"), True)
+        assert await page(cache, "table") == (0, True)
+        await asyncio.sleep(0.5)
+        assert await page(cache, "table") == (2, False)
+
+
+@in_virtual_time
+async def test_no_page_is_kept_without_a_time_to_live_and_no_error_ever():
+    async with CachedCluster(query_ttl_seconds=0) as cluster:
+        (cache,) = cluster.caches
+
+        assert [await page(cache, "scan") for _ in range(2)] == [(0, False)] * 2
+        with pytest.raises(ValidationException, match="does not match the schema"):
+            await cache("GetItem", TableName="Music", Key={"pk": {"S": "a"}})
+        assert (len(cache.entries), cache.counters.errors) == (0, 1)

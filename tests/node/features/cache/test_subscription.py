@@ -1,0 +1,101 @@
+"""A cache node and the storage nodes, when one of them is slow, away or new."""
+
+import asyncio
+
+import pytest
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.cache.leases import BEHIND_SECONDS_MAX
+from stator_node.features.cache import subscribers
+from stator_node.features.cache.subscribers import LISTED_SECONDS, TELL_SECONDS
+from support.caching import CachedCluster, in_virtual_time, song
+
+
+def deafen(cache, monkeypatch):
+    """What it asks arrives, and no answer does, until `monkeypatch.undo()`."""
+    links, ask = cache.view.links, cache.view.links.ask
+    monkeypatch.setattr(links, "ask", lambda *given: ask(*given[:-1], lambda *_: None))
+
+
+async def seconds_of(cluster, work):
+    began = cluster.clock.monotonic()
+    await work
+    return cluster.clock.monotonic() - began
+
+
+@in_virtual_time
+async def test_a_cache_that_is_cut_off_stops_answering_within_two_seconds():
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        await cache.get()
+
+        for pod in cluster.pods:
+            await pod.kill()
+        assert await cache.get() == (None, True)
+        await asyncio.sleep(BEHIND_SECONDS_MAX)
+
+        with pytest.raises(DynamoDBError) as refused:
+            await cache.get()
+        assert refused.value.http_status >= 500 and cache.counters.faults == 1
+
+
+@in_virtual_time
+async def test_a_new_leader_ends_what_was_kept_and_it_is_kept_again():
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        await cache.get()
+
+        await cluster.leader().kill()
+        await cluster.until(cluster.has_leader)
+        await cluster.put()
+        await asyncio.sleep(BEHIND_SECONDS_MAX)
+
+        assert [await cache.get() for _ in range(2)] == [(song(), False), (song(), True)]
+
+
+@in_virtual_time
+async def test_a_node_that_does_not_hear_slows_no_write_past_the_cache_and_one_through_it_once(
+    monkeypatch,
+):
+    async with CachedCluster(2) as cluster:
+        own, deaf = cluster.caches
+        await own.get(), await deaf.get()
+        put = {"TableName": "Music", "Item": song()}
+        usual = await seconds_of(cluster, cluster.execute("PutItem", **put))
+
+        deafen(deaf, monkeypatch)
+        await cluster.put(title="Its last answer")
+        past = await seconds_of(cluster, cluster.execute("PutItem", **put))
+        through = [await seconds_of(cluster, own("PutItem", **put)) for _ in range(2)]
+
+        assert past == pytest.approx(usual, abs=0.002)
+        assert through == pytest.approx([usual + TELL_SECONDS, usual], abs=0.005)
+
+
+@in_virtual_time
+async def test_a_node_that_falls_too_far_behind_is_forgotten_and_misses_nothing(monkeypatch):
+    monkeypatch.setattr(subscribers, "CHANGES_BYTES_MAX", 10)
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        await cache.get()
+
+        await cluster.put()
+
+        assert (await cache.get())[0] == song()
+
+
+@in_virtual_time
+async def test_the_nodes_of_a_cache_know_each_other_until_one_leaves_or_falls_silent():
+    async with CachedCluster(3) as cluster:
+        own, leaving, silent = cluster.caches
+        await cluster.add_cache(name="another")
+        others = own.node._freshness.others
+        assert len(others()) == 2
+
+        await leaving.node.close(0)
+        await asyncio.sleep(0.05)
+        assert others() == silent.node.roster()
+        await silent.role.stop()
+        silent.view.links.close()
+        await asyncio.sleep(LISTED_SECONDS + 2)
+        assert others() == []
