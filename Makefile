@@ -12,6 +12,8 @@ SWITCHES += $(if $(ACCESS),--access "$(ACCESS)")
 SWITCHES += $(if $(ENCRYPTION_KEY),--encryption-key $(ENCRYPTION_KEY))
 SWITCHES += $(if $(AUDIT),--audit "$(AUDIT)")
 GRPC_PORT ?= 8001
+# The ports of the cache, of a server whose other ports are so much higher.
+cache = $(if $(filter-out 0,$(DAX)),--dax-port $$(($(PORT) + 111 + $(1))) --cache-port $$(($(PORT) + 112 + $(1))))
 FUNCTIONS := $(foreach each,$(FUNCTION),'$(each)')
 # Peers that tests and benchmarks compare with are built once, outside the tree.
 export STATOR_CACHE ?= $(HOME)/.cache/stator
@@ -22,6 +24,7 @@ DYNOXIDE_FOR_TESTS := $(STATOR_CACHE)/dynoxide-3.2.0-tests/bin/dynoxide
 ETCD_LOAD := $(STATOR_CACHE)/etcd_load/etcd_load
 GO := $(firstword $(wildcard /usr/local/go/bin/go /usr/lib/go/bin/go) go)
 DYNALITE := $(STATOR_CACHE)/dynalite-4.0.0/node_modules/dynalite/cli.js
+VALKEY := $(STATOR_CACHE)/valkey/bin/valkey-server
 PYTEST := $(BIN)/python -m pytest -q
 # A worker for each core, and one to fill what the others leave while they wait for a server.
 # A file stays with one worker, which has a server of its own.
@@ -35,22 +38,22 @@ SEEDED := tests/simulation tests/core tests/fuzz
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance conformance-zones guides faults \
+.PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
 	bench-quick bench-headline-quick etcd format profile proto crds peers version clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: .venv/installed $(if $(FUNCTION),.venv/installed-boto3) ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE FUNCTION="NAME=TARGET …")
+run: .venv/installed $(if $(FUNCTION),.venv/installed-boto3) ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 DAX=0 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE FUNCTION="NAME=TARGET …")
 ifeq ($(REGIONS),1)
-	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES) $(addprefix --function=,$(FUNCTIONS))
+	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES) $(call cache,0) $(addprefix --function=,$(FUNCTIONS))
 else ifneq ($(filter 2 3,$(REGIONS)),)
 	@region() { \
 		set -f; functions=; for each in $(FUNCTIONS); do \
 			case $$each in *=runtime:[1-9]*) each=$${each%:*}:$$(($${each##*:} + $$2));; esac; \
 			functions="$$functions --function=$$each"; done; \
-		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) $$functions \
+		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) $(call cache,$$2) $$functions \
 			$(if $(filter-out - table:%,$(AUDIT)),--audit "$(AUDIT)-$$1") \
 			--port $$(($(PORT) + $$2)) --grpc-port $$(($(GRPC_PORT) + $$2)) \
 			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12))$$more; }; \
@@ -111,6 +114,9 @@ conformance: setup ## boto3 against a running server: URL=http://host:port, or o
 conformance-zones: setup ## the same against three zones
 	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) -n $$(($(WORKERS) + 1)) --dist loadfile -m "not long" tests/conformance --zones 3
 
+conformance-cache: setup ## the same through the cache
+	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) $(PARALLEL) -m "not long" tests/conformance --cached
+
 guides: setup ## the commands and snippets of DynamoDB guides, through the AWS CLI and boto3
 	$(PYTEST) $(PARALLEL) tests/guides
 
@@ -127,7 +133,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline large-pool peers cluster transactions feeds backups large-restore triggers regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline large-pool peers cluster transactions feeds backups large-restore triggers cache regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -169,6 +175,9 @@ bench-large-restore: setup ## 5 GB from the archive, and a tenth of it: half an 
 bench-triggers: setup ## from a write to a handler: latency, rate and cost
 	$(BIN)/python benchmarks/triggers.py
 
+bench-cache: setup $(VALKEY) ## hits beside eventual reads and Valkey, freshness, and what writes lose
+	$(BIN)/python benchmarks/cache.py
+
 bench-regions: setup ## a global table: lag and catching up
 	$(BIN)/python benchmarks/regions.py
 
@@ -192,6 +201,9 @@ etcd: ## etcd and the program that drives it, where both can be had; else they a
 		echo "etcd cannot be installed here (apt-get install etcd-server): it is left out"
 	@$(MAKE) --silent $(ETCD_LOAD) || \
 		echo "etcd's load generator cannot be built here (it needs Go): etcd is left out"
+
+$(VALKEY):
+	micromamba create --yes --quiet --override-channels --channel=conda-forge --prefix=$(STATOR_CACHE)/valkey valkey-server
 
 peers: $(DYNOXIDE) $(DYNALITE) ## build the peers that benchmarks compare with
 

@@ -2,7 +2,7 @@
 
 The blocks of a page run in order in one shell, in an empty folder, beside a server on free ports
 that keeps its data in `data` there, as `make run` has it. Ports 8000 and 8001 of the page become
-the server's, and those of Regions and collectors free ones; nothing else is changed.
+the server's, and those of Regions, caches and collectors free ones; nothing else is changed.
 """
 
 from __future__ import annotations
@@ -67,7 +67,9 @@ class Machine:
 
     def local(self, text: str) -> str:
         """The text with this machine's ports and programs."""
-        ports = re.sub(r"\b(80[01][0-2]|4318)\b", lambda port: str(self.ports[port[0]]), text)
+        ports = re.sub(
+            r"\b(80[01][0-2]|811[12]|4318)\b", lambda port: str(self.ports[port[0]]), text
+        )
         return ports.replace(".venv/bin/", "")
 
     def run(self, page: list[Block]) -> list[str]:

@@ -13,7 +13,7 @@ import yaml
 
 from gateways import flood_a_small_table
 from stator_core.engine.throttling.allowance import Limit
-from support.blackbox import REGION, free_port, wait_for
+from support.blackbox import REGION, Connection, free_port, wait_for
 from support.strict_server import serving
 from testbed.chart import CHART, Helm, of_kind, values
 
@@ -103,9 +103,14 @@ def scraped(tmp_path_factory):
         for pod, flags in (("hard", ["--enforce-capacity"]), ("easy", [])):
             port = free_port()
             flags += [f"--metrics-port={port}", f"--function=idle=http://127.0.0.1:{port}"]
+            flags += [f"--cache-port={(cache_port := free_port())}"]
             server = running.enter_context(serving(folder / pod, *flags))
             servers[pod] = server, port
             use(server)
+            cache = running.enter_context(
+                contextlib.closing(Connection(f"http://127.0.0.1:{cache_port}"))
+            )
+            assert cache.call("Scan", {"TableName": "Streamed"}).status == 200
         pages = {"hard": wait_for(lambda: scrape(*servers["hard"]), "all figures", 90)}
         with urllib.request.urlopen(f"http://127.0.0.1:{servers['easy'][1]}/metrics") as answer:
             pages["easy"] = answer.read().decode()
