@@ -1,3 +1,5 @@
+"""The cache's flags become its settings, or a message that names the wrong one."""
+
 import pytest
 
 from stator_core.features.cache.rules import CacheRules

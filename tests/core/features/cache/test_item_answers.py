@@ -1,3 +1,5 @@
+"""The kept form of an answer, and the answers that are made of it."""
+
 import orjson
 import pytest
 

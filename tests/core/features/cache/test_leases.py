@@ -1,3 +1,5 @@
+"""When a lease runs, lapses, runs again and ends."""
+
 import math
 
 import pytest

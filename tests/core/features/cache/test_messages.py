@@ -1,3 +1,5 @@
+"""What cache nodes and storage nodes write is what they read."""
+
 from stator_core.features.cache import messages
 from stator_core.features.cache.leases import Grant
 from stator_core.features.cache.messages import NO_DIGEST, Member, News, Watch

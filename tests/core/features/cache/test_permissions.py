@@ -1,3 +1,5 @@
+"""The `dax:` actions of each operation."""
+
 from stator_core.features.cache.permissions import actions_of
 
 

@@ -1,3 +1,5 @@
+"""A cache's name and ARN are DAX's."""
+
 import pytest
 
 from stator_core.features.cache.rules import cache_arn, is_cache_name

@@ -1,3 +1,5 @@
+"""What a cache node tells Prometheus and CloudWatch."""
+
 from stator_core.features.monitoring.cloudwatch.statistics import namespace_of, unit_of
 from stator_node.features.cache.metrics import CacheMetrics
 from support.caching import CachedCluster, in_virtual_time, song

@@ -73,5 +73,5 @@ async def test_a_refused_write_changes_nothing_and_one_that_may_be_a_repeat_is_n
         with pytest.raises(ConditionalCheckFailedException):
             await cache("PutItem", **put, ConditionExpression="attribute_exists(pk)")
         assert await cache.get() == (None, True)
-        await cache("PutItem", replace(CALLER, invocation=b"1" * 16), **put)
+        await cache("PutItem", replace(CALLER, invocation="call"), **put)
         assert await cache.get() == (NEW, False)
