@@ -61,10 +61,13 @@ class Event(NamedTuple):
     def json(self) -> bytes:
         if self.is_bare:
             return self.records[0].json
-        records = b'{"Records":[%b]' % b",".join([each.json for each in self.records])
-        if self.window is None:
-            return records + b"}"
-        return records + b"," + orjson.dumps(self.window.members(is_final=not self.records))[1:]
+        end = b"]}"
+        if self.window is not None:
+            end = b"]," + orjson.dumps(self.window.members(is_final=not self.records))[1:]
+        parts = [each.json for each in self.records] or [b""]
+        parts[0] = b'{"Records":[' + parts[0]  # So megabytes are copied only once.
+        parts[-1] += end
+        return b",".join(parts)
 
 
 class Batch:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -16,11 +17,24 @@ from stator_core.model.feeds.stream import Stream
 from stator_core.model.feeds.stream_shards import Shard, Shards
 from stator_core.model.formats import item_format
 from stator_core.model.formats.change_format import Change, ChangeFlag
+from stator_core.model.keys import keys
+from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.table import Table
+from stator_core.model.values.item import item_size
 
 SERVICE_IDENTITY: Final = {"type": "Service", "principalId": "dynamodb.amazonaws.com"}
 BOTH_IMAGES: Final = "NEW_AND_OLD_IMAGES"
 NO_STAMP: Final = 0
+_SILENT: Final = ChangeFlag.SILENT.value  # `&` of two flags takes microseconds.
+_USUAL_EVENTS: Final = {
+    flags | where: name
+    for flags, name in (
+        (ChangeFlag.EXISTS, b"INSERT"),
+        (ChangeFlag.EXISTED | ChangeFlag.EXISTS, b"MODIFY"),
+        (ChangeFlag.EXISTED, b"REMOVE"),
+    )
+    for where in (0, ChangeFlag.ARRIVED)
+}
 
 
 class Record(NamedTuple):
@@ -34,6 +48,9 @@ class Record(NamedTuple):
     partition_key: str = ""  # for Kinesis: the same for all changes of an item
 
 
+Splicer = Callable[[Change], Record | None]
+
+
 class StreamRecords:
     """Of the stream `label`, as a partition's `shards` have it now."""
 
@@ -42,18 +59,27 @@ class StreamRecords:
         self._stream = Stream(table, label, "", "", ())
         self._arn = self._stream.arn
         self._matches = filters.matcher(settings.patterns)
+        self._is_filtered = bool(settings.patterns)
+        self._splicers: dict[str, Splicer] = {}  # by shard
 
     def shard_of(self, stamp: int) -> Shard | None:
-        shard = next((each for each in self._shards if each.start <= stamp), None)
-        return shard if shard and (shard.end is None or stamp < shard.end) else None
+        for shard in self._shards:
+            if shard.start <= stamp:
+                return shard if shard.end is None or stamp < shard.end else None
+        return None
 
     def is_shown(self, change: Change) -> bool:
-        return not change.flags & ChangeFlag.SILENT and self.shard_of(change.stamp) is not None
+        return not _SILENT & int(change.flags) and self.shard_of(change.stamp) is not None
 
     def of_change(self, change: Change) -> Record | None:
         """Of one that `is_shown`. None: no filter matches it."""
         shard = self.shard_of(change.stamp)
         assert shard is not None
+        if not self._is_filtered:
+            if shard.shard_id not in self._splicers:
+                self._splicers[shard.shard_id] = _splicer(self._stream, shard)
+            if record := self._splicers[shard.shard_id](change):
+                return record
         return self._record(change.stamp, shard, stream.record(self._stream, shard, change))
 
     def of_item(self, key: bytes, stored: bytes) -> Record | None:
@@ -76,6 +102,49 @@ class StreamRecords:
         return Record(stamp, shard.shard_id, number, shown["eventID"], orjson.dumps(shown))
 
 
+def _splicer(of: Stream, shard: Shard) -> Splicer:
+    """The fast path of a shard's records: the same bytes, with the images as they are stored.
+
+    It gives None for an expiry, and where a number set may need DynamoDB's order.
+    """
+    key_of, shard_id = keys.layout(of.table, None).decode, shard.shard_id
+    shows_new, shows_old = (shard.view_type in it for it in (stream.NEW_IMAGES, stream.OLD_IMAGES))
+    named = f"{of.arn} {shard_id} ".encode()
+    origin = {"eventVersion": stream.EVENT_VERSION, "eventSource": stream.EVENT_SOURCE}
+    middle = orjson.dumps(origin | {"awsRegion": region_of(of.table.arn)})[1:-1]
+    view_type, arn = orjson.dumps(shard.view_type), orjson.dumps(of.arn)
+    end = b'"StreamViewType":%b},"eventSourceARN":%b}' % (view_type, arn)
+
+    def splice(change: Change) -> Record | None:
+        stamp, name = change.stamp, _USUAL_EVENTS.get(change.flags)
+        new, old = change.after if shows_new else b"", change.before if shows_old else b""
+        if name is None or b'"NS"' in new or b'"NS"' in old:
+            return None
+        key = key_of(change.item_key)
+        size = item_size(key)
+        if new:
+            size += item_size(orjson.loads(new))
+        if old:
+            size += item_size(orjson.loads(old))
+        event_id = xxh3_128_hexdigest(b"%b%d" % (named, stamp))
+        number, seconds = stream.sequence_number(stamp), milliseconds_of(stamp) // 1000
+        parts = (
+            b'{"eventID":"%b","eventName":"%b",' % (event_id.encode(), name),
+            middle,
+            b',"dynamodb":{"ApproximateCreationDateTime":%d,"Keys":' % seconds,
+            orjson.dumps(key),
+            new and b',"NewImage":',
+            new,
+            old and b',"OldImage":',
+            old,
+            b',"SequenceNumber":"%b","SizeBytes":%d,' % (number.encode(), size),
+            end,
+        )
+        return Record(stamp, shard_id, number, event_id, b"".join(parts))
+
+    return splice
+
+
 class KinesisRecords:
     """Of all changes, with both images."""
 
@@ -85,7 +154,7 @@ class KinesisRecords:
         self._has_microseconds = settings.has_microseconds
 
     def is_shown(self, change: Change) -> bool:
-        return not change.flags & ChangeFlag.SILENT
+        return not _SILENT & int(change.flags)
 
     def of_change(self, change: Change) -> Record:
         shown = stream.record(self._stream, self._shard, change)

@@ -23,6 +23,7 @@ this key raise ChangeDamaged.
 from __future__ import annotations
 
 from enum import IntFlag
+from functools import cache
 from struct import Struct
 from typing import Final, NamedTuple
 
@@ -54,6 +55,7 @@ class ChangeFlag(IntFlag):
 
 
 _ARRIVED: Final = ChangeFlag.ARRIVED.value
+_flags_of: Final = cache(ChangeFlag)  # The enumeration's own look-up takes ten times as long.
 
 
 class Change(NamedTuple):
@@ -139,7 +141,7 @@ def decode(key: bytes, stored: bytes) -> Change:
         raise ChangeDamaged(f"change under key {key.hex()}: no record of version 1, 2 or 3")
     return Change(
         stamp_of(key),
-        ChangeFlag(flags),
+        _flags_of(flags),
         stored[_HEADER_BYTES:before_at],
         stored[before_at:after_at],
         stored[after_at:end],

@@ -256,9 +256,12 @@ def item_size(item: Item) -> int:
     """Bytes of a canonical item: names and values (AWS: Item sizes and formats)."""
     size = 0
     for name, value in item.items():
-        ((kind, content),) = value.items()
         size += len(name) if name.isascii() else len(name.encode())
-        size += _MEASURE[kind](content)
+        if (text := value.get("S")) is not None:  # The usual type takes no call.
+            size += len(text) if text.isascii() else len(text.encode())
+        else:
+            ((kind, content),) = value.items()
+            size += _MEASURE[kind](content)
     return size
 
 

@@ -1,6 +1,9 @@
 """Where records for Lambda and Kinesis differ from those of GetRecords."""
 
+import itertools
+
 import orjson
+import pytest
 
 from stator_core.clock import stamp_at
 from stator_core.features.triggers.records import KinesisRecords, StreamRecords
@@ -27,6 +30,25 @@ def test_lambda_gets_an_expiry_with_small_initials_and_only_of_its_own_stream():
     assert (shown["eventName"], shown["dynamodb"]["OldImage"]) == ("REMOVE", ITEM)
     assert records.is_shown(EXPIRY) and not records.is_shown(EXPIRY._replace(stamp=3))
     assert not records.is_shown(EXPIRY._replace(flags=ChangeFlag.SILENT))
+
+
+@pytest.mark.parametrize("view", ["KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES"])
+def test_a_record_has_the_same_bytes_with_a_filter_and_without(view):
+    shards = Shard("a", "L", view, None, 0, 9), Shard("b", "L", view, "a", 9)
+    plain = StreamRecords(TABLE, "L", shards, Settings())
+    matching = Settings(patterns=('{"eventSource": ["aws:dynamodb"]}',))
+    filtered = StreamRecords(TABLE, "L", shards, matching)
+    odd = {'%b "é': {"M": {"n": {"N": "-1.5"}, "s": {"SS": ["%d\n", "ü"]}}}}
+    items = ITEM, ITEM | odd, ITEM | {"set": {"NS": ["1", "2", "10", "30"]}}
+    images = [b"", *map(orjson.dumps, items)]
+    others = 0, ChangeFlag.ARRIVED, ChangeFlag.BY_SERVICE
+
+    for before, after, other, stamp in itertools.product(images, images, others, (3, EXPIRY.stamp)):
+        flags = ChangeFlag(
+            ChangeFlag.EXISTED * bool(before) | ChangeFlag.EXISTS * bool(after) | other
+        )
+        change = Change(stamp, flags, EXPIRY.item_key, before, after)
+        assert plain.of_change(change) == filtered.of_change(change)
 
 
 def test_kinesis_gets_finer_times_and_binary_values_in_base64_twice():

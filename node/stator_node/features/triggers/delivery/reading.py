@@ -105,7 +105,8 @@ class GroupReader:
         return None
 
     def _is_own(self, item_key: bytes) -> bool:
-        return hash_of(item_key) % self._trigger.groups == self._group
+        groups = self._trigger.groups
+        return groups == 1 or hash_of(item_key) % groups == self._group
 
     def _records(self, settings: Settings) -> StreamRecords | KinesisRecords:
         source, label = self._source, self._trigger.stream_label

@@ -55,14 +55,17 @@ class Process:
     def is_running(self) -> bool:
         return self._process.returncode is None
 
-    async def ask(self, event: bytes | None) -> tuple[int | None, bytes]:
-        """Its next message. Of the kind None: it has ended, and how."""
+    async def ask(self, *event: bytes) -> tuple[int | None, bytes]:
+        """Its next message. Of the kind None: it has ended, and how.
+
+        The parts of `event` are sent first. They may be large, so they are not joined.
+        """
         try:
             if self._streams is None:
                 self._streams = await asyncio.open_unix_connection(sock=self._channel)
             reader, writer = self._streams
-            if event is not None and not writer.is_closing():
-                writer.write(child.HEAD.pack(child.EVENT, len(event)) + event)
+            if event and not writer.is_closing():
+                writer.writelines((child.HEAD.pack(child.EVENT, sum(map(len, event))), *event))
             kind, size = child.HEAD.unpack(await reader.readexactly(child.HEAD.size))
             if size > ANSWER_BYTES_MAX:
                 return TOO_LARGE, b""
@@ -161,7 +164,7 @@ class Handlers:
             if not process.is_running:
                 return None
             async with asyncio.timeout(seconds):
-                kind, body = await process.ask(b"%b\n%b" % (context, event))
+                kind, body = await process.ask(context + b"\n", event)
         except TimeoutError:
             return invocations.timed_out(seconds)
         finally:
@@ -185,7 +188,7 @@ class Handlers:
         process, kind, handler = await self._spawn(), None, self._function.handler
         try:
             async with asyncio.timeout(LOAD_SECONDS):
-                kind, why = await process.ask(None)
+                kind, why = await process.ask()
         except TimeoutError:
             raise NotRun(f"{handler} has not loaded within {LOAD_SECONDS:g} seconds") from None
         finally:
