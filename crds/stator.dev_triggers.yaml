@@ -259,6 +259,9 @@ spec:
             - rule: self.startingPosition != 'ExistingItems' || self.tumblingWindowInSeconds == 0
               message: existing items have no times for a tumbling window
               fieldPath: .tumblingWindowInSeconds
+            - rule: self.protocol != 'CloudEvents' || (self.tumblingWindowInSeconds == 0 && !self.reportBatchItemFailures)
+              message: tumblingWindowInSeconds and reportBatchItemFailures need the protocol Invoke
+              fieldPath: .protocol
           status:
             type: object
             description: How it is. The figures may be a minute old.

@@ -235,6 +235,8 @@ NEW = (
         _set("startingPosition", "ExistingItems"),
         "existing items have no times",
     ),
+    Case("CloudEvents", trigger, _set("protocol", "CloudEvents")),
+    Case("windowed events", windowed_trigger, _set("protocol", "CloudEvents"), "need the protocol"),
     Case("a policy as text", _with_settings, _set("resourcePolicy", "{}")),
     Case("policy, key, class and caps", _with_settings, lambda made: None),
     Case(

@@ -117,6 +117,12 @@ _SPEC = Structure(
             "existing items have no times for a tumbling window",
             at=".tumblingWindowInSeconds",
         ),
+        Rule(
+            "self.protocol != 'CloudEvents'"
+            " || (self.tumblingWindowInSeconds == 0 && !self.reportBatchItemFailures)",
+            "tumblingWindowInSeconds and reportBatchItemFailures need the protocol Invoke",
+            at=".protocol",
+        ),
     ),
 )
 
