@@ -9,7 +9,9 @@ from stator_core.errors import ResourceInUseException, ValidationException
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.features.triggers import destinations
+from stator_node.features.triggers.targets.posts import Answer
 from stator_node.interfaces import StorageFailed
+from stator_node.pending import wait
 from support.kinesis_destination import ARN, story_of
 from support.one_node import item
 
@@ -114,6 +116,23 @@ async def test_a_throttled_record_comes_again_before_later_ones_and_a_huge_one_i
     assert (music.status.counts["Delivered"], music.status.counts["Skipped"]) == (4, 1)
     metrics = {each.name: each.samples for each in music.role.families()}
     assert [count for _, count in metrics["stator_trigger_skipped_records_total"]] == [1]
+
+
+@story_of
+async def test_what_kinesis_refuses_waits_and_so_a_redrive_has_nothing_to_send(music):
+    async def denied(*_):
+        return Answer(400, {}, b'{"__type":"AccessDeniedException"}')
+
+    await music.enable()
+    music.function.post = denied
+    await music.put(1)
+    await asyncio.sleep(60)
+    assert music.status.counts["Errors"] > 10 and [*music.process.catalog.tables] == ["Music"]
+
+    answer = music.role.operations["StatorRedriveDeadLetters"]({"UUID": music.trigger.uuid}, None)
+    assert orjson.loads(await wait(answer)) == {"Delivered": 0}
+    del music.function.post
+    await music.has_taken(1)
 
 
 @story_of
