@@ -29,6 +29,7 @@ from operators import SETTLED_SECONDS
 from pods import secrets_hurried, shown_certificate
 from resource_changes import an_object
 from support.blackbox import boto3_client, surely, switch_insights_on, wait_for
+from support.stalls import stalls_of
 from testbed.chart import CHART, RELEASE, ZONES, Helm, Object
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.given import GivenCluster
@@ -275,12 +276,12 @@ def test_an_upgrade_changes_definitions_and_operator_and_no_pod_of_the_pool(
     kubectl, name = release.kubectl, "partitions.stator.dev"
     assert "shortNames" not in kubectl.get("crd", name)["spec"]["names"]
     before = release.pool_pods()
-    with gateway.under_load(tmp_path, seed=1) as load:
+    with stalls_of(release.namespace) as stalls, gateway.under_load(tmp_path, seed=1) as load:
         load.wait_for_success(60, MORE)
         release.values["operator"]["podAnnotations"] = {"upgraded": "yes"}
         release.install(CHART)
         load.wait_for_success(60, MORE)
-    assert set(load.outcomes) == {"ok"}
+    assert load.failed_without(stalls) == []
     assert kubectl.get("crd", name)["spec"]["names"]["shortNames"] == ["part"]
     assert release.pool_pods() == before
     wait_for(lambda: _upgraded(release), "the new operator alone", 60)

@@ -20,6 +20,7 @@ from gateways import (
 from operators import SETTLED_SECONDS
 from released import releases
 from support.blackbox import surely, wait_for
+from support.stalls import stalls_of
 from testbed.chart import CHART, RELEASE, ZONES, Helm
 from testbed.cluster import STORAGE_CLASS
 from testbed.given import GivenCluster
@@ -116,7 +117,7 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
             for user in users:
                 iam.create_user(UserName=user)
 
-        with gateway.under_load(tmp_path, seed=1) as load:
+        with stalls_of(installed.namespace) as stalls, gateway.under_load(tmp_path, seed=1) as load:
             load.wait_for_success(60, MORE)
             installed.apply("upgrade", CHART, stator_image, settledSeconds=SETTLED_SECONDS)
             installed.wait_until_all_run(stator_image, ROLES, serving_min=len(ZONES) - 1)
@@ -125,8 +126,10 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
 
         # Stator answers no error. These clients repeat nothing, so when their gateway ends each
         # may lose the request under way, and one more on a connection that came just too late.
-        assert not {"InternalServerError", "ServiceUnavailable"} & set(load.errors), load.errors
-        assert load.outcomes["unknown"] <= 2 * (BOTO3_CLIENTS + GRPC_CLIENTS), load.errors
+        failed = load.failed_without(stalls)
+        assert not {"InternalServerError", "ServiceUnavailable"} & {each.error for each in failed}
+        unknown = [each for each in failed if each.outcome == "unknown"]
+        assert len(unknown) <= 2 * (BOTO3_CLIENTS + GRPC_CLIENTS), load.errors
         with gateway.client() as client:
             assert is_there(client, "before")
             wait_for_supervisor(client)

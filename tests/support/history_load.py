@@ -17,7 +17,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from cluster import porcupine_checker
 from simulation.history import (
@@ -31,12 +31,22 @@ from simulation.history import (
 from simulation.linearizability import check
 from support.blackbox import wait_for
 from support.history_clients import ANSWER_SECONDS, ApiClient
+from support.stalls import Stalls
 
 REGISTERS = ("r0", "r1", "r2", "r3")
 COUNTERS = ("c0", "c1")
 # Where nobody answers, a client asks again this much later.
 AWAY_SECONDS = 0.05
 Body = dict[str, Any]
+
+
+class Failed(NamedTuple):
+    """A request that was not done, or perhaps. Its times are monotonic."""
+
+    outcome: str
+    error: str
+    began: float
+    ended: float
 
 
 class Client(threading.Thread):
@@ -99,11 +109,13 @@ class Client(threading.Thread):
         return f"{self.name}/{self._values}"
 
     def _outcome(self, operation: str, key: str, argument: Any) -> tuple[str, Any, str]:
+        began = time.monotonic()
         heard = self._endpoint.ask(*request_of(self._load.table, operation, key, argument))
         if heard.outcome == "refused":
             return "ok", False, ""
         if heard.outcome == "ok":
             return "ok", result_of(operation, heard.body), ""
+        self._load.failed.append(Failed(heard.outcome, heard.error, began, time.monotonic()))
         self._load.stopping.wait(AWAY_SECONDS)
         return heard.outcome, None, heard.error
 
@@ -182,6 +194,7 @@ class Load:
         self.stopping = threading.Event()
         self.outcomes: Counter[str] = Counter()
         self.errors: Counter[str] = Counter()
+        self.failed: list[Failed] = []
         self.successes: list[float] = []  # when writes were acknowledged, monotonic
         self._lock = threading.Lock()
         self._seen: dict[str, str] = {}
@@ -245,6 +258,14 @@ class Load:
     def _read(self, key: str, reader: Client) -> None:
         """A client that was refused a moment ago may need another to connect again."""
         wait_for(lambda: True if reader.do("read", key) == "ok" else None, f"{key} is read")
+
+    def failed_without(self, stalls: Stalls) -> list[Failed]:
+        """The failed requests but the 500s that a stall explains. The history has those too."""
+        return [
+            each
+            for each in self.failed
+            if each.error != "InternalServerError" or not stalls.explain(each.began, each.ended)
+        ]
 
     def longest_pause(self, since: float) -> float:
         """The longest time without an acknowledged write since then, in seconds."""
