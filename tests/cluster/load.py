@@ -16,18 +16,20 @@ from support.history_load import Load, judged_load
 
 HTTP_CLIENTS = 4
 GRPC_CLIENTS = 2
-PAUSE_SECONDS = 0.016
+PAUSE_SECONDS = 0.05  # a hundred requests a second, which leave the processors to other tests
 WRITE_MUCH_SECONDS = 180.0
 
 
 @contextmanager
-def under_load(zones: Zones, folder: Path, seed: int) -> Iterator[Load]:
+def under_load(
+    zones: Zones, folder: Path, seed: int, pause: float = PAUSE_SECONDS
+) -> Iterator[Load]:
     """Clients at work; at the end their history is checked, and the replicas are compared."""
     endpoints = [
         *(HttpApiClient(lambda: f"127.0.0.1:{zones.port}") for _ in range(HTTP_CLIENTS)),
         *(GrpcApiClient(lambda: f"127.0.0.1:{zones.grpc_port}") for _ in range(GRPC_CLIENTS)),
     ]
-    with judged_load(endpoints, folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS) as load:
+    with judged_load(endpoints, folder, seed, table=TABLE, pause_seconds=pause) as load:
         yield load
     print(f"{assert_copies_agree(zones)} items are the same in all replicas")
 

@@ -25,6 +25,7 @@ from support.stream_reader import StreamReader
 
 SLOW_SECONDS = 1.0  # for each sync, so a handful of writes in a second go through such a disk
 MORE = 300  # successes: more than a slow disk lets through in the time that they may take
+PAUSE_SECONDS = 0.016  # of each client, so that those take a few seconds
 HOUR = 3_600.0
 
 
@@ -152,7 +153,7 @@ def test_the_clock_of_leases_counts_the_sleep_of_the_machine(
 def test_the_slow_disk_of_a_follower_is_not_waited_for(
     hurt: Zones, faults: MachineFaults, tmp_path: Path
 ) -> None:
-    with under_load(hurt, tmp_path, seed=60) as load:
+    with under_load(hurt, tmp_path, seed=60, pause=PAUSE_SECONDS) as load:
         zone, began = hurt.follower_zone(), time.monotonic()
         faults.slow_disk(zone, SLOW_SECONDS)
         load.wait_for_success(count=MORE)
@@ -164,7 +165,7 @@ def test_the_slow_disk_of_a_follower_is_not_waited_for(
 def test_the_slow_disk_of_a_leader_holds_writes_up_and_loses_none(
     hurt: Zones, faults: MachineFaults, tmp_path: Path
 ) -> None:
-    with under_load(hurt, tmp_path, seed=61) as load:
+    with under_load(hurt, tmp_path, seed=61, pause=PAUSE_SECONDS) as load:
         zone, began = hurt.leader_zone(), time.monotonic()
         faults.slow_disk(zone, SLOW_SECONDS)
         for _ in range(3):
@@ -181,7 +182,7 @@ def test_wall_clocks_that_jump_change_nothing(
     hurt: Zones, faults: MachineFaults, tmp_path: Path
 ) -> None:
     """The log says which write is newer; and nothing is stamped as older than what it follows."""
-    with under_load(hurt, tmp_path, seed=62) as load:
+    with under_load(hurt, tmp_path, seed=62, pause=PAUSE_SECONDS) as load:
         ahead = hurt.leader_zone()
         faults.wall_clock(ahead, HOUR)
         load.wait_for_success(count=MORE)
