@@ -137,6 +137,7 @@ class Mortal(Archived):
                 assert "exit code -9" in str(error)  # noqa: PT017
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(300)
 def test_killed_at_every_kind_of_request_it_restores_exactly_and_leaves_nothing(site):
     stator = site.start("mortal", user=Mortal)
@@ -203,6 +204,7 @@ def test_a_flipped_byte_is_named_and_spares_the_times_before_it(site):
     assert heir.restored("--table", TABLE, "--time", time) == items
 
 
+@pytest.mark.thorough
 def test_a_frozen_leaders_late_segment_counts_for_nothing(site):
     stator = site.recovering("zones", kind=Zones)
     stator.back_up()
@@ -286,6 +288,7 @@ def test_each_failure_of_the_store_is_said_while_reads_and_writes_go_on(site, s3
     assert not re.search(f"a-wrong-secret|{right.strip()}|{KEY}|Traceback", stator.server.written)
 
 
+@pytest.mark.thorough
 def test_two_clusters_in_one_bucket_leave_each_other_alone(site):
     one, other = site.recovering("one"), site.recovering("other")
     for each in (one, other):

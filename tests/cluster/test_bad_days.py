@@ -113,6 +113,7 @@ class Day:
         self._network.refresh()
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(60 + 30 * FAULTS)
 @pytest.mark.parametrize("seed", range(FIRST_DAY, FIRST_DAY + DAYS))
 def test_a_bad_day(zones: Zones, tmp_path: Path, seed: int) -> None:

@@ -11,12 +11,13 @@ from cluster.zones import Zones
 from support.blackbox import Stator, boto3_client, surely, wait_for, wait_until_active
 from support.metered import key, provisioned, sized, units
 from support.service_clients import client_of
+from support.variants import thorough_but
 
 EXCEEDED = "ProvisionedThroughputExceededException"
 NUMBERS = itertools.count()
 
 
-@pytest.fixture(scope="module", params=[Stator, Zones])
+@pytest.fixture(scope="module", params=thorough_but(Zones, [Stator, Zones]))
 def server(request, tmp_path_factory):
     started = request.param(tmp_path_factory.mktemp("capacity"), "--enforce-capacity").start()
     yield started

@@ -5,6 +5,8 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
+import pytest
+
 from cluster.load import under_load, write_much
 from cluster.zones import TABLE, ZONES, Zones
 from stator_node.cli.cluster import NotDone
@@ -38,6 +40,7 @@ def test_partitions_are_split(zones: Zones, tmp_path: Path) -> None:
     assert items_of(zones) >= 200
 
 
+@pytest.mark.thorough
 def test_what_was_split_survives_its_leaders(zones: Zones, tmp_path: Path) -> None:
     before = items_of(zones)
     with under_load(zones, tmp_path, seed=52) as load:
@@ -62,6 +65,7 @@ def test_partitions_are_merged(zones: Zones, tmp_path: Path) -> None:
     assert items_of(zones) >= before
 
 
+@pytest.mark.thorough
 def test_what_was_merged_survives_its_leaders(zones: Zones, tmp_path: Path) -> None:
     before = items_of(zones)
     with under_load(zones, tmp_path, seed=55) as load:

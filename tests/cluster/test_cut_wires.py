@@ -10,6 +10,7 @@ import pytest
 from cluster.load import under_load
 from cluster.network import Network
 from cluster.zones import ZONES, Zones
+from support.variants import thorough_but
 
 CUT_SECONDS = 4.0
 LAST_WORDS_SECONDS = 1.7  # a leader that hears nobody steps down after 1.1
@@ -19,7 +20,7 @@ def both(own: str, other: str) -> list[tuple[str, str]]:
     return [(own, other), (other, own)]
 
 
-@pytest.mark.parametrize("way", ["from", "to", "from and to"])
+@pytest.mark.parametrize("way", thorough_but("from and to", ["from", "to", "from and to"]))
 def test_a_leader_cut_off_from_its_peers(zones: Zones, tmp_path: Path, way: str) -> None:
     """The gateway still reaches it; it must not answer for a group that goes on without it."""
     with Network(zones) as network, under_load(zones, tmp_path, seed=40 + len(way)) as load:

@@ -17,6 +17,7 @@ from cluster.zones import ZONES, Zones
 from stator_node.engine.object_store.keyring import make_keys
 from support.blackbox import STATOR, Connection, Stator, boto3_client, wait_for, wait_until_active
 from support.encrypted_stores import files_showing, wait_until_encrypted
+from support.variants import thorough_but
 
 VALUE, PARTITION_KEY, INDEX_KEY = "Vq7xLm2KpZ9w", "Pk4nRt8YcB3j", "Gi5sWd1HfU6e"
 SORT_KEY, TIE_BREAK = "Sk9aJo3EvN7t", "Tb2cXr6QyM4h"  # These two stay readable.
@@ -109,7 +110,7 @@ def verified(folder: Path, key: Path) -> str:
     return done.stdout
 
 
-@pytest.mark.parametrize("kind", [Stator, Zones])
+@pytest.mark.parametrize("kind", thorough_but(Zones, [Stator, Zones]))
 def test_no_file_shows_a_value_or_a_partition_key(kind: type[Stator], tmp_path: Path) -> None:
     server, data = kind(tmp_path), tmp_path / "data"
     try:
@@ -169,6 +170,7 @@ def test_one_process_starts_without_a_tables_key_and_loses_nothing(tmp_path: Pat
     assert not re.search("damage|storage failed|Traceback", server.written), server.written
 
 
+@pytest.mark.thorough
 def test_kills_amid_a_bring_over_and_a_rotation_lose_nothing(tmp_path: Path) -> None:
     zones, key, old = Zones(tmp_path), tmp_path / "key", tmp_path / "old"
     try:

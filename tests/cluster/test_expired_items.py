@@ -115,6 +115,7 @@ def test_a_leader_killed_amid_the_sweep_leaves_the_rest_to_the_next(
     assert "Traceback" not in zones.written
 
 
+@pytest.mark.thorough
 def test_a_split_table_loses_what_has_ended_and_nothing_else(
     zones: Zones, client: Any, sessions: str
 ) -> None:

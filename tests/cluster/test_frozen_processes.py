@@ -5,6 +5,8 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
+import pytest
+
 from cluster.frames import FrameAnswer, FramePeer
 from cluster.load import under_load
 from cluster.zones import TABLE, Zones
@@ -48,6 +50,7 @@ def read_by(answer: FrameAnswer) -> tuple[str, object]:
     return "not_done", None
 
 
+@pytest.mark.thorough
 def test_a_frozen_follower_is_not_waited_for(zones: Zones, tmp_path: Path) -> None:
     with under_load(zones, tmp_path, seed=21) as load:
         began = time.monotonic()

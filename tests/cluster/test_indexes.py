@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+import pytest
 from botocore.exceptions import ClientError
 
 from cluster.zones import Zones
@@ -158,6 +159,7 @@ def test_an_index_is_filled_though_leaders_die_and_writes_go_on(zones: Zones) ->
     assert described is not None and "Backfilling" not in described
 
 
+@pytest.mark.thorough
 def test_an_index_goes_in_the_middle_of_its_fill_and_comes_again(zones: Zones) -> None:
     name = "Removed"
     client = create(zones, name)

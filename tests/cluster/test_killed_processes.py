@@ -6,6 +6,8 @@ import signal
 import time
 from pathlib import Path
 
+import pytest
+
 from cluster.load import under_load
 from cluster.zones import TABLE, ZONES, Zones
 from support.blackbox import Connection
@@ -32,6 +34,7 @@ def test_a_killed_leader_is_followed_by_another(zones: Zones, tmp_path: Path) ->
             kill_and_wait(zones, load, "leader", zones.leader_zone())
 
 
+@pytest.mark.thorough
 def test_a_killed_follower_is_hardly_noticed(zones: Zones, tmp_path: Path) -> None:
     with under_load(zones, tmp_path, seed=2) as load:
         for _ in range(KILLS):

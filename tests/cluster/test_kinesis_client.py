@@ -14,13 +14,14 @@ from cluster.zones import Zones
 from support.blackbox import boto3_client, wait_for, wait_until_active
 from support.java import NoJava
 from support.stream_load import CREATE_TABLE, TABLE, CountingLoad
+from support.variants import thorough_but
 
 WRITERS = 4
 SECONDS_MAX = 400.0  # a virtual machine starts, leases are taken, shards are looked for
 Start = Callable[[str, str], Follower]
 
 
-@pytest.fixture(params=kinesis_client.VERSIONS)
+@pytest.fixture(params=thorough_but("version3", kinesis_client.VERSIONS))
 def start(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Start]:
     """`start(url, arn)` runs the consumer, again and again under one name."""
     version = request.param

@@ -41,6 +41,7 @@ def test_a_lost_disk_comes_back_as_another_node(zones: Zones, tmp_path: Path) ->
             ]
 
 
+@pytest.mark.thorough
 def test_a_node_that_was_away_for_long_gets_a_snapshot(zones: Zones, tmp_path: Path) -> None:
     with under_load(zones, tmp_path, seed=31):
         with zones.held_down(zones.follower_zone()):

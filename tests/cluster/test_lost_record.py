@@ -136,6 +136,7 @@ def pods(tmp_path: Path) -> Iterator[Pods]:
     made.end()
 
 
+@pytest.mark.thorough
 def test_a_supervisor_with_an_empty_folder_takes_up_the_cluster_though_a_node_is_away(
     pods: Pods, tmp_path: Path
 ) -> None:
@@ -181,6 +182,7 @@ def test_three_zones_name_the_pool_key_that_they_were_not_given(tmp_path: Path) 
         Zones(tmp_path).start()
 
 
+@pytest.mark.thorough
 def test_an_old_copy_of_the_control_folder_is_brought_up_to_date(
     zones: Zones, tmp_path: Path
 ) -> None:

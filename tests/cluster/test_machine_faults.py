@@ -124,6 +124,7 @@ def test_flushes_that_hang_in_all_zones_cost_no_leader(hurt: Zones, faults: Mach
     assert hurt.leader_zone() == leader
 
 
+@pytest.mark.thorough
 def test_flushes_that_hang_in_one_process_hold_up_no_read(
     faults: MachineFaults, tmp_path: Path
 ) -> None:
@@ -150,6 +151,7 @@ def test_the_clock_of_leases_counts_the_sleep_of_the_machine(
     assert float(after) >= before + HOUR
 
 
+@pytest.mark.thorough
 def test_the_slow_disk_of_a_follower_is_not_waited_for(
     hurt: Zones, faults: MachineFaults, tmp_path: Path
 ) -> None:

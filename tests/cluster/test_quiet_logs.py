@@ -59,6 +59,7 @@ def test_a_node_that_is_asked_to_stop_is_missed_in_one_line(zones: Zones) -> Non
     assert "the process of zone-2 ended (0), it is started again" in line
 
 
+@pytest.mark.thorough
 def test_a_lost_control_folder_leaves_the_nodes_in_their_cluster(zones: Zones) -> None:
     """They are of a cluster, and refuse another one: the tables are lost, the data is not."""
     zones.start()

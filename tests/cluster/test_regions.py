@@ -202,6 +202,7 @@ def pair(start_stator, tmp_path):
     return eu, us, port
 
 
+@pytest.mark.thorough
 def test_a_region_outlasts_bad_peers_and_wrong_starts(pair, start_stator, tmp_path):
     eu, us, port = pair
     us.server.stop()

@@ -21,6 +21,7 @@ from support.blackbox import (
 from support.metered import provisioned, sized
 from support.scaling import named, policy
 from support.service_clients import client_of
+from support.variants import thorough_but
 
 WRITES = Key("Orders", "", "write")
 
@@ -60,7 +61,7 @@ def wait_for_units(client, units):
     wait_for(look, f"{units} write units")
 
 
-@pytest.fixture(params=[Stator, Zones])
+@pytest.fixture(params=thorough_but(Zones, [Stator, Zones]))
 def server(request, tmp_path):
     started = request.param(tmp_path, "--test-clock", "--enforce-capacity").start()
     yield started

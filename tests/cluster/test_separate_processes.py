@@ -136,6 +136,7 @@ def _deleted(client: Any) -> bool | None:
     return True
 
 
+@pytest.mark.thorough
 def test_a_node_that_is_drained_and_started_again_fails_no_write(pods: Pods) -> None:
     _, gateway = start(pods)
     client = client_of(gateway)
@@ -156,6 +157,7 @@ def test_a_node_that_is_drained_and_started_again_fails_no_write(pods: Pods) -> 
     client.close()
 
 
+@pytest.mark.thorough
 def test_a_node_is_ready_when_it_has_what_was_written_without_it(pods: Pods) -> None:
     """As after a power cut, with nobody who steers: nodes find a leader before they are ready."""
     supervisor, gateway = start(pods)
@@ -193,6 +195,7 @@ def readable(client: Any, key: str) -> bool | None:
         return None
 
 
+@pytest.mark.thorough
 def test_a_fenced_node_ends_and_writes_go_on_without_it(pods: Pods) -> None:
     """In a pod the kubelet starts it again, and it waits until the fence is down."""
     _, gateway = start(pods)
@@ -212,6 +215,7 @@ def test_a_fenced_node_ends_and_writes_go_on_without_it(pods: Pods) -> None:
     client.close()
 
 
+@pytest.mark.thorough
 def test_nodes_that_come_back_elsewhere_find_each_other_without_a_supervisor(pods: Pods) -> None:
     """As pods do that get other addresses, one after the other, with the supervisor gone."""
     supervisor, gateway = start(pods)
@@ -249,6 +253,7 @@ def test_a_gateway_that_has_found_nobody_is_not_ready(pods: Pods, monkeypatch) -
         pods.start_gateway()
 
 
+@pytest.mark.thorough
 def test_the_operator_hears_at_its_port_whether_the_pool_is_whole(pods: Pods) -> None:
     _, gateway = start(pods)
     client = client_of(gateway)

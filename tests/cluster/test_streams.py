@@ -87,6 +87,7 @@ def test_every_change_comes_once_and_in_order_through_splits_and_lost_leaders(
     streams.close()
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(300)
 def test_a_follower_too_slow_for_the_log_gets_the_feed_with_its_state(zones: Zones) -> None:
     """Frozen while the others' logs forget what it lacks, it wakes to a snapshot, feed and all."""

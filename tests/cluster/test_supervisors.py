@@ -36,6 +36,7 @@ from support.access_policies import allow, document
 from support.blackbox import ServerFailed
 from support.metered import key, provisioned, sized, units
 from support.table_bodies import create_body
+from support.variants import thorough_but
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -126,7 +127,7 @@ def cut_off(pool, supervisor):
     return pool.wires.cut(supervisor.process.pid)
 
 
-@pytest.mark.parametrize("fault", [killed, frozen, cut_off])
+@pytest.mark.parametrize("fault", thorough_but(killed, [killed, frozen, cut_off]))
 def test_another_leads_and_the_first_returns_to_change_nothing(pool, fault):
     api, first, epoch = pool.api, pool.leader(), pool.epoch()
     table, user = {"TableName": fault.__name__}, {"UserName": fault.__name__}
@@ -262,6 +263,7 @@ def test_with_two_zones_away_changes_get_503_and_none_is_half_done(pool):
             assert items(api, name) == []
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("kind", ["supervisor", "node"])
 def test_a_folder_that_is_put_back_from_an_old_copy_is_not_believed(pool, kind, tmp_path):
     api, gateway = pool.api, pool.gateways[ZONES[2]]
@@ -300,6 +302,7 @@ def test_a_folder_that_is_put_back_from_an_old_copy_is_not_believed(pool, kind, 
     assert (items(api, f"since-{kind}"), items(api, f"after-{kind}")) == ([key()], [])
 
 
+@pytest.mark.thorough
 def test_a_missing_or_wrong_pool_key_is_named_and_nothing_is_made(pool, tmp_path):
     api, right = pool.api, pool.folder / "pool-key"
     fingerprint = hashlib.sha256(bytes.fromhex(right.read_text())).hexdigest()[:16]

@@ -26,6 +26,7 @@ from simulation.bank import ACCOUNTS, Action
 from simulation.workloads import FOLLOWED, SPREAD, TABLES
 from stator_node.processes import cluster_file
 from support.blackbox import boto3_client, free_port, wait_for, wait_until_active
+from support.variants import thorough_but
 
 GATEWAY = "gateway"
 ONCE = "--deduplicate-retries"
@@ -107,7 +108,9 @@ def kill_leader(zones: Zones, table: str) -> None:
     zones.wait_until_whole()
 
 
-@pytest.mark.parametrize("table", [HOME, PARTICIPANT], ids=["home", "participant"])
+@pytest.mark.parametrize(
+    "table", thorough_but(HOME, [HOME, PARTICIPANT]), ids=["home", "participant"]
+)
 def test_a_leader_is_cut_off_frozen_and_killed(opened: Bank, table: str, tmp_path: Path) -> None:
     zones, network, _, load = opened
     network.refresh()
@@ -157,6 +160,7 @@ def test_an_item_that_a_frozen_gateway_holds_comes_free(opened: Bank, tmp_path: 
     load.judge(zones, tmp_path)
 
 
+@pytest.mark.thorough
 def test_a_token_outlives_its_gateway_its_leader_and_everybody(
     opened: Bank, tmp_path: Path
 ) -> None:

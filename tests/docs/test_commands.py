@@ -26,11 +26,7 @@ from testbed.programs import program
 
 PAGE_SECONDS = 200
 # The AWS CLI takes half a second to start, and a page calls it dozens of times.
-PAGES = [
-    pytest.param(page, marks=() if page == ROOT / "README.md" else pytest.mark.long)
-    for page in pages()
-    if runnable(page)
-]
+PAGES = [page for page in pages() if runnable(page)]
 FETCHED = ("grpcurl", "otelcol")
 MARK = "--- block done ---"
 SERVER = "local --folder data --port 8000 --grpc-port 8001"
@@ -119,6 +115,7 @@ def machine(tmp_path: Path) -> Iterator[Machine]:
     made.stop()
 
 
+@pytest.mark.long
 @pytest.mark.timeout(400)  # A program may have to be built first.
 @pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_the_commands_of_a_page_work_as_printed(page: Path, machine: Machine) -> None:

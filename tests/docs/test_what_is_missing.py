@@ -76,6 +76,7 @@ def known_members() -> dict[str, set[str]]:
     }
 
 
+@pytest.mark.long
 def test_the_members_on_the_page_are_all_of_awss_that_are_not_known() -> None:
     missing: dict[str, set[str]] = {}
     for operation, known in known_members().items():

@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+
 from stator_core.clock import COUNTER_BITS
 from stator_core.model.formats import item_format
 from stator_node.engine.commit.stamp_mark import MARK_KEY
@@ -48,6 +50,7 @@ def put(connection: Connection, sk: str) -> None:
     call(connection, "PutItem", {"TableName": TABLE, "Item": item})
 
 
+@pytest.mark.long
 def test_writes_after_the_clock_went_back_a_day_are_the_newest(
     start_stator: Start, tmp_path: Path
 ) -> None:

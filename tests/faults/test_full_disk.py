@@ -108,6 +108,7 @@ def fill(connection: Connection, write=put) -> int:
     return acknowledged
 
 
+@pytest.mark.long
 def test_a_full_disk_refuses_writes_serves_reads_and_is_forgiven(
     disk: Path, start_stator: Start
 ) -> None:
@@ -151,6 +152,7 @@ def test_a_full_disk_refuses_writes_serves_reads_and_is_forgiven(
     again.close()
 
 
+@pytest.mark.long
 def test_a_stream_is_read_from_a_full_disk_and_shows_what_is_stored(
     disk: Path, start_stator: Start
 ) -> None:

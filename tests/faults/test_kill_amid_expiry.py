@@ -16,6 +16,7 @@ import pytest
 
 from faults.test_kill_under_load import STORIES, verify
 from support.blackbox import Start, boto3_client, wait_for, wait_until_active
+from support.variants import thorough_but
 
 TABLE = "Sessions"
 EXPIRED, LIVING = 6_000, 300
@@ -60,7 +61,7 @@ def advance(url: str, seconds: int) -> None:
     urllib.request.urlopen(f"{url}/_stator/clock", b'{"advance_seconds": %d}' % seconds).close()
 
 
-@pytest.mark.parametrize("seed", range(STORIES))
+@pytest.mark.parametrize("seed", thorough_but(0, range(STORIES)))
 @pytest.mark.long
 def test_killed_again_and_again_it_deletes_what_has_ended_and_nothing_else(
     seed: int, start_stator: Start, tmp_path: Path

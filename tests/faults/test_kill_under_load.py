@@ -16,6 +16,7 @@ import pytest
 
 from support.blackbox import STATOR, Start, Stator, boto3_client, wait_for
 from support.faulty_load import CREATE_TABLE, TABLE, Load
+from support.variants import thorough_but
 
 FIRST_SEED = int(os.environ.get("FAULT_SEED", "1"))
 STORIES = int(os.environ.get("FAULT_STORIES", "4"))
@@ -53,7 +54,7 @@ def verify(data: Path) -> str:
     return done.stdout
 
 
-@pytest.mark.parametrize("seed", range(FIRST_SEED, FIRST_SEED + STORIES))
+@pytest.mark.parametrize("seed", thorough_but(FIRST_SEED, range(FIRST_SEED, FIRST_SEED + STORIES)))
 @pytest.mark.long
 def test_acknowledged_writes_outlive_every_kill(
     seed: int, start_stator: Start, tmp_path: Path
@@ -79,6 +80,7 @@ def test_acknowledged_writes_outlive_every_kill(
     assert "incomplete" not in verify(tmp_path / "data")
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_changes_of_tables_outlive_every_kill(start_stator: Start, tmp_path: Path) -> None:
     """An index is added and dropped under load; each kill comes at another moment of that."""

@@ -60,6 +60,7 @@ def test_a_stream_has_every_acknowledged_write_once_after_every_kill(
     assert server.stop() == 0
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_a_stream_switched_under_load_and_kills_has_no_gap(start_stator: Start) -> None:
     """What lies between enabling and disabling is in the stream of that time, without gap."""

@@ -24,6 +24,7 @@ from guides.insight_commands import INSIGHT_RULE
 from guides.scaling_commands import AUTO_SCALING
 from support import blackbox
 from support.blackbox import Start, wait_until_active
+from support.variants import thorough_but
 
 COMMAND_SECONDS = 60
 ALL = (
@@ -93,7 +94,7 @@ def missing(expected: Json, found: Json, at: str = "") -> list[str]:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("section", ALL, ids=lambda section: section.name)
+@pytest.mark.parametrize("section", thorough_but(ALL[0], ALL), ids=lambda section: section.name)
 @pytest.mark.long
 def test_the_commands_of_a_guide_answer_as_it_says(
     section: Section, server: blackbox.Stator, client: Any, tmp_path: Path

@@ -1,7 +1,8 @@
 """Which tests run side by side. Most of their time is waiting, so lanes can share processors.
 
 A lane is a worker of pytest-xdist with a cluster of its own, and runs each file's tests in
-order. `--durations` shows which lane has room for a new file.
+order. `--durations` shows which lane has room for a new file. A cluster takes processor time even
+at rest, so with THOROUGH=0 only `life` and `chart` have one: a new test of pods belongs in those.
 """
 
 from __future__ import annotations
@@ -11,16 +12,18 @@ from pathlib import Path
 
 # Files, and single tests that leave their file's lane.
 LANES = {
-    "life": ("test_pool_lifecycle_in_a_cluster.py", "test_upgrade_in_a_cluster.py"),
+    "life": (
+        "test_failures_in_a_cluster.py",
+        "test_pool_lifecycle_in_a_cluster.py",
+        "test_tables_in_a_cluster.py",
+        "test_upgrade_in_a_cluster.py",
+    ),
     "chart": (
+        "test_backups_in_a_cluster.py",
         "test_cert_manager.py",
         "test_chart_in_a_cluster.py",
+        "test_image.py",
         "test_install_page.py",
-    ),
-    "bad-days": (
-        "test_backups_in_a_cluster.py",
-        "test_failures_in_a_cluster.py",
-        "test_tables_in_a_cluster.py",
         "test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another",
     ),
     "no-nodes": (

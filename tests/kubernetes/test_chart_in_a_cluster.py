@@ -270,6 +270,7 @@ def test_no_pod_and_no_event_says_a_secret(release: Release, client: Any) -> Non
     assert "PRIVATE KEY" not in "".join(said)
 
 
+@pytest.mark.thorough
 def test_an_upgrade_changes_definitions_and_operator_and_no_pod_of_the_pool(
     release: Release, gateway: Gateway, tmp_path: Path
 ) -> None:
@@ -297,6 +298,7 @@ def _upgraded(release: Release) -> bool | None:
     return True if marks == ["yes"] else None
 
 
+@pytest.mark.thorough
 def test_people_look_and_steer_by_the_plugin(release: Release, client: Any, tmp_path: Path) -> None:
     (pool,) = json.loads(release.plugin("status", "--output=json"))
     nodes = {each["pod"]: each["node_id"] for each in pool["cluster"]["nodes"]}
@@ -474,6 +476,7 @@ def _is_taken(client: Any) -> bool | None:
     return True
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(600, func_only=True)
 def test_clients_are_shown_a_certificate_where_the_pool_says_so(
     release: Release, client: Any, tmp_path: Path
@@ -506,6 +509,7 @@ def _gateway_has(release: Release, option: str) -> bool | None:
     return True if any(word.startswith(option) for word in container["args"]) else None
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(600, func_only=True)
 def test_uninstalling_leaves_what_serves_and_a_deleted_pool_its_volumes(
     release: Release, client: Any

@@ -18,6 +18,8 @@ from testbed.cluster import PREFIX, Cluster, remove_what_was_left
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl, KubectlFailed
 
+pytestmark = pytest.mark.thorough  # Every test of a pool relies on the same.
+
 AnyCluster = Cluster | GivenCluster
 
 SERVE = "mkdir -p /tmp/www && hostname > /tmp/www/index.html && exec httpd -f -p 8080 -h /tmp/www"

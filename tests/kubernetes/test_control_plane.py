@@ -98,6 +98,7 @@ def test_controllers_work(api_server: ControlPlane | GivenCluster, namespace: st
     kubectl.wait("delete", "configmap/child", f"--namespace={namespace}", seconds=60)
 
 
+@pytest.mark.thorough
 def test_a_second_control_plane_keeps_its_own_objects_through_a_kill_and_leaves_nothing(
     api_server: ControlPlane | GivenCluster, namespace: str, tmp_path: Path
 ) -> None:

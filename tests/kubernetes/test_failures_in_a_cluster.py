@@ -24,7 +24,7 @@ ELSEWHERE = "elsewhere"  # a pod of another cluster
 STATOR_USER = 65_532
 SECONDS = 120.0
 
-pytestmark = pytest.mark.timeout(600, func_only=True)
+pytestmark = [pytest.mark.thorough, pytest.mark.timeout(600, func_only=True)]
 
 
 class Exchanged(Pool):

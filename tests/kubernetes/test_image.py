@@ -39,7 +39,7 @@ def stator_pod(image: str, *words: str, user: int, name: str = "stator") -> dict
     return pod(name, pod_spec(container, user=user, volumes=[VOLUME]))
 
 
-@pytest.mark.parametrize("user", [1, 1_000_660_000])
+@pytest.mark.parametrize("user", [pytest.param(1, marks=pytest.mark.thorough), 1_000_660_000])
 def test_a_pod_of_one_process_serves_boto3_as_any_user(
     cluster: AnyCluster, namespace: str, stator_image: str, user: int
 ) -> None:

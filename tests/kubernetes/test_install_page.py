@@ -45,6 +45,7 @@ def kubectl(
         made("delete", "namespace", "stator-system", "--ignore-not-found", "--wait=false")
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(900, func_only=True)
 def test_the_page_installs_a_pool_and_makes_a_table(
     kubectl: Kubectl, helm: Path, tmp_path: Path

@@ -109,6 +109,7 @@ def users_with_keys(count: int) -> Iterator[dict[str, object]]:
         yield an_object("AccessKey", {"pool": "one", "user": name}, name)
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(900, func_only=True)
 @pytest.mark.parametrize("operator", [{"all_namespaces": True}], indirect=True, ids=["of all"])
 def test_with_200_tables_it_stays_under_150_megabytes(
@@ -444,6 +445,7 @@ def test_one_operator_works_and_another_takes_over_where_it_is_killed(
             until(lambda: len(children(kubectl, namespace)) == CHILDREN, "the other one works")
 
 
+@pytest.mark.thorough
 def test_an_operator_that_was_frozen_ends_when_it_finds_the_lease_lost(
     kubectl: Kubectl, namespace: str, tmp_path: Path
 ) -> None:
@@ -506,6 +508,7 @@ def test_the_account_may_no_more_than_it_must(
         kubectl("auth", "can-i", *words, *who)
 
 
+@pytest.mark.thorough
 def test_without_definitions_and_without_an_api_server_it_waits(tmp_path: Path) -> None:
     """A half-installed chart, and an API server that is away for a while."""
     control_plane = ControlPlane(tmp_path / "control-plane").start()
@@ -530,6 +533,7 @@ def test_without_definitions_and_without_an_api_server_it_waits(tmp_path: Path) 
         control_plane.end()
 
 
+@pytest.mark.thorough
 def test_a_definition_that_is_deleted_takes_no_volumes_along(tmp_path: Path) -> None:
     """With the definition go the pools, and maybe their pods; a pool made again finds its data."""
     control_plane = ControlPlane(tmp_path / "control-plane").start()

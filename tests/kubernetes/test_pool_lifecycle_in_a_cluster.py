@@ -151,6 +151,7 @@ def test_pods_stand_in_their_zones_and_a_gateway_is_told_its_own(pool: Pool) -> 
 # --------------------------------------------------------------------- operators and pods are lost
 
 
+@pytest.mark.thorough
 def test_nobody_notices_that_the_operator_is_killed(
     living: Living, pool: Pool, tmp_path: Path
 ) -> None:
@@ -246,6 +247,7 @@ def images_of(pod: dict[str, Any]) -> str:
     return " ".join(each["image"] for each in pod["spec"]["containers"])
 
 
+@pytest.mark.thorough
 def test_pods_are_killed_and_ended_one_after_the_other(pool: Pool, tmp_path: Path) -> None:
     with under_load(pool, tmp_path, seed=3) as load:
         # Without a word, then with one: preStop hands over what the pod leads.
@@ -289,6 +291,7 @@ def test_a_node_is_drained_and_taken_back(own_pool: Pool, tmp_path: Path) -> Non
 # ------------------------------------------------------------------------------------- volumes
 
 
+@pytest.mark.thorough
 def test_a_volume_that_is_deleted_and_one_that_is_replaced_are_made_whole_again(
     pool: Pool, tmp_path: Path
 ) -> None:
@@ -423,6 +426,7 @@ def verified(pool: Pool, pod: str) -> str | None:
         return None
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(900 + AWAY_SECONDS, func_only=True)
 def test_a_pod_restarts_in_place_while_the_api_server_is_away(
     living: Living, own_pool: Pool, tmp_path: Path
@@ -473,6 +477,7 @@ def serves_at(address: str) -> bool | None:
         return None
 
 
+@pytest.mark.thorough
 def test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another(
     living: Living, own_pool: Pool, stator_image: str, tmp_path: Path
 ) -> None:

@@ -21,6 +21,7 @@ from operators import SETTLED_SECONDS
 from released import releases
 from support.blackbox import surely, wait_for
 from support.stalls import stalls_of
+from support.variants import thorough_but
 from testbed.chart import CHART, RELEASE, ZONES, Helm
 from testbed.cluster import STORAGE_CLASS
 from testbed.given import GivenCluster
@@ -82,7 +83,7 @@ class Installation:
         return {each["metadata"]["name"]: each["metadata"]["uid"] for each in claims}
 
 
-@pytest.fixture(params=releases.RELEASES)
+@pytest.fixture(params=thorough_but(releases.LATEST, releases.RELEASES))
 def installed(request, running_cluster, stator_image, helm3, tmp_path):
     """A release that serves."""
     if isinstance(running_cluster, GivenCluster):

@@ -26,6 +26,7 @@ def assets(api_server: object, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     return folder
 
 
+@pytest.mark.thorough
 def test_a_control_plane_is_made_of_the_programs_that_are_given(
     assets: Path, tmp_path: Path
 ) -> None:

@@ -19,6 +19,7 @@ from support.blackbox import CACHE, ROOT
 HERE = Path(__file__).resolve().parent
 RELEASES = sorted(path.parent.name for path in HERE.glob("*/surface.json"))
 FIRST = "e30f333"  # It has items, indexes, streams and time to live, and no other feature.
+LATEST = "5cc1aab"
 PACKAGES = ("core", "node", "operator")
 
 

@@ -14,6 +14,7 @@ from support.blackbox import Stator
 RELEASE = "5cc1aab"
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 @pytest.mark.timeout(600)
 def test_every_moment_of_the_upgrade_is_restored_from_the_store_alone(tmp_path):

@@ -10,17 +10,15 @@ import re
 import pytest
 
 from released import answers, stores, story
-from released.deployments import DEPLOYMENTS, Pool, Replicated, nobody_at
+from released.deployments import DEPLOYMENTS, Pool, nobody_at
 from released.releases import FIRST, RELEASES, unpack
 from stator_node.engine.object_store.keyring import make_keys
 from support.blackbox import ServerFailed
 from support.encrypted_stores import files_showing, wait_until_encrypted
 
 pytestmark = pytest.mark.parametrize("release", RELEASES)
-NAMES = [
-    pytest.param(name, marks=[pytest.mark.long] if issubclass(kind, Replicated) else [])
-    for name, kind in DEPLOYMENTS.items()
-]
+MARKS = {"pool": [pytest.mark.long], "three-zones": [pytest.mark.long, pytest.mark.thorough]}
+NAMES = [pytest.param(name, marks=MARKS.get(name, [])) for name in DEPLOYMENTS]
 
 
 @pytest.mark.parametrize("name", DEPLOYMENTS)
@@ -51,8 +49,9 @@ def test_the_folders_are_read_written_and_verified(release, name, tmp_path):
         stores.assert_same_items(deployment.copies())
 
 
+# Three zones have a pool's folders.
 @pytest.mark.long
-@pytest.mark.parametrize("name", ["one-process", "pool"])  # Three zones have a pool's folders.
+@pytest.mark.parametrize("name", ["one-process", pytest.param("pool", marks=pytest.mark.thorough)])
 def test_the_folders_are_encrypted_and_then_refused_by_the_first_release(release, name, tmp_path):
     expected = unpack(release, name, tmp_path)
     for *_, answer in expected["exchanges"]:  # A key that a table only named is not its key now.

@@ -28,6 +28,7 @@ from released import releases
 from released.releases import FIRST, RELEASES
 from stator_node.cli.cluster import NotDone
 from support.blackbox import ServerFailed
+from support.variants import thorough_but
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
 
@@ -66,7 +67,9 @@ def upgrades():
 
 
 @pytest.mark.parametrize(
-    "case", list(dict.fromkeys(upgrades())), ids=lambda it: "-".join(map(str, it))
+    "case",
+    thorough_but(next(upgrades()), dict.fromkeys(upgrades())),
+    ids=lambda it: "-".join(map(str, it)),
 )
 def test_the_record_moves_whole_and_the_release_is_shut_out(case, tmp_path):
     with contextlib.ExitStack() as stack:

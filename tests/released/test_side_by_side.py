@@ -21,6 +21,7 @@ from support.blackbox import Connection
 from support.history_clients import HttpApiClient
 from support.history_load import judged_load
 from support.traces import SpanCollector
+from support.variants import thorough_but
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
 
@@ -31,7 +32,7 @@ WRITES = {"TransactItems": [{"Update": each | ADD} for each in PLACES], "ClientR
 READS = {"TransactItems": [{"Get": each} for each in PLACES]}
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", thorough_but(FIRST, RELEASES))
 def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
     first, second, third = ZONES
     with SpanCollector() as collector, Pool(tmp_path, time.time()) as pool:

@@ -52,6 +52,7 @@ def an_identifier_is_reused(patch):
     return "turns", "identifier . is given twice|identifier .. is given twice"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("plant", [no_epoch_check, an_identifier_is_reused])
 def test_a_planted_mistake_is_found_out(plant, monkeypatch):
     plot, harm = plant(monkeypatch)

@@ -210,6 +210,7 @@ def test_what_the_products_sync_loop_acknowledged_survives_power_cuts(seed: int)
     assert check(operations_of(events)).answer == "linearizable"
 
 
+@pytest.mark.long
 def test_a_store_that_acknowledges_before_its_sync_is_caught() -> None:
     """The proof that these tests can fail: the same store with its one promise broken."""
     caught = 0

@@ -12,6 +12,7 @@ from support.metrics_page import scraped
 KEY = {"pk": {"S": "a"}}
 
 
+@pytest.mark.long
 def test_requests_of_every_kind_count_for_their_table_until_it_is_deleted(start_stator):
     port = free_port()
     server = start_stator(f"--metrics-port={port}")

@@ -71,6 +71,7 @@ def test_a_change_of_a_table_is_done_when_it_is_answered(start_stator: Start) ->
             assert listed["TableNames"] == []
 
 
+@pytest.mark.long
 def test_three_zones_refuse_the_folder_of_one_process(start_stator: Start, tmp_path) -> None:
     start_stator().stop()
     with pytest.raises(ServerFailed, match=r"exit code 1:\n.*one process.*start without --zones 3"):

@@ -9,6 +9,8 @@ import signal
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
+import pytest
+
 from stator_node.engine.transport.links import Address
 from stator_node.processes.cluster_file import Place
 from stator_node.processes.node_processes import HOST, NodeProcesses
@@ -78,6 +80,7 @@ def is_alive(pid: int) -> bool:
     return True
 
 
+@pytest.mark.long
 def test_a_killed_process_is_started_again_as_the_same_node_at_the_same_port(
     tmp_path: Path,
 ) -> None:
@@ -105,6 +108,7 @@ def test_all_of_them_end_with_a_stop(tmp_path: Path) -> None:
     assert not any(is_alive(pid) for pid in pids)
 
 
+@pytest.mark.long
 def test_a_frozen_process_is_ended_too(tmp_path: Path) -> None:
     """SIGTERM waits for a process that stands still; SIGKILL does not."""
     pids: list[int] = []
@@ -118,6 +122,7 @@ def test_a_frozen_process_is_ended_too(tmp_path: Path) -> None:
     assert not is_alive(pids[0])
 
 
+@pytest.mark.long
 def test_an_emptied_folder_is_another_node_and_the_old_one_is_given_up(tmp_path: Path) -> None:
     async def nothing(_: Machine) -> None:
         return

@@ -58,6 +58,7 @@ def started(tmp_path: Path) -> Iterator[list[StatorNode]]:
             each.process.communicate()
 
 
+@pytest.mark.long
 def test_a_folder_is_one_node_and_only_one_process_has_it(
     tmp_path: Path, started: list[StatorNode]
 ) -> None:
@@ -96,6 +97,7 @@ def test_a_port_that_is_taken_is_named(tmp_path: Path, started: list[StatorNode]
     assert f"cannot listen on 127.0.0.1:{found[3]}" in said
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "option, text",
     [
@@ -122,6 +124,7 @@ def test_the_volume_of_another_cluster_or_zone_is_left_alone(
     assert started[2].ready() == node_id
 
 
+@pytest.mark.long
 def test_a_copy_of_a_volume_does_not_answer_for_the_other_one(
     tmp_path: Path, started: list[StatorNode]
 ) -> None:
@@ -152,6 +155,7 @@ def health(port: int, path: str) -> tuple[int, str]:
             return error.code, error.read().decode().strip()
 
 
+@pytest.mark.long
 def test_a_fenced_pod_runs_and_leaves_its_folder_to_others(
     tmp_path: Path, started: list[StatorNode]
 ) -> None:

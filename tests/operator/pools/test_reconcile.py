@@ -14,6 +14,7 @@ from pool_scenes import change, condition, events, play, pool_of
 from sample_pool import BODY
 from stator_operator.kubernetes.errors import RoleLacksRule
 from support import virtual_hosts
+from support.variants import thorough_but
 
 LARGER = {**BODY["spec"]["volume"], "size": "20Gi"}
 CHILDREN = {
@@ -477,7 +478,7 @@ def test_a_pool_shrinks_when_its_last_pods_are_empty(when_scaled: str, left: int
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
+@pytest.mark.parametrize("after", thorough_but(True, [False, True]), ids=["before", "after"])
 def test_an_operator_that_is_killed_at_any_write_of_a_scale_in_arrives(after: bool) -> None:
     async def whole_life(number: int) -> bool:
         async with FakeApi() as server:
@@ -502,7 +503,7 @@ def test_an_operator_that_is_killed_at_any_write_of_a_scale_in_arrives(after: bo
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
+@pytest.mark.parametrize("after", thorough_but(True, [False, True]), ids=["before", "after"])
 def test_an_operator_that_is_killed_at_any_write_arrives(after: bool) -> None:
     """A pool is made, gets another image and larger volumes; each write is the last of one."""
 

@@ -110,6 +110,7 @@ def test_an_index_follows_puts_changes_and_deletes() -> None:
     virtual_hosts.run(run())
 
 
+@pytest.mark.long
 def test_table_and_index_split_under_writes_and_nothing_is_missed() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:

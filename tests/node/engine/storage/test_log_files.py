@@ -57,6 +57,7 @@ def test_a_log_that_a_crash_left_whole_is_sound(database: Path) -> None:
     assert damages(database, thorough=True) == []
 
 
+@pytest.mark.long
 def test_a_log_cut_anywhere_is_what_a_crash_leaves(database: Path) -> None:
     for path in (log_of(database), manifest_of(database)):
         content = path.read_bytes()
@@ -73,6 +74,7 @@ def test_space_laid_out_and_not_written_is_what_a_crash_leaves(database: Path) -
     assert damages(database, thorough=True) == []
 
 
+@pytest.mark.long
 def test_every_flipped_byte_of_a_manifest_is_named(database: Path) -> None:
     path = manifest_of(database)
     for offset in range(path.stat().st_size):

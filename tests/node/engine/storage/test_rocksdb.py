@@ -129,6 +129,7 @@ def test_what_was_written_is_there_after_opening_again(store: RocksItemStore) ->
     again.close()
 
 
+@pytest.mark.long
 def test_a_batch_is_there_whole_or_not_at_all_wherever_a_crash_cuts_the_log(
     store: RocksItemStore, tmp_path: Path
 ) -> None:

@@ -18,6 +18,7 @@ from stator_operator.pools.encryption import LOCKED
 from support import blackbox
 from support.blackbox import STATOR, ServerFailed, surely, wait_for, wait_until_active
 from support.kms_server import Azure, running_kms
+from support.variants import thorough_but
 
 AWAY = "INACCESSIBLE_ENCRYPTION_CREDENTIALS"
 KEY, WORD = {"pk": {"S": "one"}}, "a word that is easy to find"
@@ -91,7 +92,7 @@ def is_on_disk(folder, text):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("zones", [1, 3])
+@pytest.mark.parametrize("zones", thorough_but(3, [1, 3]))
 def test_a_table_has_its_own_key_and_is_inaccessible_while_that_is_away(
     start_stator, tmp_path, zones
 ):
@@ -151,7 +152,7 @@ def test_a_table_has_its_own_key_and_is_inaccessible_while_that_is_away(
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("zones", [1, 3])
+@pytest.mark.parametrize("zones", thorough_but(1, [1, 3]))
 def test_files_are_private_and_a_deleted_table_s_keys_go(start_stator, tmp_path, zones):
     data = tmp_path / "data"
     data.mkdir(0o755)
@@ -219,7 +220,7 @@ def test_a_plain_folder_is_switched_on_and_rotated_with_its_tables_and_backups(
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("zones", [1, 3])
+@pytest.mark.parametrize("zones", thorough_but(1, [1, 3]))
 def test_a_kms_takes_over_from_a_file_fails_for_a_while_and_is_followed_by_another(
     start_stator, tmp_path, zones
 ):

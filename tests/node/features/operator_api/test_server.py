@@ -163,6 +163,7 @@ def test_who_has_a_certificate_for_another_pool_is_told_no(
     assert len([line for line in caplog.messages if "db.other.svc" in line]) == 1
 
 
+@pytest.mark.long
 def test_only_who_has_a_certificate_of_the_authority_is_heard(tmp_path: Path) -> None:
     own, other = Authority(tmp_path, "own"), Authority(tmp_path, "other")
     files, stranger = laid(tmp_path, "supervisor", own), laid(tmp_path, "stranger", other)

@@ -169,6 +169,7 @@ def test_a_full_account_takes_only_what_takes_away():
     iam.CreateRole(RoleName="r0", AssumeRolePolicyDocument=large)
 
 
+@pytest.mark.long
 def test_a_server_that_is_killed_has_what_boto3_was_answered(start_stator, tmp_path):
     (tmp_path / "keys").write_text("key secret\n")
     server = start_stator(f"--access-keys={tmp_path / 'keys'}")

@@ -91,6 +91,7 @@ async def test_a_new_replica_begins_with_the_settings_of_its_source(west, east):
     assert bounds(there) == {"west": [(3, 30), (2, 20)], "east": [(1, 10), (2, 20)]}
 
 
+@pytest.mark.long
 @in_regions
 async def test_the_busier_region_decides_the_write_units_and_nobody_fights(west, east):
     here, there = await scaled(west, east)
