@@ -72,6 +72,9 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/features/backups/archive/timelines.py": "types alone; test_objects",
     "core/features/backups/requests/": "as clients meet them: conformance/test_backups",
     "core/features/backups/transfers/members.py": "test_export_table, test_import_table",
+    "core/features/cache/clusters/changes.py": "as clients meet it: test_cluster_operations",
+    "core/features/cache/clusters/descriptions.py": "likewise",
+    "core/features/cache/clusters/site.py": "likewise",
     "core/features/capacity/scaling/changes.py": "as clients meet it: node/scaling/test_operations",
     "core/features/capacity/scaling/descriptions.py": (
         "as clients meet it: node/scaling/test_operations"
@@ -231,7 +234,12 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/features/monitoring/usage/collector.py": (
         "insights/test_rules, conformance/test_cloudwatch"
     ),
+    "node/features/cache/counters.py": "numbers alone; test_metrics",
+    "node/features/cache/freshness.py": "in a real process: test_node",
+    "node/features/cache/stage.py": "by its answers: test_reads, test_writes",
+    "node/features/cache/subscriber": "with a cache node: test_subscription, simulation/test_cache",
     "node/features/operator_api/backups.py": "tests/operator/backups/test_reconcile.py",
+    "node/features/operator_api/caches.py": "tests/operator/caches/test_reconcile.py",
     "node/features/operator_api/triggers.py": "tests/operator/triggers/test_reconcile.py",
     "node/features/operator_api/creations.py": "test_operator_tables, operator/tables",
     "node/interfaces.py": "Protocols alone; each implementation has its tests",

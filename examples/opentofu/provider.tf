@@ -21,6 +21,7 @@ provider "aws" {
   endpoints {
     appautoscaling = var.endpoint
     cloudwatch     = var.endpoint
+    dax            = var.endpoint
     dynamodb       = var.endpoint
     iam            = var.endpoint
     kms            = var.endpoint

@@ -33,7 +33,8 @@ def url(tmp_path):
         for region in REGIONS:
             (folder := tmp_path / region).mkdir()
             flags = f"--region={region}", f"--encryption-key={folder}/key", f"--access-keys={keys}"
-            server = Stator(folder, flag, *flags, f"--function=mail=http://127.0.0.1:{port}")
+            more = f"--function=mail=http://127.0.0.1:{port}", "--dax-port=0"
+            server = Stator(folder, flag, *flags, *more)
             stack.callback(server.stop)
             urls.append(server.start().url)
         yield urls[0]
@@ -44,7 +45,7 @@ def tofu(tmp_path, url):
     """It knows no registry, no credentials of this machine, and no address but Stator's."""
     folder, settings = tmp_path / "example", tmp_path / "tofurc"
     folder.mkdir()
-    for each in (*ROOT.glob("examples/opentofu/*.tf"), ROOT / "tests/examples/mapping.tf"):
+    for each in (*ROOT.glob("examples/opentofu/*.tf"), *ROOT.glob("tests/examples/*.tf")):
         shutil.copy(each, folder)
     provider = json.dumps(str(program("terraform-provider-aws").parent))
     override = f'dev_overrides {{\n"hashicorp/aws" = {provider}\n}}'
@@ -74,6 +75,7 @@ def test_it_applies_plans_nothing_more_and_destroys(tofu, url):
     here, there = (session.client("dynamodb", each, endpoint_url=url) for each in REGIONS)
     iam = session.client("iam", REGIONS[0], endpoint_url=url)
     functions = session.client("lambda", REGIONS[0], endpoint_url=url)
+    dax = session.client("dax", REGIONS[0], endpoint_url=url)
 
     tofu("fmt", "-check", "-diff")
     tofu("apply", "-auto-approve")
@@ -81,6 +83,7 @@ def test_it_applies_plans_nothing_more_and_destroys(tofu, url):
     here.put_item(TableName="Orders", Item=item)
     wait_for(lambda: there.get_item(TableName="Orders", Key=item).get("Item"), "the replica")
     assert iam.list_attached_user_policies(UserName="reports")["AttachedPolicies"]
+    assert [each["ActiveNodes"] for each in dax.describe_clusters()["Clusters"]] == [3]
 
     tofu("plan", "-detailed-exitcode")
 
@@ -92,5 +95,5 @@ def test_it_applies_plans_nothing_more_and_destroys(tofu, url):
 
     tofu("destroy", "-auto-approve")
     assert [each.list_tables()["TableNames"] for each in (here, there)] == [[], []]
-    assert iam.list_users()["Users"] == []
+    assert iam.list_users()["Users"] == dax.describe_clusters()["Clusters"] == []
     assert functions.list_event_source_mappings()["EventSourceMappings"] == []

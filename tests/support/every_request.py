@@ -103,6 +103,9 @@ def values_for(table, known):
         "StartTime": time.time() - 60,
         "EndTime": time.time(),
         "Period": 60,
+        "NodeType": "dax.t3.small",
+        "IamRoleArn": "arn:aws:iam::111122223333:role/some",
+        "ResourceName": ":".join(["arn:aws:dax", *known["TableArn"].split(":")[3:5], "cache/some"]),
     }
 
 

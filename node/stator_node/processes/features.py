@@ -27,7 +27,13 @@ class Features:
         capacity, self.encryption, self.access = Capacity(monitoring), EncryptionAtRest(), Access()
         self.triggers, self.cache = Triggers(monitoring), Cache(self.access)
         operator_api = OperatorApi(
-            global_tables, backups, capacity, self.encryption, self.access, self.triggers
+            global_tables,
+            backups,
+            capacity,
+            self.encryption,
+            self.access,
+            self.triggers,
+            self.cache,
         )
         self.all: list[Feature] = [
             global_tables,

@@ -47,7 +47,9 @@ async def _serve(settings: GatewaySettings) -> int:
         raise CannotStart(str(error)) from error
     health, health_server = await process.open_health(settings.health_port, settings.telemetry)
     clock, chance = SystemClock(), random.Random()
-    hello = Hello(settings.cluster_id, process.process_name("gateway"), "gateway", settings.zone)
+    # A pool is ready when its gateways have found the supervisor, and a cache node is none of them.
+    name = process.process_name("gateway" if settings.cache is None else "cache")
+    hello = Hello(settings.cluster_id, name, "gateway", settings.zone)
     links = Links(hello, clock, chance.random, tls=tls)
     view = ClusterView(links, clock, settings.zone)
     reading = TableReading(view.all_tables, view.statistics, clock, settings.account)

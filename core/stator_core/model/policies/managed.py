@@ -45,19 +45,23 @@ _STREAMS: Final = (
     "dynamodb:GetShardIterator",
     "dynamodb:ListStreams",
 )
+_READING_CACHES: Final = tuple(
+    f"dax:{each}" for each in ("BatchGetItem", "Describe*", "GetItem", "List*", "Query", "Scan")
+)
 _LOGS: Final = ("logs:CreateLogGroup", "logs:CreateLogStream", "logs:PutLogEvents")
 # By path and name.
 _ACTIONS: Final = {
     "AdministratorAccess": ("*",),
     "AmazonDynamoDBFullAccess": (
         "dynamodb:*",
+        "dax:*",
         "cloudwatch:DeleteAlarms",
         "cloudwatch:PutMetricAlarm",
         *_SCALING,
         *_DESCRIBING,
         *_NOT_IN_V2,
     ),
-    "AmazonDynamoDBFullAccess_v2": ("dynamodb:*", *_SCALING, *_DESCRIBING),
+    "AmazonDynamoDBFullAccess_v2": ("dynamodb:*", "dax:*", *_SCALING, *_DESCRIBING),
     "AmazonDynamoDBReadOnlyAccess": (
         "dynamodb:BatchGetItem",
         "dynamodb:Describe*",
@@ -71,6 +75,7 @@ _ACTIONS: Final = {
         "dynamodb:StatorDescribe*",
         "dynamodb:StatorEstimateCost",
         "dynamodb:StatorList*",
+        *_READING_CACHES,
         *_DESCRIBING,
         *_NOT_IN_V2,
     ),

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from stator_core.features.cache.clusters.members import OPERATIONS
 from stator_node.features.access.feature import Access
 from stator_node.roles.feature import Feature
 from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSettings
 
 if TYPE_CHECKING:
     from stator_node.engine.commit.group_commit import GroupCommit
+    from stator_node.features.cache.clusters import Clusters
     from stator_node.features.cache.node import GatewayCache
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
@@ -17,6 +19,9 @@ if TYPE_CHECKING:
 
 
 class Cache(Feature):
+    operations = OPERATIONS
+    clusters: Clusters  # of the present control role
+
     def __init__(self, access: Access) -> None:
         self.node: GatewayCache | None = None  # where flags ask for one
         self._access = access
@@ -30,10 +35,13 @@ class Cache(Feature):
             self.node = GatewayCache(settings.cache, settings.host, is_tls=is_tls)
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.features.cache import attribute_lists
+        from stator_node.features.cache import attribute_lists, clusters
         from stator_node.roles.control import LocalData
 
         attribute_lists.attach(role)
+        own = role.settings.cache if isinstance(role.settings, LocalSettings) else None
+        has_port = own is not None and own.dax_port is not None
+        self.clusters = clusters.attach(role, self.node if has_port else None)
         if isinstance(role.data, LocalData):
             self._commit = role.data.commit
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from stator_node.features.access.feature import Access
 from stator_node.features.backups.feature import Backups
+from stator_node.features.cache.feature import Cache
 from stator_node.features.capacity.feature import Capacity
 from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
@@ -32,6 +33,7 @@ class OperatorApi(Feature):
         encryption: EncryptionAtRest,
         access: Access,
         triggers: Triggers,
+        cache: Cache,
     ) -> None:
         self._global_tables = global_tables
         self._backups = backups
@@ -39,6 +41,7 @@ class OperatorApi(Feature):
         self._encryption = encryption
         self._access = access
         self._triggers = triggers
+        self._cache = cache
 
     def control(self, role: ControlRole) -> None:
         settings, data = role.settings, role.data
@@ -61,6 +64,7 @@ class OperatorApi(Feature):
             *(settings.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
             *(backups, regions.want if regions else None, self._access.account),
             OperatorTriggers(self._triggers.kept, role.catalog, role.clock),
+            self._cache.clusters,
         )
         requests.more_facts = self._encryption.pool_facts
         server = OperatorServer(requests.answer, tls=for_listening(settings.tls))

@@ -19,6 +19,9 @@
     GET     /v1/triggers        the NAMESPACE/NAME of each Trigger object with a mapping or function
     PUT     /v1/triggers/NS/NAME  {"uid", "table", "mapping", "target"}; no target: records wait
     DELETE  /v1/triggers/NS/NAME  its mapping and its function go
+    PUT     /v1/caches          {"caches", "problems", "taken"}: the Cache objects, or {"refusal"}:
+                                there can be none. The answer has clients' changes of clusters
+    GET     /v1/caches          nothing, as soon as there are further changes, or after 20 s
 
 In: requests that `server.py` has read. Out: JSON, or `Refused` with a reason for machines
 and a message for people. Invariant: what is asked for goes the way of what the planner decides: on
@@ -40,8 +43,10 @@ from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system.client import StoreAway
 from stator_node.features.access.accounts.account_store import AccountStore
+from stator_node.features.cache.clusters import Clusters
 from stator_node.features.operator_api.access import put_access
 from stator_node.features.operator_api.backups import OperatorBackups
+from stator_node.features.operator_api.caches import put_caches, wait_for_changes
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused, check_members
 from stator_node.features.operator_api.pool_facts import is_lacking, pool_facts
 from stator_node.features.operator_api.tables import OperatorTables
@@ -69,6 +74,7 @@ class OperatorRequests:
         want_replicas: Callable[[Members], Members] | None = None,
         accounts: AccountStore | None = None,
         triggers: OperatorTriggers | None = None,
+        caches: Clusters | None = None,
     ) -> None:
         """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
         self.more_facts: Callable[[], Members] = dict  # of GET /v1/pool
@@ -92,6 +98,9 @@ class OperatorRequests:
             self._handlers["GET", "triggers", 1] = triggers.owners
             self._handlers["PUT", "triggers", 3] = triggers.put
             self._handlers["DELETE", "triggers", 3] = triggers.delete
+        if caches is not None:
+            self._handlers["PUT", "caches", 1] = partial(put_caches, caches)
+            self._handlers["GET", "caches", 1] = partial(wait_for_changes, caches)
         if backups is not None:
             self._handlers["POST", "operations", 2] = backups.run
             self._handlers["DELETE", "backups", 2] = backups.delete_of

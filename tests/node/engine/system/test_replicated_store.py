@@ -6,6 +6,7 @@ import asyncio
 import base64
 import random
 from contextlib import asynccontextmanager, suppress
+from types import SimpleNamespace
 
 import pytest
 
@@ -29,10 +30,12 @@ from stator_node.engine.system.leadership import Unconfirmed
 from stator_node.engine.system.replicated_store import WRITE_BYTES_MAX
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address
+from stator_node.features.cache.clusters import Clusters
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import as_pending, wait
 from support import virtual_hosts
+from support.dax_clusters import NEW
 from support.encrypted_stores import Encryption
 from support.memory_store import MemoryStore
 from support.scripted_links import LoopClock
@@ -261,3 +264,26 @@ def test_a_copy_is_refused_among_nodes_that_hold_nothing(monkeypatch):
     story(first)
     story(second)
     assert folder.get_from("meta", b"account/kept") == b"value"
+
+
+def test_a_cache_cluster_that_was_answered_survives_the_zone_of_its_supervisor():
+    def clusters(nodes, leadership):
+        role = SimpleNamespace(store=leadership.store, clock=nodes.clock, caller=CALLER)
+        role.settings = role.life = SimpleNamespace(operator_port=1, storage_failed=None)
+        return Clusters(role, None)
+
+    async def tell(nodes):
+        first = await nodes.lead()
+        old = clusters(nodes, first)
+        create = first.confirmed(lambda *asked: old.answer("CreateCluster", *asked))
+        await wait(as_pending(create(NEW, CALLER)))
+        shown = old.answer("DescribeClusters", {}, CALLER)
+        nodes.links[0].close()
+        await nodes.pods[0].kill()
+
+        new = clusters(nodes, await nodes.lead(seconds=60))
+
+        assert b"shop" in shown and new.answer("DescribeClusters", {}, CALLER) == shown
+        assert [it.spec["nodes"] for it in new.follow({}, {}, frozenset())] == [3]
+
+    story(tell)

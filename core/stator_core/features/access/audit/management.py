@@ -63,7 +63,15 @@ FunctionResponseTypes KMSKeyArn MaximumBatchingWindowInSeconds MaximumRecordAgeI
 MaximumRetryAttempts MetricsConfig ParallelizationFactor Resource StartingPosition
 StartingPositionTimestamp TumblingWindowInSeconds UUID
 """
+_OF_CACHES: Final = """
+AvailabilityZones ClusterEndpointEncryptionType ClusterName ClusterNames Duration IamRoleArn
+NetworkType NewReplicationFactor NodeId NodeIdsToRemove NodeType NotificationTopicArn
+NotificationTopicStatus ParameterGroupName ParameterGroupNames ParameterNameValues
+PreferredMaintenanceWindow ReplicationFactor ResourceName SecurityGroupIds Source SourceName
+SourceType SubnetGroupName SubnetGroupNames SubnetIds
+"""
 _OF_ANSWERS: Final = """
+Cluster DeletionMessage ParameterGroup SubnetGroup
 Deleted Delivered EventSourceArn EventSourceMappingArn FunctionArn State UUID
 Alarms AssumedRoleUser Audience BackupDescription BackupDetails ContinuousBackupsDescription
 ContributorInsightsStatus ExportDescription GlobalTableDescription GlobalTableName Group
@@ -74,7 +82,7 @@ DestinationStatus StreamArn
 """
 ASKED: Final = frozenset(
     (_OF_TABLES + _OF_KMS + _OF_STATOR + _OF_ACCESS + _OF_MONITORING + _OF_SCALING).split()
-).union(_OF_TRIGGERS.split(), _OF_KINESIS.split())
+).union(_OF_TRIGGERS.split(), _OF_KINESIS.split(), _OF_CACHES.split())
 _ANSWERED: Final = frozenset(_OF_ANSWERS.split())
 _WITH_SECRETS: Final = ("AccessKey", "Credentials")
 _BESIDE_SECRETS: Final = frozenset(

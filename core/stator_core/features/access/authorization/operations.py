@@ -11,6 +11,7 @@ from stator_core.features.access.accounts import actions
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.authorization import (
     backups,
+    caches,
     items,
     replicas,
     services,
@@ -33,6 +34,7 @@ READERS: Final[dict[str, Reader]] = {
     **backups.READERS,
     **services.READERS,
     **triggers.READERS,
+    **caches.READERS,
     **dict.fromkeys(_OF_SESSIONS, lambda _body, _table_lookup: []),
 }
 OF_THE_ACCOUNT: Final = frozenset(actions.OPERATIONS)

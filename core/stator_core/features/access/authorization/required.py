@@ -27,6 +27,7 @@ Keys: TypeAlias = dict[str, Value]
 Tags: TypeAlias = tuple[tuple[str, str], ...]
 
 TABLE, TARGET, ALARM = "table", "target", "alarm"  # the kinds that can be looked up
+CACHE: Final = "cache"
 # Those by a trigger's UUID: itself, its table, its stream, and its table if it gets items.
 MAPPING, TRIGGER_TABLE = "mapping", "trigger's table"
 TRIGGER_STREAM, TRIGGER_ITEMS = "trigger's stream", "trigger's items"

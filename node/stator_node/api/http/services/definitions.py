@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from stator_core.errors import DynamoDBError
-from stator_core.services import IAM, KMS, LAMBDA, MONITORING, SCALING, STS, ServiceError
+from stator_core.services import DAX, IAM, KMS, LAMBDA, MONITORING, SCALING, STS, ServiceError
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,6 +150,12 @@ SERVICES: Final = (
         KMS,
         {"InternalServerError": ("KMSInternalException", "KMSInternalException", 500)},
         target="TrentService",
+        json_type=b"application/x-amz-json-1.1",
+    ),
+    Service(
+        DAX,
+        {"InternalServerError": ("InternalFailure", "InternalFailure", 500)},
+        target="AmazonDAXV3",
         json_type=b"application/x-amz-json-1.1",
     ),
     Service(

@@ -50,7 +50,7 @@ class ResourceLookup:
         finders: Mapping[str, Finder],
         ask_region: AskRegion | None,
     ) -> None:
-        self._finders = {**finders, TABLE: self._tables_named}
+        self._finders = finders  # Features that come later add theirs.
         self._ask_region = ask_region
         self._tables = tables
         self._region = region
@@ -88,7 +88,7 @@ class ResourceLookup:
         return (answer or {}).get(MESSAGE) or [None] * len(asked)
 
     def _find(self, kind: str, name: str) -> list[tuple[Any, ...]] | None:
-        find = self._finders.get(kind)
+        find = self._tables_named if kind == TABLE else self._finders.get(kind)
         return None if find is None else [each.told() for each in find(name)]
 
     def _tables_named(self, name: str) -> Iterable[Resource]:

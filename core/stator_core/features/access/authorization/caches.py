@@ -1,0 +1,59 @@
+"""The permissions of the operations of `aws dax`.
+
+A cluster that exists is judged by its own ARN and tags, which are looked up. Groups and events have
+no ARN. AWS: Service Authorization Reference, "Amazon DynamoDB Accelerator (DAX)".
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from stator_core.features.access.authorization.required import (
+    CACHE,
+    EVERY,
+    Body,
+    Keys,
+    Permission,
+    Reader,
+    TableLookup,
+    implied,
+    request_tags,
+)
+from stator_core.features.cache.clusters import cluster_operations, members
+from stator_core.features.cache.rules import cache_arn
+from stator_core.model.policies.context import TAG_KEYS
+from stator_core.model.tables.arn import region_in_arns
+from stator_core.services import DAX
+
+
+def _on_clusters(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
+    asked = members.checked(operation, body)
+    action, keys = f"{DAX}:{operation}", _tag_keys(asked)
+    arn = partial(cache_arn, region_in_arns(table_lookup.region), table_lookup.account)
+    needs = [
+        table_lookup.looked_up(Permission(action, arn(name), keys), CACHE, name)
+        for name in members.cluster_names(asked)
+    ]
+    if operation == "CreateCluster" and asked.get("Tags"):
+        needs += implied(needs[0].of_action(f"{DAX}:TagResource"))
+    return needs or [Permission(action, arn(EVERY))]
+
+
+def _on_all(operation: str, _body: Body, _table_lookup: TableLookup) -> list[Permission]:
+    return [Permission(f"{DAX}:{operation}", "*")]
+
+
+def _tag_keys(asked: Body) -> Keys:
+    if "TagKeys" in asked:
+        return {TAG_KEYS: tuple(asked["TagKeys"])}
+    tags = asked.get("Tags", ())
+    return request_tags(tuple((it.get("Key") or "", it.get("Value") or "") for it in tags))
+
+
+READERS: Final[dict[str, Reader]] = {
+    f"{DAX}:{name}": partial(
+        _on_clusters if name in cluster_operations.OPERATIONS else _on_all, name
+    )
+    for name in members.MEMBERS
+}

@@ -1,0 +1,139 @@
+"""Keeps clusters and `Cache` objects alike: the operator reports objects, and gets changes.
+
+The objects are the truth. A client's change stays on record until its object carries the change's
+mark, which the operator writes together with it. So either side may die at any time, no change is
+lost, and none is written again over a later edit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field, replace
+
+from stator_core.features.cache.clusters.members import TEXT_CHARACTERS_MAX, Json
+from stator_core.features.cache.clusters.records import (
+    CLUSTER,
+    Cluster,
+    Draft,
+    Node,
+    Spec,
+    with_types,
+)
+from stator_core.features.cache.clusters.site import Site
+from stator_core.features.cache.rules import cache_arn
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    """One object. `is_ready`: all its nodes serve as its spec says."""
+
+    uid: str
+    mark: str
+    spec: Spec
+    host: str
+    nodes: list[Node]
+    is_ready: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """Without a `uid` the object is to be made. `spec` has the members of a Spec to be written."""
+
+    name: str
+    uid: str
+    mark: str = ""
+    spec: Json = field(default_factory=dict)
+    removing: list[str] = field(default_factory=list)
+    rebooting: list[str] = field(default_factory=list)
+    is_deleting: bool = False
+
+
+def report_of(told: Json) -> Report:
+    """Of its JSON. Raises KeyError or TypeError."""
+    return Report(**with_types(told))
+
+
+def follow(
+    draft: Draft, site: Site, reports: Mapping[str, Report], problems: Mapping[str, str]
+) -> list[Change]:
+    """`reports` are of all objects of the pool, and `problems` say what holds clusters up."""
+    for name, cluster in list(draft.clusters.items()):
+        if end := _end(cluster, reports.get(name), site):
+            del draft.clusters[name]
+            draft.note(CLUSTER, name, end)
+    for name, report in reports.items():
+        if name not in draft.clusters:
+            arn = cache_arn(site.region, site.account, name)
+            draft.clusters[name] = Cluster(name, arn, report.uid, report.spec, is_declared=True)
+            draft.note(CLUSTER, name, "Cluster created by its Cache object")
+        old = draft.clusters[name]
+        draft.clusters[name] = _following(old, report)
+        _note_nodes(draft, old, draft.clusters[name])
+    for name, cluster in draft.clusters.items():
+        problem = problems.get(name, "")[:TEXT_CHARACTERS_MAX]
+        if problem and problem != cluster.problem:
+            draft.note(CLUSTER, name, problem)
+        draft.clusters[name] = replace(cluster, problem=problem)
+    return [_change(it) for it in draft.clusters.values() if it.is_deleting or _is_unwritten(it)]
+
+
+def _end(cluster: Cluster, report: Report | None, site: Site) -> str | None:
+    """Why the cluster is no more."""
+    if cluster.uid:
+        return None if report and report.uid == cluster.uid else "Cluster deleted"
+    if report is not None and _revision_in(report, cluster):
+        return None
+    if report is not None or cluster.name in site.taken:
+        return "Cluster not created: another Cache object has taken its name"
+    return "Cluster deleted" if cluster.is_deleting else None
+
+
+def _revision_in(report: Report, cluster: Cluster) -> int:
+    whose, _, revision = report.mark.rpartition("/")
+    is_number = revision.isascii() and revision.isdecimal() and len(revision) < 10
+    return int(revision) if whose == cluster.cluster_id and is_number else 0
+
+
+def _is_unwritten(cluster: Cluster) -> bool:
+    return cluster.written < cluster.revision
+
+
+def _following(cluster: Cluster, report: Report) -> Cluster:
+    written = max(cluster.written, _revision_in(report, cluster))
+    cluster = replace(cluster, written=written, revision=max(cluster.revision, written))
+    unwritten = cluster.unwritten if _is_unwritten(cluster) else []
+    present = {it.node_id for it in report.nodes}
+    # Kubernetes takes a node that is not ready before one that was named.
+    is_shrunk = report.is_ready and not _is_unwritten(cluster)
+    return replace(
+        cluster,
+        spec=replace(report.spec, **{name: getattr(cluster.spec, name) for name in unwritten}),
+        unwritten=unwritten,
+        removing=[] if is_shrunk else [it for it in cluster.removing if it in present],
+        rebooting=[it for it in cluster.rebooting if it in present],
+        uid=report.uid,
+        host=report.host,
+        nodes=report.nodes,
+        is_ready=report.is_ready,
+        was_ready=cluster.was_ready or report.is_ready,
+    )
+
+
+def _note_nodes(draft: Draft, old: Cluster, new: Cluster) -> None:
+    before, after = ({it.node_id for it in each.nodes if it.is_ready} for each in (old, new))
+    for node in sorted(before - after):
+        draft.note(CLUSTER, new.name, f"Node {node} no longer serves")
+    for node in sorted(after - before):
+        draft.note(CLUSTER, new.name, f"Node {node} is available")
+
+
+def _change(cluster: Cluster) -> Change:
+    if cluster.is_deleting:
+        return Change(cluster.name, cluster.uid, is_deleting=True)
+    spec = {
+        name: value
+        for name, value in asdict(cluster.spec).items()
+        if not cluster.uid or name in cluster.unwritten
+    }
+    mark = f"{cluster.cluster_id}/{cluster.revision}"
+    return Change(cluster.name, cluster.uid, mark, spec, cluster.removing, cluster.rebooting)

@@ -1,0 +1,170 @@
+"""Answers `aws dax` in a control role, and stores its records.
+
+In one process a cluster stands for the DAX port. With an operator it is a `Cache` object.
+Invariant: a request is judged, stored and applied in one turn of the loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Final, Protocol
+
+import orjson
+
+from stator_core.errors import InternalServerError
+from stator_core.features.access.authorization.lookups import Resource
+from stator_core.features.access.authorization.required import CACHE
+from stator_core.features.cache.clusters import (
+    archived,
+    cluster_operations,
+    group_operations,
+    members,
+    objects,
+)
+from stator_core.features.cache.clusters.members import Json
+from stator_core.features.cache.clusters.records import Draft
+from stator_core.features.cache.clusters.site import Port, Site
+from stator_core.features.cache.rules import DAX_PORT, CacheRules
+from stator_core.services import DAX
+from stator_node.engine.storage.records import Records
+from stator_node.interfaces import Caller, StorageFailed
+from stator_node.roles.archived_records import ArchivedRecords, ByName
+from stator_node.roles.control import ControlRole
+from stator_node.roles.settings import LocalSettings
+
+logger = logging.getLogger(__name__)
+
+KIND: Final = "cache-clusters"
+NO_PORT: Final = f"No port opens unless it is asked for: start Stator with --dax-port {DAX_PORT}."
+NO_OPERATOR: Final = (
+    "This pool has no operator, so its caches are started by flags: run `stator gateway` with"
+    " --dax-port and --cache-name."
+)
+_OPERATIONS: Final = cluster_operations.OPERATIONS | group_operations.OPERATIONS
+
+
+class LocalCache(Protocol):
+    """The cache of `stator local`, where that has a DAX port."""
+
+    @property
+    def rules(self) -> CacheRules:
+        """Those of the flags."""
+
+    def configure(self, rules: CacheRules) -> None: ...
+
+    def clear(self) -> None: ...
+
+    def endpoint(self) -> tuple[str, int, bool]:
+        """The host, the port, and whether it speaks TLS."""
+
+
+class Clusters:
+    def __init__(self, role: ControlRole, local: LocalCache | None) -> None:
+        """Raises StorageFailed."""
+        self._records = Records(role.store, KIND, role.life.storage_failed)
+        self._clock, self._local = role.clock, local
+        self._rules = None if local is None else local.rules
+        self._changed = asyncio.Event()  # since the operator's last report
+        self._offered: ByName | None = None
+        self._site = Site(role.caller.region, role.caller.account)
+        if isinstance(role.settings, LocalSettings):
+            self._site = replace(self._site, refusal=NO_PORT if local is None else "")
+        elif role.settings.operator_port is None:
+            self._site = replace(self._site, refusal=NO_OPERATOR)
+        else:
+            self._site = replace(self._site, has_operator=True)
+        self._configure(self._draft())
+
+    def answer(self, operation: str, body: Json, _: Caller) -> bytes:
+        """Raises DynamoDBError. ARNs have the server's Region, by which a cache judges hits."""
+        port = None if self._local is None else Port(*self._local.endpoint())
+        site = replace(self._site, port=port)
+        draft = self._draft()
+        answer = _OPERATIONS[operation](draft, site, members.checked(operation, body))
+        if not operation.startswith(("Describe", "List")):
+            try:
+                self._save(draft)
+            except StorageFailed as error:
+                raise InternalServerError("Internal server error") from error
+        if operation == "RebootNode" and self._local is not None:
+            self._local.clear()
+        return orjson.dumps(answer)
+
+    def follow(
+        self,
+        reports: Mapping[str, objects.Report],
+        problems: Mapping[str, str],
+        taken: frozenset[str],
+    ) -> list[objects.Change]:
+        """Take the operator's word; see `objects.follow`. Raises StorageFailed."""
+        self._site, draft = replace(self._site, taken=taken, refusal=""), self._draft()
+        changes = objects.follow(draft, self._site, reports, problems)
+        self._save(draft)
+        self._changed.clear()
+        return changes
+
+    async def wait_for_changes(self, seconds: float) -> None:
+        """Until there are any that the operator has not been given."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._changed.wait()
+
+    def refuse(self, why: str) -> None:
+        """The operator can make no `Cache` object, until it reports again."""
+        self._site = replace(self._site, refusal=why)
+
+    def resources(self, name: str) -> Iterator[Resource]:
+        """The cluster of this name, as policies see it."""
+        if (cluster := self._draft().clusters.get(name)) is not None:
+            yield Resource(cluster.arn, tuple(cluster.tags.items()))
+
+    def offer(self) -> ByName:
+        if self._offered is None:
+            self._offered = archived.offered(self._draft())
+        return self._offered
+
+    def restore(self, records: ByName) -> None:
+        """Raises StorageFailed."""
+        draft = self._draft()
+        for why in archived.restore(draft, self._site, records):
+            logger.error("not restored: %s", why)
+        self._save(draft)
+
+    def _save(self, draft: Draft) -> None:
+        if changes := draft.changes():
+            self._records.save(changes)
+            self._offered = None
+            self._changed.set()
+            self._configure(draft)
+
+    def _draft(self) -> Draft:
+        return Draft(self._records, self._clock.now())
+
+    def _configure(self, draft: Draft) -> None:
+        if self._local is None:
+            return
+        rules = self._local.rules
+        for cluster in draft.clusters.values():
+            rules = replace(
+                rules,
+                name=cluster.name,
+                item_ttl_seconds=cluster.spec.item_ttl_millis / 1_000,
+                query_ttl_seconds=cluster.spec.query_ttl_millis / 1_000,
+            )
+        if rules != self._rules:
+            self._rules = rules
+            self._local.configure(rules)
+
+
+def attach(role: ControlRole, local: LocalCache | None) -> Clusters:
+    """`local` may be configured at once."""
+    clusters = Clusters(role, local)
+    role.operations |= {f"{DAX}:{name}": partial(clusters.answer, name) for name in _OPERATIONS}
+    role.finders[CACHE] = clusters.resources
+    role.archived[KIND] = ArchivedRecords(clusters.offer, clusters.restore, archived.counts)
+    return clusters

@@ -1,0 +1,43 @@
+"""The operator API's handlers for `Cache` objects: see `requests.py`."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from http import HTTPStatus
+from typing import Final
+
+from stator_core.features.cache.clusters.objects import report_of
+from stator_node.features.cache.clusters import Clusters
+from stator_node.features.operator_api.http_messages import (
+    Members,
+    OperatorRequest,
+    Refused,
+    check_members,
+    malformed,
+)
+from stator_node.interfaces import StorageFailed
+
+WAIT_SECONDS: Final = 20.0
+_REPORT: Final = {"caches": dict, "problems": dict, "taken": dict}
+
+
+async def wait_for_changes(clusters: Clusters, _: OperatorRequest) -> Members:
+    await clusters.wait_for_changes(WAIT_SECONDS)
+    return {}
+
+
+async def put_caches(clusters: Clusters, request: OperatorRequest) -> Members:
+    """The changes that clients have asked for. Raises Refused."""
+    if "refusal" in request.members:
+        clusters.refuse(check_members(request.members, {"refusal": str})["refusal"])
+        return {"changes": []}
+    members = check_members(request.members, _REPORT, frozenset(_REPORT))
+    try:
+        reports = {name: report_of(each) for name, each in members["caches"].items()}
+    except (KeyError, TypeError) as error:
+        raise malformed(f"a cache cannot be read: {error}") from None
+    try:
+        changes = clusters.follow(reports, members["problems"], frozenset(members["taken"]))
+    except StorageFailed as error:
+        raise Refused(HTTPStatus.SERVICE_UNAVAILABLE, "Failed", str(error)) from None
+    return {"changes": [asdict(each) for each in changes]}
