@@ -15,6 +15,10 @@ from typing import Final
 GROUP_LABEL: Final = "stator.dev"
 POOL_LABEL: Final = f"{GROUP_LABEL}/pool"
 ZONE_LABEL: Final = f"{GROUP_LABEL}/zone"
+CACHE_LABEL: Final = f"{GROUP_LABEL}/cache"
+CERTIFIED_LABEL: Final = (
+    f"{GROUP_LABEL}/certified"  # of a Service that the pool's certificate names
+)
 CLUSTER_ANNOTATION: Final = f"{GROUP_LABEL}/cluster-id"
 # What people ask for, of a pool or of one pod, by any value but `false`.
 MAINTENANCE_ANNOTATION: Final = f"{GROUP_LABEL}/maintenance"
@@ -33,6 +37,7 @@ MANAGED_BY_LABEL: Final = "app.kubernetes.io/managed-by"
 STORAGE: Final = "storage"
 GATEWAY: Final = "gateway"
 SUPERVISOR: Final = "supervisor"
+CACHE: Final = "cache"
 
 POOL_NAME_CHARACTERS_MAX: Final = 30
 POOL_NAME_PATTERN: Final = "^[a-z]([-a-z0-9]*[a-z0-9])?$"
@@ -70,6 +75,11 @@ def gateway_name(pool: str) -> str:
     return f"{pool}-{GATEWAY}"
 
 
+def cache_name(cache: str) -> str:
+    """The Deployment of a Cache's nodes, and their Service."""
+    return f"{cache}-{CACHE}"
+
+
 def region_service_name(pool: str) -> str:
     """The Service at which other Regions reach the gateways."""
     return f"{pool}-region"
@@ -100,15 +110,16 @@ def pool_key_secret_name(pool: str) -> str:
     return f"{pool}-pool-key"
 
 
-def certificate_names(pool: str, namespace: str) -> tuple[str, ...]:
-    """The DNS names in a pool's certificate: what clients and pods call its Services."""
-    services = (gateway_name(pool), storage_service_name(pool), supervisor_name(pool))
-    names = [
-        f"{service}{ending}"
-        for service in services
-        for ending in ("", f".{namespace}", f".{namespace}.svc", f".{namespace}.svc.cluster.local")
-    ]
-    return *names, "localhost"
+def service_names(service: str, namespace: str) -> list[str]:
+    """What a Service is called, the longest last."""
+    endings = ("", f".{namespace}", f".{namespace}.svc", f".{namespace}.svc.cluster.local")
+    return [f"{service}{ending}" for ending in endings]
+
+
+def certificate_names(pool: str, namespace: str, more: tuple[str, ...] = ()) -> tuple[str, ...]:
+    """The DNS names in a pool's certificate: those of its Services, and of `more`."""
+    services = (gateway_name(pool), storage_service_name(pool), supervisor_name(pool), *more)
+    return *(name for each in services for name in service_names(each, namespace)), "localhost"
 
 
 def peer_name(pool: str, namespace: str) -> str:

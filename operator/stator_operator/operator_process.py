@@ -15,11 +15,14 @@ import logging
 import os
 import signal
 import time
+from collections.abc import Iterable
 from datetime import UTC, datetime
 from typing import Any, Final
 
 from stator_operator.access.account_sync import ACCESS_KINDS, AccountSync
 from stator_operator.backups.reconcile import BACKUP_KINDS, BackupReconcile, concerned
+from stator_operator.caches.cluster_sync import ClusterSync
+from stator_operator.caches.reconcile import CacheReconcile, its_cache
 from stator_operator.certificates.access_key_propagation import AccessKeyPropagator
 from stator_operator.each_pool import EachPool
 from stator_operator.global_tables.reconcile import GlobalTableReconcile
@@ -29,6 +32,7 @@ from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.connection import Connection, NoCluster
 from stator_operator.kubernetes.errors import ApiError, NotFound, RoleLacksRule
 from stator_operator.kubernetes.events import EventPoster
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.lease import LeaseHolder, LeaseLost
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.watch_freshness import WatchFreshness
@@ -64,15 +68,22 @@ def run(settings: OperatorSettings) -> int:
     return asyncio.run(_run(settings))
 
 
-def _watches(access: AccountSync) -> tuple[Watch, ...]:
+def _watches(access: AccountSync, caches: CacheReconcile) -> tuple[Watch, ...]:
+    def of_pool(body: Object) -> Iterable[Key]:
+        return *itself("StoragePool")(body), *caches.of_pool(body)
+
+    def of_child(body: Object) -> Iterable[Key]:
+        return *its_pool(body), *its_cache(body)
+
     return (
-        Watch("StoragePool", itself("StoragePool")),
+        Watch("StoragePool", of_pool),
         Watch("Table", itself("Table")),
         Watch("GlobalTable", itself("GlobalTable")),
         Watch("Trigger", itself("Trigger")),
+        Watch("Cache", itself("Cache")),
         *(Watch(kind, concerned) for kind in BACKUP_KINDS),
         *(Watch(kind, access.concerned) for kind in ACCESS_KINDS),
-        *(Watch(kind, its_pool, OWN_OBJECTS) for kind in CHILD_KINDS),
+        *(Watch(kind, of_child, OWN_OBJECTS) for kind in CHILD_KINDS),
     )
 
 
@@ -95,7 +106,12 @@ class _Parts:
         status_writer = StatusWriter(self.api, poster, self.metrics)
         access = AccountSync(self.observer, status_writer, _wall)
         self.triggers = TriggerReconcile(self.table_observer, status_writer, _wall)
-        self.watches = _watches(access)
+        self.writer = Writer(self.api, Applied(), self.metrics, self.supervisors)
+        clusters = ClusterSync(self.api, self.observer, self.metrics)
+        self.caches = CacheReconcile(
+            self.observer, self.writer, status_writer, clusters, settings.pods, _wall
+        )
+        self.watches = _watches(access, self.caches)
         kinds = [each.kind for each in self.watches]
         self.freshness = WatchFreshness(kinds, time.monotonic, self.metrics)
         self.health_server = HealthServer(self.freshness, self.metrics)
@@ -115,6 +131,7 @@ class _Parts:
             self.supervisors.follow,
             self._sample_load,
             self.triggers.remove_orphans,
+            clusters.once,
         )
         self.each_pool = EachPool(self.api, settings.namespaces, (*doings, *further))
         self.resync = Resync(
@@ -138,7 +155,7 @@ class _Parts:
 
     def _reconciles(self, status_writer: StatusWriter) -> dict[str, Reconcile]:
         """By kind. Each has its watches in `_watches`."""
-        writer = Writer(self.api, Applied(), self.metrics, self.supervisors)
+        writer = self.writer
         self.pools = PoolReconcile(
             self.observer, writer, status_writer, self.settings.pods, time.monotonic, _wall
         )
@@ -149,6 +166,7 @@ class _Parts:
             ),
             "GlobalTable": GlobalTableReconcile(self.table_observer, status_writer, _wall),
             "Trigger": self.triggers,
+            "Cache": self.caches,
             **dict.fromkeys(
                 BACKUP_KINDS, BackupReconcile(self.table_observer, status_writer, _wall)
             ),
@@ -263,7 +281,7 @@ async def _do_without_what_is_not_installed(parts: _Parts) -> None:
 
     The resync finds such objects once it can. Raises ApiError.
     """
-    for kind in (*BACKUP_KINDS, "GlobalTable", "Trigger", *ACCESS_KINDS):
+    for kind in (*BACKUP_KINDS, "GlobalTable", "Trigger", "Cache", *ACCESS_KINDS):
         try:
             for namespace in parts.settings.namespaces or (None,):
                 await parts.api.items(kind, namespace, OWN_OBJECTS)

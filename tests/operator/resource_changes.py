@@ -115,6 +115,10 @@ def windowed_trigger() -> Object:
     return an_object("Trigger", trigger_spec(tumblingWindowInSeconds=5))
 
 
+def cache(name: str = "shop") -> Object:
+    return an_object("Cache", {"memory": "1Gi"}, name)
+
+
 def _first_region(**members: Any) -> Callable[[Object], None]:
     return lambda made: made["spec"]["regions"][0].update(members)
 
@@ -224,6 +228,11 @@ def _whole_pool() -> Object:
 # Of a new object. What is refused of a Table's spec is in table_specs.REFUSED.
 NEW = (
     Case("a plain table", table, lambda made: None),
+    Case("a cache with TLS", cache, _set("tls", {"enabled": True, "secretName": "own"})),
+    Case("a Secret without TLS", cache, _set("tls", {"secretName": "own"}), "needs enabled: true"),
+    Case("a tiny cache", cache, _set("memory", "1k"), "between 1Mi and 1Ti"),
+    Case("a cache of no size", cache, _set("memory", "much"), "must be a quantity"),
+    Case("a cache's odd name", lambda: cache("a--b"), lambda made: None, "single hyphens"),
     Case("a trigger of two members", trigger, _set("service", {"name": "handler"})),
     Case("a host for a Service", trigger, _set("service.name", "a.example"), "should match"),
     Case("a host in a path", trigger, _set("service.path", "@a.example/"), "should match"),
@@ -484,6 +493,9 @@ CHANGES = (
     Case("the witness remains", strong, _set("keepOnly", AP), "keepOnly names a Region"),
     Case("a stranger remains", strong, _set("keepOnly", "a-1"), "keepOnly names a Region"),
     Case("nobody remains", strong, _first_region(givenUp=True), "remains in keepOnly"),
+    Case("a larger cache", cache, _set("nodes", 5)),
+    Case("late TLS", cache, _set("tls", {"enabled": True}), "TLS cannot be changed"),
+    Case("a cache of another pool", cache, _set("pool", "b"), "pool cannot be changed"),
     Case("a suspended trigger", timed_trigger, _set("suspend", True)),
     Case("another start", trigger, _set("startingPosition", "TrimHorizon"),
          "startingPosition cannot be changed"),

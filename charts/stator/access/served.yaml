@@ -124,6 +124,29 @@
 - apiGroups:
   - stator.dev
   resources:
+  - caches
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - stator.dev
+  resources:
+  - caches/status
+  verbs:
+  - patch
+- apiGroups:
+  - stator.dev
+  resources:
+  - caches/finalizers
+  verbs:
+  - update
+- apiGroups:
+  - stator.dev
+  resources:
   - accesspolicies
   - accessusers
   - accessgroups

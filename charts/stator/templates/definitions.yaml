@@ -41,6 +41,7 @@ rules:
       - rehearsals.stator.dev
       - globaltables.stator.dev
       - triggers.stator.dev
+      - caches.stator.dev
       - accesspolicies.stator.dev
       - accessusers.stator.dev
       - accessgroups.stator.dev

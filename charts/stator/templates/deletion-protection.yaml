@@ -112,6 +112,7 @@ spec:
           - rehearsals.stator.dev
           - globaltables.stator.dev
           - triggers.stator.dev
+          - caches.stator.dev
           - accesspolicies.stator.dev
           - accessusers.stator.dev
           - accessgroups.stator.dev

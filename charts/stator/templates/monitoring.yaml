@@ -43,7 +43,7 @@ spec:
     matchExpressions:
       - key: app.kubernetes.io/component
         operator: In
-        values: [storage, gateway, supervisor]
+        values: [storage, gateway, supervisor, cache]
   podTargetLabels: [stator.dev/pool, stator.dev/zone]
   podMetricsEndpoints:
     - port: health

@@ -11,7 +11,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [stator.dev]
-    resources: [tables, storagepools, partitions, backups, scheduledbackups, restores, rehearsals, globaltables, triggers]
+    resources: [tables, storagepools, partitions, backups, scheduledbackups, restores, rehearsals, globaltables, triggers, caches]
     verbs: [get, list, watch]
   - apiGroups: [stator.dev]
     resources: [accesspolicies, accessusers, accessgroups, accessroles, accesskeys]
@@ -27,13 +27,13 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [stator.dev]
-    resources: [tables, storagepools, backups, scheduledbackups, restores, rehearsals, globaltables, triggers]
+    resources: [tables, storagepools, backups, scheduledbackups, restores, rehearsals, globaltables, triggers, caches]
     verbs: [create, update, patch, delete]
   # Whoever may edit can read the administrators' keys in the pool's Secret anyway.
   - apiGroups: [stator.dev]
     resources: [accesspolicies, accessusers, accessgroups, accessroles, accesskeys]
     verbs: [create, update, patch, delete]
   - apiGroups: [stator.dev]
-    resources: [tables/scale, storagepools/scale]
+    resources: [tables/scale, storagepools/scale, caches/scale]
     verbs: [get, update, patch]
 {{- end }}

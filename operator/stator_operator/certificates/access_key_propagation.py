@@ -1,4 +1,4 @@
-"""Propagates a changed access key to the gateways of a pool within seconds.
+"""Propagates a changed access key to the gateways and cache nodes of a pool within seconds.
 
 A kubelet brings a changed Secret into a pod when it next looks at the pod: every minute or two, and
 at once when the pod's object changes. So the version of the Secret is written onto the gateways'
@@ -68,10 +68,12 @@ class AccessKeyPropagator:
         version = metadata["resourceVersion"]
         if self._told.get((namespace, pool)) == version:
             return ROUND_SECONDS
-        labels = naming.selector(pool, naming.GATEWAY)
-        selector = ",".join(f"{name}={value}" for name, value in labels.items())
+        pods: list[Object] = []
+        for component in (naming.GATEWAY, naming.CACHE):
+            labels = ",".join(map("=".join, naming.selector(pool, component).items()))
+            pods += await self.api.items("Pod", namespace, labels)
         refused: ApiError | None = None
-        for pod in pods_behind(version, await self.api.items("Pod", namespace, selector)):
+        for pod in pods_behind(version, pods):
             try:
                 await self._tell(pod, version)
             except ApiError as error:

@@ -104,6 +104,16 @@ def end_of(certificate: bytes) -> float:
         raise Unreadable("no certificate in PEM") from None
 
 
+def names_of(certificate: bytes) -> list[str]:
+    """The DNS names of a certificate in PEM, whoever made it. Raises Unreadable."""
+    try:
+        extensions = x509.load_pem_x509_certificate(certificate).extensions
+        names = extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except (ValueError, x509.ExtensionNotFound):
+        raise Unreadable("no certificate with names in PEM") from None
+    return names.get_values_for_type(x509.DNSName)
+
+
 def bundle_parts(bundle: bytes) -> dict[str, bytes]:
     """The certificates of a bundle by their ids, in its order. Raises Unreadable."""
     try:

@@ -61,6 +61,10 @@ SERVED: Final = (
     AccessRule(GROUP, ("globaltables/status",), ("patch",)),
     AccessRule(GROUP, ("triggers",), READ),
     AccessRule(GROUP, ("triggers/status",), ("patch",)),
+    # What clients ask of `aws dax` is written into these.
+    AccessRule(GROUP, ("caches",), (*READ, "create", "patch", "delete")),
+    AccessRule(GROUP, ("caches/status",), ("patch",)),
+    AccessRule(GROUP, ("caches/finalizers",), ("update",)),
     AccessRule(GROUP, tuple(each.plural for each in ACCESS_RESOURCES), READ),
     AccessRule(GROUP, tuple(f"{each.plural}/status" for each in ACCESS_RESOURCES), ("patch",)),
     AccessRule("apps", ("deployments",), APPLY),

@@ -62,6 +62,7 @@ KINDS: Final = {
         Kind("Rehearsal", API_VERSION, "rehearsals"),
         Kind("GlobalTable", API_VERSION, "globaltables"),
         Kind("Trigger", API_VERSION, "triggers"),
+        Kind("Cache", API_VERSION, "caches"),
         Kind("AccessPolicy", API_VERSION, "accesspolicies"),
         Kind("AccessUser", API_VERSION, "accessusers"),
         Kind("AccessGroup", API_VERSION, "accessgroups"),

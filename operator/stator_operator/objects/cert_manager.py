@@ -33,7 +33,7 @@ def cert_manager_certificate(pool: Pool) -> Object:
         "spec": {
             "secretName": name,
             "secretTemplate": {"labels": naming.labels(pool.name, SECURITY)},
-            "dnsNames": list(naming.certificate_names(pool.name, pool.namespace)),
+            "dnsNames": list(pool.certificate_names),
             "duration": f"{hours}h0m0s",
             "renewBefore": f"{hours // 3}h0m0s",
             "usages": ["digital signature", "server auth", "client auth"],

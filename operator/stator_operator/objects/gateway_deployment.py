@@ -40,7 +40,17 @@ ACCESS_KEYS_PATH = "/etc/stator/access-keys"
 def gateway_deployment(pool: Pool) -> Object:
     """The Deployment of the gateways."""
     own = metadata(pool, naming.gateway_name(pool.name), naming.GATEWAY)
-    selector = naming.selector(pool.name, naming.GATEWAY)
+    flags, ports = [], {"http": HTTP_PORT, "grpc": GRPC_PORT}
+    if pool.region is not None:
+        flags.append(f"--region-port={REGION_PORT}")
+        ports["region"] = REGION_PORT
+    return serving_deployment(pool, own, naming.selector(pool.name, naming.GATEWAY), flags, ports)
+
+
+def serving_deployment(
+    pool: Pool, own: Object, selector: dict[str, str], flags: list[str], ports: dict[str, int]
+) -> Object:
+    """Pods of `stator gateway` with these further flags. `own` is the Deployment's metadata."""
     supervisor = f"{naming.supervisor_name(pool.name)}.{pool.namespace}.svc:{FRAMES_PORT}"
     arguments = [
         "gateway",
@@ -58,11 +68,7 @@ def gateway_deployment(pool: Pool) -> Object:
         arguments.append(f"--https-key={HTTPS_PATH}/tls.key")
     if pool.deduplicates_retries:
         arguments.append("--deduplicate-retries")
-    arguments += _audit_flags(pool.audit)
-    ports = {"http": HTTP_PORT, "grpc": GRPC_PORT}
-    if pool.region is not None:
-        arguments.append(f"--region-port={REGION_PORT}")
-        ports["region"] = REGION_PORT
+    arguments += (*_audit_flags(pool.audit), *flags)
     gateway = container(pool, "gateway", arguments, ports)
     gateway["resources"] = pool.gateway_resources
     gateway["lifecycle"] = {"preStop": {"sleep": {"seconds": PAUSE_SECONDS}}}

@@ -30,16 +30,16 @@ def storage_policy(pool: Pool) -> Object:
 
 def gateway_policy(pool: Pool) -> Object:
     """Clients come from wherever the cluster lets them: their signatures say who they are."""
-    clients = {"ports": [_port(HTTP_PORT), _port(GRPC_PORT)]}
+    clients = {"ports": [tcp_port(HTTP_PORT), tcp_port(GRPC_PORT)]}
     if pool.region is not None:  # Other Regions are known by their certificates.
-        clients["ports"].append(_port(REGION_PORT))
+        clients["ports"].append(tcp_port(REGION_PORT))
     return policy(pool, naming.gateway_name(pool.name), naming.GATEWAY, clients)
 
 
 def from_components(pool: Pool, senders: tuple[str, ...], port: int) -> Object:
     """An ingress rule: from these components of the pool."""
     heard = [{"podSelector": {"matchLabels": naming.selector(pool.name, each)}} for each in senders]
-    return {"from": heard, "ports": [_port(port)]}
+    return {"from": heard, "ports": [tcp_port(port)]}
 
 
 def from_operator(pool: Pool, port: int) -> Object:
@@ -49,10 +49,10 @@ def from_operator(pool: Pool, port: int) -> Object:
         "namespaceSelector": {"matchLabels": namespace},
         "podSelector": {"matchLabels": OPERATOR_LABELS},
     }
-    return {"from": [heard], "ports": [_port(port)]}
+    return {"from": [heard], "ports": [tcp_port(port)]}
 
 
-def _port(port: int) -> Object:
+def tcp_port(port: int) -> Object:
     return {"protocol": "TCP", "port": port}
 
 
@@ -68,6 +68,6 @@ def policy(pool: Pool, name: str, component: str, *ingress: Object) -> Object:
         "spec": {
             "podSelector": {"matchLabels": naming.selector(pool.name, component)},
             "policyTypes": ["Ingress"],
-            "ingress": [*ingress, {"ports": [_port(HEALTH_PORT)]}],
+            "ingress": [*ingress, {"ports": [tcp_port(HEALTH_PORT)]}],
         },
     }

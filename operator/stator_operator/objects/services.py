@@ -30,16 +30,24 @@ def storage_service(pool: Pool) -> Object:
 
 
 def gateway_service(pool: Pool) -> Object:
-    """Where clients connect: a gateway of their own zone, if there is one."""
+    own = metadata(pool, naming.gateway_name(pool.name), naming.GATEWAY)
+    selector = naming.selector(pool.name, naming.GATEWAY)
+    return clients_service(pool, own, selector, {"http": HTTP_PORT, "grpc": GRPC_PORT})
+
+
+def clients_service(
+    pool: Pool, own: Object, selector: dict[str, str], ports: dict[str, int]
+) -> Object:
+    """Where clients connect: a pod of their own zone, if there is one."""
     return {
         "apiVersion": "v1",
         "kind": "Service",
-        "metadata": metadata(pool, naming.gateway_name(pool.name), naming.GATEWAY),
+        "metadata": own,
         "spec": {
             "type": "ClusterIP",
             "trafficDistribution": "PreferClose",
-            "selector": naming.selector(pool.name, naming.GATEWAY),
-            "ports": [_port("http", HTTP_PORT), _port("grpc", GRPC_PORT)],
+            "selector": selector,
+            "ports": [_port(*each) for each in ports.items()],
             **_families(pool),
         },
     }

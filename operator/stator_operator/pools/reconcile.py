@@ -167,7 +167,10 @@ class PoolReconcile:
     def _pool(self, found: PoolObservation) -> Pool:
         carriers = (*found.of_kind("StatefulSet"), *found.of_kind("PersistentVolumeClaim"))
         name = found.body["metadata"]["name"]
-        return pool_of(found.body, self.settings, found_cluster_id(name, carriers))
+        pool = pool_of(found.body, self.settings, found_cluster_id(name, carriers))
+        services = (each["metadata"] for each in found.of_kind("Service"))
+        certified = (it["name"] for it in services if naming.CERTIFIED_LABEL in it["labels"])
+        return replace(pool, certified=tuple(sorted(certified)))
 
     def _whole_seconds(self, pool: Pool, found: PoolObservation) -> float:
         """How long every partition has had its replicas, as far as this process has seen."""

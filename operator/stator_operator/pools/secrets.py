@@ -260,7 +260,7 @@ def wanted_certificates(pool: Pool) -> Wanted:
     return Wanted(
         lifetime_seconds=pool.tls.lifetime_seconds,
         spread_seconds=pool.settings.secret_spread_seconds,
-        names=naming.certificate_names(pool.name, pool.namespace),
+        names=pool.certificate_names,
         rotation=pool.annotations.get(ROTATE_ANNOTATION, ""),
     )
 
@@ -316,8 +316,7 @@ def _carried_out(
         case ForgetAuthorities(authority):
             return _Kept({authority: kept.pairs[authority]}, kept.rotation), given
         case Issue(authority, trusted):
-            names = naming.certificate_names(pool.name, pool.namespace)
-            lifetime = pool.tls.lifetime_seconds
+            names, lifetime = pool.certificate_names, pool.tls.lifetime_seconds
             pair = certificates.sign(kept.pairs[authority], names, now, lifetime)
             return kept, _Given(pair, _bundle(kept, given, trusted), now)
         case Trust(trusted):

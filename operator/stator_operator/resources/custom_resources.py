@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from stator_operator.resources.access_resources import ACCESS_RESOURCES
 from stator_operator.resources.backup_resources import BACKUP_RESOURCES
+from stator_operator.resources.cache_resource import CACHE
 from stator_operator.resources.global_table_resource import GLOBAL_TABLE
 from stator_operator.resources.partition_resource import PARTITION
 from stator_operator.resources.storage_pool_resource import STORAGE_POOL
@@ -17,5 +18,6 @@ RESOURCES = (
     *BACKUP_RESOURCES,
     GLOBAL_TABLE,
     TRIGGER,
+    CACHE,
     *ACCESS_RESOURCES,
 )

@@ -25,3 +25,8 @@ def amount(text: str) -> Fraction:
         raise ValueError(f"{text!r} is no quantity")
     exponent = Fraction(10) ** int(form[2]) if form[2] else _UNITS[form[3] or ""]
     return Fraction(form[1]) * exponent
+
+
+def bytes_text(count: int) -> str:
+    """A number of bytes as a quantity."""
+    return str(count) if count % 2**20 else f"{count >> 20}Mi"

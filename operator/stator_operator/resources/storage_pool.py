@@ -148,7 +148,8 @@ class Pool:
     `keeps_volumes`: those of pods that the pool gave up stay. `replace_after_seconds`: so long may
     a pod's machine or volume be out of reach before the pod gets another. `is_suspended`: no pods
     at all, for now. `is_in_maintenance`: nothing of it is changed. `pods_by_zone`: what auto
-    scaling has decided; it goes before `pods_per_zone`.
+    scaling has decided; it goes before `pods_per_zone`. `certified`: the Services of caches that
+    show the pool's certificate.
     """
 
     name: str
@@ -194,6 +195,11 @@ class Pool:
     auto_scaling: AutoScaling | None = None
     gateway_scaling: GatewayScaling | None = None
     pods_by_zone: dict[str, int] = field(default_factory=dict)
+    certified: tuple[str, ...] = ()
+
+    @property
+    def certificate_names(self) -> tuple[str, ...]:
+        return naming.certificate_names(self.name, self.namespace, self.certified)
 
     def pods_in(self, zone: str) -> int:
         """How many storage pods a zone is to have."""

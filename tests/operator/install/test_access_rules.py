@@ -19,7 +19,7 @@ def test_no_rule_is_for_all_of_anything() -> None:
 
 
 def test_what_is_watched_may_be_watched() -> None:
-    own = "StoragePool", "Table", "GlobalTable", "Trigger"
+    own = "StoragePool", "Table", "GlobalTable", "Trigger", "Cache"
     for name in (*own, *BACKUP_KINDS, *ACCESS_KINDS, *CHILD_KINDS):
         kind = KINDS[name]
         verbs = {

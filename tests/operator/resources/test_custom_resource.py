@@ -65,7 +65,7 @@ def test_names_short_names_and_category() -> None:
     names = [each.definition()["spec"]["names"] for each in RESOURCES]
 
     short = [["tbl"], ["spool"], ["part"], ["bak"], ["sbak"], ["rst"], ["reh"], ["gtbl"]]
-    short += [["trg"], ["apol"], ["ausr"], ["agrp"], ["arol"], ["akey"]]
+    short += [["trg"], ["dax"], ["apol"], ["ausr"], ["agrp"], ["arol"], ["akey"]]
     assert [each["shortNames"] for each in names] == short
     assert all(each["categories"] == ["stator"] for each in names)
     assert [each.definition()["metadata"]["name"] for each in RESOURCES] == [
@@ -78,6 +78,7 @@ def test_names_short_names_and_category() -> None:
         "rehearsals.stator.dev",
         "globaltables.stator.dev",
         "triggers.stator.dev",
+        "caches.stator.dev",
         "accesspolicies.stator.dev",
         "accessusers.stator.dev",
         "accessgroups.stator.dev",

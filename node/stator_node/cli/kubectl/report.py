@@ -30,6 +30,7 @@ KINDS = {
     "restores": "restores.stator.dev,rehearsals.stator.dev",
     "global-tables": "globaltables.stator.dev",
     "triggers": "triggers.stator.dev",
+    "caches": "caches.stator.dev",
     "workloads": "statefulsets,deployments",
     "pods": "pods",
     "volume-claims": "persistentvolumeclaims",

@@ -64,6 +64,7 @@ _OTHER_KINDS: Final = [
     "Rehearsal",
     "GlobalTable",
     "Trigger",
+    "Cache",
 ]
 _OBJECT_MEMBERS: Final = ("apiVersion", "kind", "metadata", "spec", "status")
 _FILE_NAME: Final = re.compile(r"file://(.+)|([^{\n]+\.(?:json|ya?ml))", re.IGNORECASE)

@@ -1,0 +1,1 @@
+"""Reconciles a Cache, and keeps it and the cluster of `aws dax` alike."""

@@ -1,0 +1,128 @@
+"""Reports a pool's Cache objects to its supervisor, and writes clients' changes into them.
+
+Invariants: a pool has one report under way, so none is older than a write before it; a change's
+mark is written after all else of it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import defaultdict
+from contextlib import suppress
+from dataclasses import dataclass, field
+from http import HTTPStatus
+from typing import Final
+
+from stator_core.features.cache.clusters.objects import Change
+from stator_operator import naming
+from stator_operator.caches import clusters
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.errors import (
+    Conflict,
+    NotFound,
+    Refused,
+    RoleLacksRule,
+    WebhookFails,
+)
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.metrics import Metrics
+from stator_operator.pools.apply import write_refused
+from stator_operator.pools.leaders import LeaderChanged
+from stator_operator.pools.observe import Observer
+from stator_operator.pools.supervisor_client import SupervisorAddress, SupervisorRefused
+
+PATH: Final = "/v1/caches"
+WAIT_SECONDS_MAX: Final = 30.0  # the supervisor answers after 20
+AWAY_SECONDS: Final = 1.0
+UNKNOWN_SECONDS: Final = 30.0  # where supervisor or cluster know no caches
+DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
+NOT_INSTALLED: Final = (
+    "The operator cannot list Cache objects: upgrade its chart, or crds/ and roles."
+)
+
+PoolName = tuple[str, str]  # namespace, name
+
+
+@dataclass(slots=True)
+class ClusterSync:
+    """One for the process. Both methods raise ApiError, SupervisorAway and SupervisorRefused."""
+
+    api: KubernetesApi
+    observer: Observer
+    metrics: Metrics
+    _locks: dict[PoolName, asyncio.Lock] = field(default_factory=lambda: defaultdict(asyncio.Lock))
+    _refusals: dict[PoolName, dict[str, str]] = field(default_factory=lambda: defaultdict(dict))
+
+    async def once(self, namespace: str, pool: str) -> float:
+        """Report, and wait for clients' changes. The seconds until it is to be done again."""
+        address = await self.observer.supervisor(namespace, pool)
+        if address is None:
+            return AWAY_SECONDS
+        try:
+            if not await self._exchange(address):
+                return UNKNOWN_SECONDS
+            await self.observer.supervisors.ask(address, "GET", PATH, seconds=WAIT_SECONDS_MAX)
+        except LeaderChanged:
+            pass
+        except SupervisorRefused as refused:
+            if refused.status == HTTPStatus.NOT_FOUND:
+                return UNKNOWN_SECONDS
+            raise
+        return 0.0
+
+    async def report(self, namespace: str, pool: str) -> None:
+        if (address := await self.observer.supervisor(namespace, pool)) is not None:
+            await self._exchange(address)
+
+    async def _exchange(self, address: SupervisorAddress) -> bool:
+        """Until each change was tried. Whether there can be Cache objects."""
+        (namespace, pool), ask = address.pool, self.observer.supervisors.ask
+        tried: list[Change] = []
+        async with self._locks[address.pool]:
+            refusals = self._refusals[address.pool]
+            while True:
+                try:
+                    caches = await self.api.items("Cache", namespace)
+                except (NotFound, RoleLacksRule):
+                    await ask(address, "PUT", PATH, {"refusal": NOT_INSTALLED})
+                    return False
+                said = await ask(address, "PUT", PATH, clusters.report(pool, caches, refusals))
+                changes = [Change(**each) for each in said["changes"]]
+                for name in refusals.keys() - {each.name for each in changes}:
+                    del refusals[name]
+                if not (new := [each for each in changes if each not in tried]):
+                    return True
+                tried += new
+                for change in new:
+                    try:
+                        await self._write(namespace, pool, change)
+                        refusals.pop(change.name, None)
+                    except (Refused, WebhookFails) as error:
+                        refusals[change.name] = write_refused(error).message
+
+    async def _write(self, namespace: str, pool: str, change: Change) -> None:
+        """The next report tells of an object that has come, gone or changed meanwhile."""
+        self.metrics.wrote("Cache")
+        with suppress(Conflict, NotFound):
+            if change.is_deleting:
+                await self.api.delete("Cache", namespace, change.name, change.uid)
+            elif change.uid:
+                await self._end_nodes(namespace, change)
+                await self.api.merge("Cache", namespace, change.name, clusters.patch(change))
+            elif (body := await self.api.get("StoragePool", namespace, pool)) is not None:
+                await self.api.create(clusters.new_object(change, body))
+
+    async def _end_nodes(self, namespace: str, change: Change) -> None:
+        """A Deployment that shrinks gives up its cheapest pods first, and replaces deleted ones."""
+        if not (change.rebooting or change.removing):
+            return
+        for pod in await self.api.items("Pod", namespace, f"{naming.CACHE_LABEL}={change.name}"):
+            name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
+            if name in change.rebooting:
+                self.metrics.wrote("Pod")
+                await self.api.delete("Pod", namespace, name, uid)
+            elif name in change.removing:
+                self.metrics.wrote("Pod")
+                cheap: Object = {"metadata": {"annotations": {DELETION_COST: "-1"}}}
+                with suppress(NotFound):
+                    await self.api.merge("Pod", namespace, name, cheap)

@@ -1,0 +1,95 @@
+"""A Cache as a cluster of `aws dax`, and a client's change of a cluster as a write. Pure.
+
+The other side is the core's `clusters/objects.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict
+from datetime import datetime
+from typing import Final
+
+from stator_core.features.cache.clusters.objects import Change, Report
+from stator_core.features.cache.clusters.records import Node
+from stator_operator import naming
+from stator_operator.backups.outcome import condition_of
+from stator_operator.kubernetes.event_reasons import EVENTS
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.resources.cache import cache_of
+from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.resources.quantity import bytes_text
+
+MARK_ANNOTATION: Final = f"{naming.GROUP_LABEL}/dax-change"  # the last one that the object has
+
+
+def report(pool: str, caches: Iterable[Object], refusals: Mapping[str, str]) -> Object:
+    """Of all Caches of a namespace. `refusals` say why clients' changes were not written."""
+    by_name = {each["metadata"]["name"]: each for each in caches}
+    others = {
+        name: it["spec"]["pool"] for name, it in by_name.items() if it["spec"]["pool"] != pool
+    }
+    own = {
+        name: it
+        for name, it in by_name.items()
+        if name not in others and "deletionTimestamp" not in it["metadata"]
+    }
+    return {
+        "caches": {name: asdict(_report(it)) for name, it in own.items()},
+        "problems": {name: _problem(it) for name, it in own.items()} | dict(refusals),
+        "taken": others,
+    }
+
+
+def new_object(change: Change, pool: Object) -> Object:
+    """It goes with its pool, as the record of its cluster does."""
+    of_pool = pool["metadata"]
+    owner = {"apiVersion": API_VERSION, "kind": "StoragePool"}
+    metadata = {
+        "name": change.name,
+        "namespace": of_pool["namespace"],
+        "annotations": {MARK_ANNOTATION: change.mark},
+        "ownerReferences": [owner | {"name": of_pool["name"], "uid": of_pool["uid"]}],
+    }
+    spec = {"pool": of_pool["name"], "staleness": "Fresh", **_spec(change)}
+    return {"apiVersion": API_VERSION, "kind": "Cache", "metadata": metadata, "spec": spec}
+
+
+def patch(change: Change) -> Object:
+    metadata = {"uid": change.uid, "annotations": {MARK_ANNOTATION: change.mark}}
+    return {"metadata": metadata, "spec": _spec(change)}
+
+
+def _spec(change: Change) -> Object:
+    given = change.spec
+    members = {
+        "nodes": given.get("nodes"),
+        "memory": bytes_text(given["memory_bytes"]) if "memory_bytes" in given else None,
+        "itemTtlMillis": given.get("item_ttl_millis"),
+        "queryTtlMillis": given.get("query_ttl_millis"),
+        "tls": {"enabled": given["is_tls"]} if "is_tls" in given else None,
+    }
+    return {name: each for name, each in members.items() if each is not None}
+
+
+def _report(body: Object) -> Report:
+    cache, metadata, ready = cache_of(body), body["metadata"], condition_of(body, "Ready")
+    nodes = [
+        Node(
+            it["name"],
+            datetime.fromisoformat(it["creationTime"]).timestamp(),
+            *(it["zone"], it["address"], it["ready"]),
+        )
+        for it in body.get("status", {}).get("pods", ())
+    ]
+    is_ready = ready.get("status") == "True"
+    is_ready = is_ready and ready["observedGeneration"] == metadata["generation"]
+    mark = metadata.get("annotations", {}).get(MARK_ANNOTATION, "")
+    return Report(cache.uid, mark, cache.spec, cache.host, nodes, is_ready)
+
+
+def _problem(body: Object) -> str:
+    """What a person must mend. Those who have only `aws dax` find it among its events."""
+    conditions = body.get("status", {}).get("conditions", ())
+    bad = (it for it in conditions if it["reason"] != "PodsNotReady")
+    return next((it["message"] for it in bad if EVENTS.get(it["reason"]) == "Warning"), "")

@@ -1,0 +1,12 @@
+"""Reads a Cache's pods from the Kubernetes API."""
+
+from __future__ import annotations
+
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.resources.cache import Cache
+
+
+async def pods_of(api: KubernetesApi, cache: Cache) -> list[Object]:
+    """Raises ApiError."""
+    return await api.items("Pod", cache.namespace, ",".join(map("=".join, cache.selector.items())))

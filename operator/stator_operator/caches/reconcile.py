@@ -1,0 +1,95 @@
+"""Reconciles a Cache: applies its children, writes its status, and tells its pool's supervisor.
+
+It has no finalizer: Kubernetes deletes the children, and the next report lacks the object.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from stator_operator import naming
+from stator_operator.backups.outcome import Blocked, status_of
+from stator_operator.caches import plan
+from stator_operator.caches.cluster_sync import ClusterSync
+from stator_operator.caches.observe import pods_of
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.status_writing import StatusWriter
+from stator_operator.kubernetes.work_queue import Key
+from stator_operator.objects.cache_children import cache_deployment, other_children
+from stator_operator.pools.actions import Apply
+from stator_operator.pools.apply import Writer
+from stator_operator.pools.observe import Children, Observer
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
+from stator_operator.resources.cache import Cache, cache_of
+from stator_operator.resources.storage_pool import PodSettings, Pool
+
+
+@dataclass(slots=True)
+class CacheReconcile:
+    observer: Observer
+    writer: Writer
+    status_writer: StatusWriter
+    sync: ClusterSync
+    settings: PodSettings
+    wall: Callable[[], datetime]
+    _pools: dict[Key, str] = field(default_factory=dict)  # of the caches that were looked at
+
+    def of_pool(self, pool: Object) -> Iterator[Key]:
+        """The caches that a change of this StoragePool concerns."""
+        own = pool["metadata"]["namespace"], pool["metadata"]["name"]
+        return (key for key, name in self._pools.items() if (key.namespace, name) == own)
+
+    async def __call__(self, key: Key) -> float | None:
+        """Look at the object once. Raises ApiError."""
+        body = await self._get(key, "Cache", key.name)
+        if body is None or "deletionTimestamp" in body["metadata"]:
+            self.writer.applied.forget(key)
+            self.status_writer.metrics.said(key.kind, key.namespace, key.name, [])
+            if name := self._pools.pop(key, None):
+                await self._report(key.namespace, name)
+            return None
+        cache, held = cache_of(body), None
+        self._pools[key] = cache.pool
+        pool = await self._get(key, "StoragePool", cache.pool)
+        try:
+            await self._make_children(key, cache, plan.usable_pool(cache, pool, self.settings))
+        except Blocked as blocked:
+            held = blocked
+        deployment = await self._get(key, "Deployment", cache.service)
+        pods = await pods_of(self.observer.api, cache)
+        outcome = plan.outcome(cache, body, pool, deployment, pods, held)
+        await self.status_writer.write(body, status_of(body, outcome, self.wall(), ends=False))
+        await self._report(key.namespace, cache.pool)
+        return outcome.again
+
+    async def _make_children(self, key: Key, cache: Cache, pool: Pool) -> None:
+        """The Service comes before the certificate, which gets its name. Raises Blocked."""
+        others, deployment = other_children(cache, pool), cache_deployment(cache, pool)
+        names = [(each["kind"], each["metadata"]["name"]) for each in (*others, deployment)]
+        present = await self.observer.named(key.namespace, names, {})
+        plan.check_names([*others, deployment], present)
+        await self._apply(key, others, present)
+        if cache.tls_secret is not None:
+            plan.check_certificate(cache, pool, await self._get(key, "Secret", cache.tls_secret))
+        await self._apply(key, [deployment], present)
+
+    async def _apply(self, key: Key, children: list[Object], present: Children) -> None:
+        done = await self.writer.carry_out(key, map(Apply, children), present, None)
+        if done.waiting:
+            raise Blocked(done.waiting[0].reason, done.waiting[0].message)
+
+    async def _get(self, key: Key, kind: str, name: str) -> Object | None:
+        return (await self.observer.named(key.namespace, [(kind, name)], {})).get((kind, name))
+
+    async def _report(self, namespace: str, pool: str) -> None:
+        with suppress(SupervisorAway, SupervisorRefused):  # `ClusterSync.once` tries again.
+            await self.sync.report(namespace, pool)
+
+
+def its_cache(child: Object) -> Iterator[Key]:
+    """A change of a cache's child, or of a pod, concerns it."""
+    if name := child["metadata"].get("labels", {}).get(naming.CACHE_LABEL):
+        yield Key("Cache", child["metadata"]["namespace"], name)
