@@ -16,7 +16,7 @@ from typing import Any
 import orjson
 from google.protobuf.message import DecodeError
 
-from fuzz import policies, seeds, statements
+from fuzz import dax, policies, seeds, statements
 from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, ITEMS, World, run
 from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
@@ -363,6 +363,8 @@ TARGETS: dict[str, Target] = {
         message,
         members,
         stored_item,
+        dax.dax_frames,
+        dax.dax_requests,
     )
 }
 # Targets whose input is JSON behind so many bytes: they are mutated as JSON.
@@ -429,5 +431,7 @@ SEEDS: dict[str, list[bytes]] = {
     "message": [_message(operation, body) for operation, body in _ALL],
     "members": [_choice(operation) + orjson.dumps(body) for operation, body in _ALL],
     "stored_item": [b"\0" * 40],
+    "dax_frames": [b"\0" + each for each in dax.REQUESTS],
+    "dax_requests": dax.REQUESTS,
 }
 assert SEEDS.keys() == TARGETS.keys()

@@ -2,8 +2,7 @@
 
 Each test is one snippet, its calls unchanged; around it stands what the guide describes in words
 (the table, the items), and after it what the guide says comes out. Streams' handlers are in
-`test_triggers.py`, transactions in `test_transactions.py`; snippets of DAX wait for that
-feature.
+`test_triggers.py`, transactions in `test_transactions.py`, DAX in `test_dax.py`.
 """
 
 from __future__ import annotations

@@ -94,6 +94,7 @@ class ControlWorld(ClusterWorld):
         self.led: list[Leading] = []  # every epoch so far
         self.clients: dict[str, ControlGateway] = {}
         self.on_client: Any = lambda _: None
+        self.more_operations: Any = lambda _store, _clock: {}  # of each epoch's control role
         self.on_step: Any = lambda _node, _what: None  # of a supervisor, until it leads
         self.supervisors = [f"s{number}" for number in range(1, supervisors + 1)]
         self._owners: dict[tuple[str, int], Any] = {}
@@ -196,7 +197,7 @@ class ControlWorld(ClusterWorld):
         work = ClusterTableWork(catalog, view, supervisor)
         tables = TableLifecycle(catalog, work, clock, delay_seconds=0.0, account=ACCOUNT)
         account = AccountStore(store, work.storage_failed, clock, ACCOUNT, chance.randbytes)
-        own = tables.operations() | account.operations()
+        own = tables.operations() | account.operations() | self.more_operations(store, clock)
         operations = {name: leadership.confirmed(each) for name, each in own.items()}
         hello = replace(view.links.hello, epoch=leadership.epoch)
         parts = hello.cluster_id, view, supervisor, clock, operations, account.tell

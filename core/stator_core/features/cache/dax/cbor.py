@@ -32,6 +32,10 @@ _ONE_BYTE: Final = [bytes([each]) for each in range(256)]
 class Malformed(SerializationException):
     """No client sends this. Its connection ends."""
 
+    @classmethod
+    def name(cls) -> str:
+        return "SerializationException"
+
 
 class Tagged(NamedTuple):
     tag: int

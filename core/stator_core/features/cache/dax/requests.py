@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from enum import Enum
 from typing import Any, Final
 
 from stator_core.errors import ValidationException
@@ -24,7 +25,6 @@ from stator_core.model.values.item import Item
 Body = dict[str, Any]
 SchemaOf = Callable[[str], KeySchema]  # by a table's name. Raises DynamoDBError.
 
-GO_AGENT: Final = "DaxGoV2Client"
 _PROJECTION, _START_KEY = 0, 9  # options
 _EXPRESSIONS: Final = {4: "ConditionExpression", 8: "UpdateExpression", 10: "FilterExpression"}
 _ACTIONS: Final = {2: "Put", 7: "Delete", 9: "Update", 12: "ConditionCheck"}
@@ -69,6 +69,24 @@ _OPTIONS: Final[dict[int, tuple[str, Callable[[Any], Any]]]] = {
 }
 
 
+class Dialect(Enum):
+    """Go's client says ALL_ATTRIBUTES where its caller gave no Select, and the other way round.
+
+    A later version may mend that. Then its silence must not be taken for ALL_ATTRIBUTES.
+    """
+
+    PLAIN = "plain"
+    GO = "go"
+    LATER_GO = "later go"
+
+    @classmethod
+    def of(cls, agent: str) -> Dialect:
+        name, _, version = agent.partition("-")
+        if name != "DaxGoV2Client":
+            return cls.PLAIN
+        return cls.GO if version in ("1.0.0", "1.0.1", "1.0.2", "1.0.3") else cls.LATER_GO
+
+
 @dataclass(frozen=True, slots=True)
 class Shape:
     """How the items of a table, or of one action of a transaction, are to be answered."""
@@ -108,7 +126,7 @@ def plain_get(data: bytes) -> tuple[str, bytes] | None:
     return (table, data[start : start + size]) if data[start + size :] in _PLAIN_ENDS else None
 
 
-def translate(request: Request, agent: str, schema_of: SchemaOf, lists: Lookup) -> Call:
+def translate(request: Request, dialect: Dialect, schema_of: SchemaOf, lists: Lookup) -> Call:
     """Raises DynamoDBError."""
     translation, arguments = _Translation(schema_of, lists), request.arguments
     options = {} if arguments[-1] is None else checked(arguments[-1], dict)
@@ -117,9 +135,10 @@ def translate(request: Request, agent: str, schema_of: SchemaOf, lists: Lookup) 
         for key, (member, read) in _OPTIONS.items()
         if options.get(key) is not None
     }
-    # Go's client says this where its caller has said nothing, also beside a projection.
-    if body.get("Select") == _SELECT[0] and agent.startswith(GO_AGENT):
+    if dialect is not Dialect.PLAIN and body.get("Select") == _SELECT[0]:
         del body["Select"]
+    elif dialect is Dialect.GO and request.method in (Method.Query, Method.Scan):
+        body.setdefault("Select", _SELECT[0])
     if (several := _OF_SEVERAL.get(request.method)) is not None:
         body |= several(translation, *arguments[:-1])
     else:

@@ -48,6 +48,8 @@ def read_number(value: Any) -> str:
     match value:
         case int() if type(value) is int:
             return str(value)
+        case float():  # JavaScript's client sends one where its shortest text is the number.
+            return repr(value)
         case Tagged(cbor.DECIMAL, [exponent, mantissa]):
             return f"{checked(mantissa, int)}E{checked(exponent, int)}"
     raise Malformed("Expected an attribute value")

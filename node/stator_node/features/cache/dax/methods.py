@@ -21,7 +21,7 @@ from stator_core.features.cache.dax.attribute_lists import Lookup
 from stator_core.features.cache.dax.cbor import Malformed
 from stator_core.features.cache.dax.errors import MayBeWritten, write_error, write_reasons
 from stator_core.features.cache.dax.expressions import reach_into_lists
-from stator_core.features.cache.dax.requests import Call, Shape
+from stator_core.features.cache.dax.requests import Call, Dialect, Shape
 from stator_core.features.cache.dax.results import SUCCESS
 from stator_core.features.cache.dax.stream import Method, Request
 from stator_core.features.cache.entries import Entry
@@ -56,6 +56,7 @@ class Client:
     caller: Caller
     own_address: str = ""
     agent: str = ""
+    dialect: Dialect = Dialect.PLAIN
     identity: int = 0  # the same for all connections of one address and agent
     memo: dict[bytes, _Memo] = field(default_factory=dict)  # shared by all of its dialect
 
@@ -76,13 +77,14 @@ class Methods:
         self._schemas = Schemas(role.known)
         self._lists = RememberedLists(role.control.operation(DEFINE), role.clock.monotonic)
         self._addresses = Addresses(role.clock.monotonic)
-        self._memos: dict[bool, dict[bytes, _Memo]] = {False: {}, True: {}}
+        self._memos: dict[Dialect, dict[bytes, _Memo]] = {each: {} for each in Dialect}
         self._request_id = RequestIds(os.urandom).next
         self._tasks = Tasks()
 
     def greet(self, client: Client, address: str, agent: str) -> None:
         client.agent, client.identity = agent, hash((address, agent))
-        client.memo = self._memos[agent.startswith(requests.GO_AGENT)]
+        client.dialect = Dialect.of(agent)
+        client.memo = self._memos[client.dialect]
 
     def close(self) -> None:
         self._tasks.cancel()
@@ -139,7 +141,7 @@ class Methods:
         schema_of = partial(self._schemas.of, client.identity)
         try:
             try:
-                call = requests.translate(request, client.agent, schema_of, lookup)
+                call = requests.translate(request, client.dialect, schema_of, lookup)
             except DynamoDBError as error:
                 if not isinstance(error, Malformed):
                     self._context.admit(client.caller)  # Others learn nothing of tables.
