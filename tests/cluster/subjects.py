@@ -12,6 +12,7 @@ import json
 import threading
 from datetime import UTC, datetime, timedelta
 
+from cluster.separate import ZONES
 from cluster.zoned_pool import until
 from cluster.zones import TABLE
 from released.features import ACCOUNT, CHANGING
@@ -21,6 +22,7 @@ from support.stream_reader import StreamReader
 from support.table_bodies import attributes, create_body, index
 
 FILES = "files"  # the bucket of exports and imports
+FULL_SPEED_ZONE = ZONES[1]  # The restore that its loss meets does not give way to clients.
 UNKNOWN_KEY, DENIED = "UnrecognizedClientException", "AccessDeniedException"
 ESTIMATES = {"ItemCount", "TableSizeBytes", "IndexSizeBytes", "EarliestRestorableDateTime"}
 RECOVERY = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
@@ -339,7 +341,11 @@ class Jobs(Subject):
         api, self._name = self.api, name
         self._is_let_go.clear()
         self._is_held.clear()
-        api("RestoreTableFromBackup", TargetTableName=f"restored-{name}", **self._backup)
+        restore = {"TargetTableName": f"restored-{name}", **self._backup}
+        if self.site.next_lost_zone == FULL_SPEED_ZONE:
+            self.site.ask("StatorRestore", **restore, FullSpeed=True, ClientToken=name)
+        else:
+            api("RestoreTableFromBackup", **restore)
         target = {"TableArn": self._table["TableArn"], "S3Bucket": FILES, "S3Prefix": name}
         export = api("ExportTableToPointInTime", **target)["ExportDescription"]["ExportArn"]
         imported = api(

@@ -12,6 +12,7 @@ import pytest
 
 from cluster.separate import ZONES
 from cluster.subjects import SUBJECTS
+from cluster.trigger_subjects import TRIGGER_SUBJECTS
 from cluster.whole_pool import Site, bank_load, held_by, history_load, new_users
 from cluster.zoned_pool import ZonedPool, key_file
 
@@ -19,7 +20,7 @@ from cluster.zoned_pool import ZonedPool, key_file
 @pytest.mark.timeout(900)
 def test_everything_acknowledged_survives_the_loss_of_each_zone(tmp_path):
     with contextlib.ExitStack() as stack:
-        site = Site(pool := ZonedPool(tmp_path), stack, SUBJECTS)
+        site = Site(pool := ZonedPool(tmp_path), stack, (*SUBJECTS, *TRIGGER_SUBJECTS))
         site.switch_everything_on()
         pool.give("supervisor gateway", f"--pool-key={key_file(tmp_path / 'pool-key')}")
         stack.enter_context(pool).start()
@@ -38,7 +39,7 @@ def test_everything_acknowledged_survives_the_loss_of_each_zone(tmp_path):
                 leading = pool.leader().zone
                 left.remove(zone := leading if leading in left else left[0])
                 site.spared_zone = next(each for each in ZONES if each != zone)
-                site.is_last_fault = not left
+                site.next_lost_zone, site.is_last_fault = zone, not left
                 site.change(zone)
                 with pool.zone_lost(zone):
                     seconds = users.first_success_since(time.monotonic())

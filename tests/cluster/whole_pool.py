@@ -16,6 +16,7 @@ from cluster.subjects import create, create_history, reading, user_with_key
 from cluster.zoned_pool import ADMINISTRATOR, Api, key_file, status_of, together, until
 from cluster.zones import TABLE
 from simulation import bank
+from stator_node.cli.backups.endpoint import Endpoint, Unanswered
 from stator_node.engine.storage.folder import DataFolder
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.features.encryption.file_key_source import FileKeySource
@@ -40,7 +41,7 @@ class Site:
     def __init__(self, pool, stack, subjects):
         self.pool, self.stack = pool, stack
         self.secrets = []  # of users' keys
-        self.spared_zone, self.is_last_fault = None, False
+        self.spared_zone, self.next_lost_zone, self.is_last_fault = None, None, False
         self._subjects = [each(self) for each in subjects]
 
     def switch_everything_on(self):
@@ -79,6 +80,19 @@ class Site:
         other.start()
         self.other_api = Api(lambda: other.url, self.other_region)
         self.stack.callback(self.other_api.close)
+
+    def ask(self, operation, **request):
+        """One of Stator's own that is safe to repeat, until it is answered."""
+        signer = dict(
+            zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), ADMINISTRATOR, strict=True)
+        )
+
+        def answer():
+            url = next(each.url for each in self.pool.gateways.values() if each.runs)
+            with contextlib.suppress(Unanswered):
+                return Endpoint(url, signer | {"AWS_REGION": REGION}).call(operation, request)
+
+        return until(answer, operation)
 
     def all_subjects(self, step, *given):
         """Have them take a step, such as "check"."""

@@ -28,6 +28,7 @@ from support.service_clients import client_of
 PATIENCE_SECONDS = 120.0  # A dozen processes may share two cores with other tests.
 ADMINISTRATOR = ACCESS_KEY, SECRET
 SERVICES = {"": "dynamodb", "scaling": "application-autoscaling", "streams": "dynamodbstreams"}
+PROTOCOLS = {"iam": "query", "sts": "query", "lambda": "rest-json"}
 READS = ("Describe", "Get", "List", "Query", "Scan")
 NOT_BEGUN = ("ServiceUnavailable", "LimitExceededException")
 _MAKING_CLIENTS = threading.Lock()  # botocore makes one at a time
@@ -62,7 +63,7 @@ class Api:
         """`key`: an id and a secret, and a session's token."""
         with _MAKING_CLIENTS:
             if (place := (service, self._url(), key)) not in self._clients:
-                protocol = "query" if service in ("iam", "sts") else "json"
+                protocol = PROTOCOLS.get(service, "json")
                 signer = dict(zip(("key", "secret", "token"), key, strict=False))
                 name = SERVICES.get(service, service)
                 made = client_of(name, place[1], protocol, **signer, region=self._region)
